@@ -1,5 +1,6 @@
 import { type Call, type Decision, type Engine, type EngineClass, unchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
+import { requireFactVersion } from '@lockstep/contract/fact-version';
 import type { JsonObject } from '@lockstep/contract/json';
 import { type MountRecord, plainMount, type SystemFact } from './facts.ts';
 import { mountsKey } from './keys.ts';
@@ -73,11 +74,7 @@ function requireSpoken(
   offered: readonly OfferedEngine[],
 ): void {
   const engine = offered.find((one) => one.class === wanted.class && one.kind === wanted.kind);
-  if ((engine?.since ?? 1) <= factVersion) return;
-  throw new LockstepError(
-    'failed-precondition',
-    `type "${wanted.kind}" came with a version of Lockstep that not all nodes are known to run: see lockstep upgrade status, then lockstep upgrade finish`,
-  );
+  requireFactVersion({ factVersion }, engine?.since ?? 1, `type "${wanted.kind}"`);
 }
 
 /** With its trailing slash, and below `auth/` for logins. */

@@ -1,6 +1,7 @@
 import { readCounter } from '@lockstep/contract/counter';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
+import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { policyName } from '@lockstep/contract/policy-name';
 import { responseWrappingPolicyName, rootPolicyName } from './built-in.ts';
 import { compilePolicy } from './compile.ts';
@@ -19,6 +20,9 @@ export function writePolicy(
   const text = decoded(request.text);
   if (text.trim() === '') throw new LockstepError('invalid-input', "'policy' parameter not supplied or empty");
   compilePolicy(text);
+  // An older node can't compile such a policy, so it would refuse every token that has it.
+  const [newWord] = /"scan"|"subscribe"|subscribe_event_types/.exec(text) ?? [];
+  if (newWord !== undefined) requireFactVersion(call, 3, `a policy with ${newWord}`);
   const isNew = call.state.get(policyKey(name)) === undefined;
   if (isNew && readCounter(call.state.get(policyCountKey)) >= policiesMax)
     throw new LockstepError('failed-precondition', `there are ${policiesMax} policies already, which is the most`);

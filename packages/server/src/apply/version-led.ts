@@ -7,5 +7,5 @@ import type { FactRecord } from './transaction.ts';
 /** That this build leads, where the system's state doesn't know it yet. */
 export function versionLed(system: Pick<ReadableState, 'get'>, factVersion: number): readonly FactRecord[] {
   const fact = versionLedFact(system, version);
-  return fact === undefined ? [] : [{ mount: rootMounts.system, factVersion, fact }];
+  return fact === undefined || factVersion < 3 ? [] : [{ mount: rootMounts.system, factVersion, fact }];
 }

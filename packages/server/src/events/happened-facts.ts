@@ -10,7 +10,7 @@ export function happenedFacts(
   events: readonly Happening[] | undefined,
   factVersion: number,
 ): readonly FactRecord[] {
-  if (events === undefined || events.length === 0) return [];
+  if (events === undefined || events.length === 0 || factVersion < 3) return [];
   const told = events.map(({ type, path, dataPath = path, metadata, fromResult }) => ({
     type,
     mountPath,

@@ -1,4 +1,5 @@
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
+import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { booleanField, listField, parseFields, textField } from '@lockstep/contract/fields';
 import type { DoorReply, DoorRequest } from '../doors/door.ts';
 import { type NodeContext, requireCapability } from '../node/node-context.ts';
@@ -33,6 +34,7 @@ export function subscribeRoute({
 async function subscribe(node: NodeContext, request: DoorRequest): Promise<DoorReply> {
   // It waits until this node's state holds every write that was acknowledged before.
   const now = await requireCapability(node, request, ['read']);
+  requireFactVersion(node.host, 3, 'a subscription to events');
   const { values, unknown } = parseFields(fields, request.data);
   if (unknown.length > 0) throw fieldError(unknown[0] ?? '', 'is no option of a subscription');
   const types = request.path.slice(prefix.length);

@@ -9,6 +9,7 @@ import {
   unchanged,
 } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
+import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { booleanField, durationField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { ReadableState } from '@lockstep/contract/state';
@@ -128,6 +129,7 @@ function mountRoutes(): readonly Route<ForwardingFact>[] {
         const mount = mountPath(fields.path);
         if (fields.hold_for < 1 || fields.hold_for > holdSecondsMax)
           throw fieldError('hold_for', `must be from 1s to ${holdSecondsMax}s`);
+        if (fields.hold) requireFactVersion(call, 3, 'holding the writes to a mount');
         const heldUntilMs = fields.hold ? call.now + fields.hold_for * 1000 : 0;
         if (readForwarded(call.state).filter((other) => other.path !== mount).length >= forwardedMountsMax)
           throw new LockstepError('invalid-input', `at most ${forwardedMountsMax} mounts are forwarded`);
