@@ -52,6 +52,7 @@ const writers: { readonly [folder: string]: readonly string[] } = {
     'packages/engine-pki/src/records.ts',
     'packages/engine-pki/src/acme/facts.ts',
     'packages/engine-pki/src/acme/records.ts',
+    'packages/engine-pki/src/events/expiry-record.ts',
   ],
   'facts/policy': ['packages/policy/src/facts.ts'],
   'facts/system': [
@@ -66,6 +67,7 @@ const writers: { readonly [folder: string]: readonly string[] } = {
   'facts/totp': ['packages/engine-totp/src/facts.ts'],
   'facts/transit': ['packages/engine-transit/src/facts.ts'],
   'facts/token': ['packages/auth/src/token/facts.ts', 'packages/auth/src/token/token-record.ts'],
+  'facts/webhook': ['packages/server/src/events/webhooks/facts.ts'],
   log: [
     'packages/seal/src/sealed-entry.ts',
     'packages/seal/src/seal-configuration.ts',

@@ -6,6 +6,7 @@ import { emptyValue, type WritableState } from '@lockstep/contract/state';
 import { applyAcme } from './acme/apply.ts';
 import { applyIssued, applyRevocation, putCertificate } from './apply-certificates.ts';
 import { applyTidy, scheduleTidy } from './apply-tidy.ts';
+import { expiryScan } from './events/expiry-record.ts';
 import type { AuthorityFact, PkiFact, RootGenerated, SettingFact } from './facts.ts';
 import * as key from './keys.ts';
 import { crlExpirySecondsDefault } from './limits.ts';
@@ -39,6 +40,10 @@ export function applyPki(state: WritableState, happened: PkiFact, at: AppliedAt)
       return changeCrls(state, at, {});
     case 'tidyAdvanced':
       return applyTidy(state, happened, at);
+    case 'expiryScanChanged':
+      state.put(key.expiryScanKey, expiryScan.encode(happened));
+      state.wake(key.expiryScanKey, happened.dueMs === 0 ? undefined : happened.dueMs);
+      return undefined;
     case 'issuersConfigured':
     case 'urlsConfigured':
     case 'crlConfigured':

@@ -33,7 +33,7 @@ import * as certificates from './certificates/read-certificates.ts';
 import { signCsr } from './certificates/sign-csr.ts';
 import { signVerbatim, verbatimFields } from './certificates/sign-verbatim.ts';
 import { type PkiFact, pkiFacts } from './facts.ts';
-import { tidyKey } from './keys.ts';
+import { expiryScanKey, tidyKey } from './keys.ts';
 import { nameLengthMax } from './limits.ts';
 import { answerOcspInBody, answerOcspInPath, ocspInPath } from './revocation/answer-ocsp.ts';
 import {
@@ -57,6 +57,9 @@ import * as configure from './settings/configure.ts';
 import { crlConfigFields, readCrlConfig, writeCrlConfig } from './settings/crl-config.ts';
 import * as tidy from './tidy/tidy.ts';
 import { tidyFields } from './tidy/tidy-fields.ts';
+import { reportingRevocations } from './events/certificate-events.ts';
+import { expiryFields, readExpiryConfig, writeExpiryConfig } from './events/expiry-config.ts';
+import { scanExpiry } from './events/scan-expiry.ts';
 
 const route = routesOf<PkiFact>();
 
@@ -191,6 +194,8 @@ const configRoutes: readonly Route<PkiFact>[] = [
   route({ operation: 'write', path: 'config/cluster', summary: 'say where this mount is reached', fields: configure.clusterConfigFields, handle: configure.writeClusterConfig }),
   route({ operation: 'read', path: 'config/crl', summary: 'how CRLs are made', fields: {}, handle: readCrlConfig }),
   route({ operation: 'write', path: 'config/crl', summary: 'set how CRLs are made', fields: crlConfigFields, handle: writeCrlConfig }),
+  route({ operation: 'read', path: 'config/expiry-events', summary: 'when expiring certificates and issuers are reported', fields: {}, handle: readExpiryConfig }),
+  route({ operation: 'write', path: 'config/expiry-events', summary: 'set when expiring certificates and issuers are reported', fields: expiryFields, handle: writeExpiryConfig }),
   route({ operation: 'read', path: 'config/auto-tidy', summary: 'what is tidied by itself', fields: {}, handle: tidy.readAutoTidy }),
   route({ operation: 'write', path: 'config/auto-tidy', summary: 'set what is tidied by itself', fields: tidy.autoTidyFields, handle: tidy.writeAutoTidy }),
   route({ operation: 'write', path: 'tidy', summary: 'take away what has expired', fields: tidyFields, allowedWhenDiskFull: true, handle: tidy.startTidy }),
@@ -213,11 +218,14 @@ export const pki: Engine = defineEngine<PkiFact>({
     ...celRoutes,
     ...configRoutes,
     ...acmeRoutes,
-  ],
+  ].map((row) => ({ ...row, handle: reportingRevocations(row.handle) })),
   apply: applyPki,
   gauges: certificateGauges,
-  revoke: revokeLeased,
+  revoke: reportingRevocations(revokeLeased),
   isSelfContained: true,
   waitsForOthers: (key) => key.startsWith(authorizationPrefix),
-  due: async (call, key) => await (key === tidyKey ? tidy.advanceTidy(call) : doAcmeWork(call, key)),
+  due: async (call, key) => {
+    if (key === expiryScanKey) return await scanExpiry(call);
+    return await (key === tidyKey ? tidy.advanceTidy(call) : doAcmeWork(call, key));
+  },
 });

@@ -13,9 +13,11 @@ import {
 } from '@lockstep/contract/wire';
 import * as acme from './acme/facts.ts';
 import * as record from './records.ts';
+import { type ExpiryScan, expiryScan } from './events/expiry-record.ts';
 
 /** Serials are lower-case hex; times are seconds since 1970. An embedded record is undefined only in a fact that nobody wrote. */
 export type PkiFact =
+  | ({ readonly type: 'expiryScanChanged' } & ExpiryScan)
   | { readonly type: 'roleWritten'; readonly name: string; readonly role: record.Role | undefined }
   | { readonly type: 'roleDeleted'; readonly name: string }
   | { readonly type: 'celRoleWritten'; readonly name: string; readonly role: record.CelRole | undefined }
@@ -146,4 +148,5 @@ export const pkiFacts: Codec<PkiFact> = facts({
   celRoleWritten: [30, message({ name: text(1), role: embed(2, record.celRole) })],
   celRoleDeleted: [31, message({ name: text(1) })],
   acmeAccountsForgotten: [32, acme.acmeAccountsForgotten],
+  expiryScanChanged: [33, expiryScan],
 });

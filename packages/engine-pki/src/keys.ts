@@ -25,6 +25,8 @@ export const clusterKey = 'config/cluster';
 export const autoTidyKey = 'config/auto-tidy';
 /** The tidy that runs, or ran last; it is due while it runs. */
 export const tidyKey = 'tidy';
+/** The scan for expiring certificates. It is due while expiry events are on. */
+export const expiryScanKey = 'expiry-scan';
 export const urlsKey = 'config/urls';
 export const crlConfigKey = 'config/crl';
 

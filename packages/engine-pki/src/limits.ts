@@ -82,3 +82,13 @@ export const celTextMax = 16_384;
 export const celVariablesMax = 64;
 /** What a program may take of a worker's time: one that does its work takes some milliseconds. */
 export const celMillisecondsMax = 1_000;
+
+/** How often a mount looks for certificates that entered the notice period. Each pass writes at least one log entry. */
+export const expiryPassEveryMs = 60_000;
+/** Inventory keys that one step reads, and the pause after it. Together they bound the event rate. */
+export const expiryStepKeysMax = 256;
+export const expiryStepEveryMs = 500;
+/** The role filter is recorded with every step. */
+export const expiryRolesMax = 64;
+/** An expiring issuer breaks every certificate below it, so its event repeats. */
+export const issuerReminderMs: number = 24 * 3600_000;

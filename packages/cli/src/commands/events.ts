@@ -17,7 +17,7 @@ interface Options {
 
 /** `events`: what happens in the cluster, as it happens. */
 export function eventsCommand(connect: Connect): Command {
-  return command('events', 'hear of what happens: secrets that change, credentials that are made', []).addCommand(
+  return command('events', 'subscribe to events: changed secrets, expiring certificates, stuck leases', []).addCommand(
     command('subscribe', 'print events as they happen, one line of JSON each', [
       "lockstep events subscribe 'kv*'",
       "lockstep events subscribe '*' -path=secret/data/app",
@@ -54,7 +54,7 @@ async function subscribe(
       ...(position === '' ? {} : { after: position }),
     };
     const listening = api.listen(`sys/events/subscribe/${types}`, query, { take, signal: enough.signal });
-    const ended = await listening.catch((fault: unknown) => notYet(fault, { isLater: position !== after }));
+    const ended = await listening.catch((fault: unknown) => notYet(fault, { isLater: tries > 0 }));
     if (left === 0) return;
     if (ended.kind === 'ended') {
       // "Policy violation": the token has ended, or what was missed is gone.

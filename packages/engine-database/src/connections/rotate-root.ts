@@ -64,5 +64,11 @@ export async function finishRootRotation(call: Call, name: string): Promise<Deci
     throw because(error, 'the password is not changed yet, and will be tried again');
   }
   const rotateAtMs = nextRotationMs(connection, call.now);
-  return { facts: [{ type: 'rootPasswordChanged', connection: name, password: next, rotateAtMs }], reply: {} };
+  return {
+    facts: [{ type: 'rootPasswordChanged', connection: name, password: next, rotateAtMs }],
+    events: [
+      { type: 'database/rotate-root', path: `rotate-root/${name}`, dataPath: `config/${name}`, metadata: { name } },
+    ],
+    reply: {},
+  };
 }

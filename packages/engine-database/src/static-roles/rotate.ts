@@ -73,7 +73,13 @@ export async function finishRotation(call: Call, name: string): Promise<Decision
       );
   });
   const rotateAtMs = nextRotationMs(role, call.now);
-  return { facts: [{ type: 'staticCredentialChanged', role: name, rotation, rotateAtMs }], reply: {} };
+  return {
+    facts: [{ type: 'staticCredentialChanged', role: name, rotation, rotateAtMs }],
+    events: [
+      { type: 'database/rotate', path: `rotate-role/${name}`, dataPath: `static-creds/${name}`, metadata: { name } },
+    ],
+    reply: {},
+  };
 }
 
 /** Some accounts may log in from certain machines only: then it can't be told from here, and the database's word must do. */

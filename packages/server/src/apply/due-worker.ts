@@ -19,6 +19,7 @@ import { hostMount } from '../request/mounts.ts';
 import { engineWoken, mountedEngine } from '../request/resolve-mount.ts';
 import { settleEffects } from '../request/run-effects.ts';
 import { happenedFacts } from '../events/happened-facts.ts';
+import { stuckLeaseFacts } from '../events/stuck-lease.ts';
 import { FairQueue, type Work } from './fair-queue.ts';
 import { dueDeferred, type HostFact, hostFacts } from './host-facts.ts';
 import type { FactRecord, HostExpect } from './transaction.ts';
@@ -216,7 +217,12 @@ export class DueWorker {
       cause,
       firstMs: before?.firstMs ?? now,
     };
-    await this.#host.recordFacts({ facts: [this.#fact(fact)], expects: [] }, performance.now() + dueDeadlineMs);
+    const isLease = mount === this.#host.mounts.lease;
+    const stuck = isLease ? stuckLeaseFacts(this.#host, key.slice(leasePrefix.length), attempts) : [];
+    await this.#host.recordFacts(
+      { facts: [this.#fact(fact), ...stuck], expects: [] },
+      performance.now() + dueDeadlineMs,
+    );
   }
 
   #fact(fact: HostFact): FactRecord {

@@ -210,7 +210,7 @@ export class Machine implements StateMachine {
     const body = this.#open(entry);
     const results: TransactionResult[] = [];
     let events: readonly Happened[] = [];
-    const restoredIndex = this.#state.restored?.index ?? 0;
+    const { index: restoredIndex = 0, timeMs: restoredMs = 0 } = this.#state.restored ?? {};
     this.#state.applyEntry(entry.index, (writer) => {
       if (entry.type === 'control')
         keepRecovery(writer.mount(rootMounts.system), decodeControlEntry(entry.data).recovery);
@@ -229,7 +229,7 @@ export class Machine implements StateMachine {
         );
       }
       events = results.flatMap((result) => (result.kind === 'applied' ? (result.events ?? []) : []));
-      keepEvents(writer.mount(rootMounts.event), { index: entry.index, timeMs, events });
+      keepEvents(writer.mount(rootMounts.event), { index: entry.index, timeMs, events }, { restoredIndex, restoredMs });
     });
     this.#pendingWrites.entryApplied(entry.index, entry.term, results);
     if (events.length > 0) this.#pendingWrites.events.tell();

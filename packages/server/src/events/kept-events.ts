@@ -20,8 +20,16 @@ export interface EventBlocks {
   /** The last event that is kept no more: its entry, and how many that entry had. */
   readonly droppedIndex: number;
   readonly droppedCount: number;
-  /** Those before it are of another log, which a snapshot came from: its indexes say nothing here. */
+  /** Blocks before this one came with a restored snapshot. Their indexes may be another cluster's, so they are never served. */
   readonly own: number;
+  /** The time of the restore that `own` refers to, or 0. */
+  readonly restoredMs: number;
+}
+
+/** The last restore from a snapshot. Zeros if there was none. */
+export interface LastRestore {
+  readonly restoredIndex: number;
+  readonly restoredMs: number;
 }
 
 /** After the `count`th event of the entry at `index`. */
@@ -43,11 +51,12 @@ export const eventBlocks: MessageCodec<EventBlocks> = message({
   droppedIndex: uint(4),
   droppedCount: uint(5),
   own: uint(6),
+  restoredMs: uint(7),
 });
 
 const blocksKey = 'blocks';
 const blockKey = (number: number): string => `block/${String(number).padStart(15, '0')}`;
-const noBlocks: EventBlocks = { first: 0, next: 0, bytes: 0, droppedIndex: 0, droppedCount: 0, own: 0 };
+const noBlocks: EventBlocks = { first: 0, next: 0, bytes: 0, droppedIndex: 0, droppedCount: 0, own: 0, restoredMs: 0 };
 const parseBlocks = memoise((bytes) => eventBlocks.decode(bytes));
 const parseBlock = memoise((bytes) => eventBlock.decode(bytes));
 
@@ -57,19 +66,17 @@ type PointState = Pick<ReadableState, 'get'>;
 export function keepEvents(
   state: Pick<WritableState, 'get' | 'put' | 'delete'>,
   entry: EventBlock,
+  restore: LastRestore,
   bytesMax: number = keptBytesMax,
 ): void {
   if (entry.events.length === 0) return;
-  const before = readBlocks(state);
-  const newest = before.next > before.first ? requireBlock(state, before.next - 1) : undefined;
-  const isOtherLog = newest !== undefined && newest.index >= entry.index;
+  const before = readBlocks(state, restore);
   const bytes = eventBlock.encode(entry);
   state.put(blockKey(before.next), bytes);
   let kept: EventBlocks = {
     ...before,
     next: before.next + 1,
     bytes: before.bytes + bytes.length,
-    ...(isOtherLog ? { own: before.next, droppedIndex: entry.index - 1, droppedCount: 0 } : {}),
   };
   while (kept.bytes > bytesMax && kept.first < before.next) kept = dropFirst(state, kept);
   state.put(blocksKey, eventBlocks.encode(kept));
@@ -96,9 +103,22 @@ export function settled(happened: Happened, result: JsonObject | undefined): Hap
   return { ...happened, metadata: [...happened.metadata, ...told], fromResult: [] };
 }
 
-export function readBlocks(state: PointState): EventBlocks {
+/** The history of events starts anew at a restore. */
+export function readBlocks(state: PointState, { restoredIndex, restoredMs }: LastRestore): EventBlocks {
   const stored = state.get(blocksKey);
-  return stored === undefined ? noBlocks : parseBlocks(stored);
+  const kept = stored === undefined ? noBlocks : parseBlocks(stored);
+  if (kept.restoredMs === restoredMs) return kept;
+  return { ...kept, own: kept.next, droppedIndex: restoredIndex, droppedCount: 0, restoredMs };
+}
+
+/** The earliest position after which all events are stored. */
+export function oldestPosition(state: PointState, restore: LastRestore): EventPosition {
+  const { droppedIndex, droppedCount } = readBlocks(state, restore);
+  return { index: droppedIndex, count: droppedCount };
+}
+
+export function isBefore(one: EventPosition, other: EventPosition): boolean {
+  return one.index < other.index || (one.index === other.index && one.count < other.count);
 }
 
 function requireBlock(state: PointState, number: number): EventBlock {
@@ -108,12 +128,13 @@ function requireBlock(state: PointState, number: number): EventBlock {
 }
 
 /** The next block that has events after the position; undefined where there is none yet. Throws `failed-precondition` where some are gone. */
-export function blockAfter(state: PointState, position: EventPosition): EventBlock | undefined {
-  const kept = readBlocks(state);
+export function blockAfter(state: PointState, position: EventPosition, restore: LastRestore): EventBlock | undefined {
+  const kept = readBlocks(state, restore);
   requireKept(kept, position);
   let [low, high] = [Math.max(kept.first, kept.own), kept.next];
-  // Most who ask have come to the newest already.
+  // Most subscribers are up to date, or one block behind.
   if (high > low && isBehind(requireBlock(state, high - 1), position)) return undefined;
+  if (high - 1 > low && isBehind(requireBlock(state, high - 2), position)) low = high - 1;
   while (low < high) {
     const middle = Math.floor((low + high) / 2);
     if (isBehind(requireBlock(state, middle), position)) low = middle + 1;
@@ -127,9 +148,9 @@ function isBehind({ index, events }: EventBlock, position: EventPosition): boole
 }
 
 function requireKept({ droppedIndex, droppedCount }: EventBlocks, { index, count }: EventPosition): void {
-  if (index > droppedIndex || (index === droppedIndex && count >= droppedCount)) return;
+  if (!isBefore({ index, count }, { index: droppedIndex, count: droppedCount })) return;
   throw new LockstepError(
     'failed-precondition',
-    `events after ${index}-${count} are no longer kept: go on after ${droppedIndex}-${droppedCount}, the last that is gone`,
+    `events after ${index}-${count} are no longer stored: resume after ${droppedIndex}-${droppedCount}`,
   );
 }

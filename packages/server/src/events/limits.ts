@@ -11,3 +11,9 @@ export const subscriptionsPerTokenMax = 32;
 export const subscriberCheckMs = 1_000;
 /** That look needs a quorum. Without one for so long, a subscriber is told to go elsewhere. */
 export const subscriberConfirmMs = 10_000;
+
+/** Filters are matched against every event. */
+export const typesLengthMax = 256;
+export const pathLengthMax = 1024;
+/** Failed revocations before a lease is reported. One dropped connection should not alert anyone. */
+export const stuckAfterAttempts = 3;

@@ -4,11 +4,10 @@ import { booleanField, listField, parseFields, textField } from '@lockstep/contr
 import type { DoorReply, DoorRequest } from '../doors/door.ts';
 import { type NodeContext, requireCapability } from '../node/node-context.ts';
 import type { EventPosition } from './kept-events.ts';
+import { pathLengthMax, typesLengthMax } from './limits.ts';
 import { parsePosition } from './told-event.ts';
 
 const prefix = 'sys/events/subscribe/';
-const typesLengthMax = 256;
-const pathLengthMax = 1024;
 
 const fields = {
   json: booleanField({ description: 'Events as JSON, the only form that is served', default: false }),

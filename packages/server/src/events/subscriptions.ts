@@ -18,11 +18,11 @@ export interface Wanted {
   readonly below: string;
 }
 
-/** Somebody who listens. Nothing is kept for him but his place: what he is slow to take waits where all events are. */
+/** A subscription holds only a position. It has no queue: a slow client reads from the stored events. */
 export interface Subscription {
-  /** Ends when `close` is called. Throws where he may not listen any more, or is so slow that what he wants is gone. */
+  /** Ends when `close` is called. Throws when the client loses access, or its position is no longer stored. */
   readonly events: AsyncIterable<ToldEvent>;
-  /** How far he has come, in the form of an event's id. */
+  /** The position reached, in the form of an event's id. */
   readonly position: () => string;
   readonly close: () => Promise<void>;
 }
@@ -35,7 +35,7 @@ export interface SubscriptionParts {
   readonly requireState: () => void;
 }
 
-/** Those who listen at one node. */
+/** The subscriptions of one node. */
 export class Subscriptions {
   readonly #parts: SubscriptionParts;
   readonly #byToken = new Map<string, number>();
@@ -54,7 +54,7 @@ export class Subscriptions {
     const { host } = this.#parts;
     const rights = new LastingRights(host, request);
     const { tokenId } = rights.at(nowMs);
-    blockAfter(host.state(host.mounts.event), after);
+    blockAfter(host.state(host.mounts.event), after, host);
     this.#enter(tokenId);
     const closing = new AbortController();
     const place = { position: after };
@@ -92,9 +92,9 @@ export class Subscriptions {
     const { rights, wanted, place, signal } = of;
     const clock = this.#clock(of.nowMs);
     while (!signal.aborted) {
-      // Also where nothing happens: who may not listen any more is sent away.
+      // Checked without events too, so that an idle client that lost access is disconnected.
       rights.at(await clock.now());
-      const block = blockAfter(host.state(host.mounts.event), place.position);
+      const block = blockAfter(host.state(host.mounts.event), place.position, host);
       if (block === undefined) {
         await news.next(signal, subscriberCheckMs);
         continue;
@@ -103,7 +103,7 @@ export class Subscriptions {
       const from = index === place.position.index ? place.position.count : 0;
       for (const [at, happened] of events.entries()) {
         if (at < from || !isWanted(wanted, happened)) continue;
-        // Sending may take its time: he is judged by what holds now, and never by less than held when it happened.
+        // Sending takes time, so each event is checked against the current policies.
         const { acl } = rights.at(Math.max(await clock.now(), block.timeMs));
         if (!acl.allowsEvent(dataPathOf(happened), happened.type)) continue;
         yield toldEvent(happened, block, at + 1, source);
@@ -111,7 +111,7 @@ export class Subscriptions {
         if (signal.aborted) return;
       }
       place.position = { index, count: events.length };
-      // Who has much to catch up with lets others go between.
+      // Lets requests run during a long replay.
       await setImmediate();
     }
   }
@@ -123,8 +123,8 @@ export class Subscriptions {
     let askedAt = performance.now();
     return {
       now: async () => {
-        if (performance.now() - askedAt < subscriberCheckMs) return known;
         requireState();
+        if (performance.now() - askedAt < subscriberCheckMs) return known;
         known = await host.confirmRead(performance.now() + subscriberConfirmMs);
         askedAt = performance.now();
         return known;

@@ -59,9 +59,9 @@ export function cloudEvent(event: ToldEvent): JsonObject {
       event: {
         id,
         metadata: {
+          modified: 'true',
           ...metadata,
           data_path: dataPath,
-          modified: 'true',
           operation: type.slice(type.indexOf('/') + 1),
           path,
         },

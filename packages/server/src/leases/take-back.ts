@@ -2,6 +2,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { TimeMs } from '@lockstep/contract/ids';
 import { type Lease, leaseFacts } from '@lockstep/engine-system/leases/facts';
 import type { FactRecord } from '../apply/transaction.ts';
+import { happenedFacts } from '../events/happened-facts.ts';
 import { leftMountStaysMs } from '../limits.ts';
 import type { Host } from '../request/host.ts';
 import { mountedEngine } from '../request/resolve-mount.ts';
@@ -29,5 +30,5 @@ export async function takeBack(
       'its mount is gone, and what was asked for it may come late: it is taken back again until then',
     );
   const facts = (decision.facts ?? []).map((own) => ({ mount: mount.view.id, factVersion, fact: own }));
-  return [ended, ...facts];
+  return [ended, ...facts, ...happenedFacts(mount.view, decision.events, factVersion)];
 }

@@ -12,7 +12,7 @@ import { sealInForce } from '../apply/control-entry.ts';
 import { DataDirectory } from './data-directory.ts';
 import { freeBytesOf, openNodeDisk } from '../disk/node-disk.ts';
 import type { DoorRequest } from '../doors/door.ts';
-import { Subscriptions } from '../events/subscriptions.ts';
+import { openEvents } from '../events/open-events.ts';
 import { Host } from '../request/host.ts';
 import { stateSyncMs } from '../limits.ts';
 import { faultFields, type Log } from './log.ts';
@@ -24,7 +24,7 @@ import { Metrics } from '../metrics/metrics.ts';
 import { watchMounts } from '../metrics/mount-gauges.ts';
 import { listen } from './listen.ts';
 import { initialiseByItself } from './initialise-node.ts';
-import { clusterName, type NodeContext, requireState } from './node-context.ts';
+import type { NodeContext } from './node-context.ts';
 import { hasOthers, openConsensus, openLog, setTimer } from './open-consensus.ts';
 import { type OpenRestores, openRestores, snapshotsForOperators } from '../snapshots/open-snapshots.ts';
 import { KeptThings } from '../request/kept.ts';
@@ -300,7 +300,7 @@ async function openDoors(parts: DoorParts): Promise<OpenNode> {
     log,
     wallMs,
     stateDamage: () => state.integrity.damage,
-    subscriptions: subscriptionsOf(host, parts),
+    subscriptions: openEvents(host, parts),
     ...snapshotsForOperators({ ...parts, ...parts.snapshots, host, setTimer }),
     compact: async () => {
       consensus.stateSynced(await state.sync());
@@ -319,15 +319,6 @@ async function openDoors(parts: DoorParts): Promise<OpenNode> {
     initialise: async (rootToken) => await initialiseByItself(node, rootToken),
     close: () => opened.disposeAsync(),
   };
-}
-
-function subscriptionsOf(host: Host, { state, consensus, keeper, config, pendingWrites }: DoorParts): Subscriptions {
-  return new Subscriptions({
-    host,
-    news: pendingWrites.events,
-    source: `vault://${clusterName({ config })}`,
-    requireState: () => requireState({ consensus, keeper, stateDamage: () => state.integrity.damage }),
-  });
 }
 
 function openTraces({ config, log, wallMs, metrics, opened }: DoorParts): Traces | undefined {

@@ -10,6 +10,7 @@ import { type Lease, type LeaseFact, leaseFacts } from '@lockstep/engine-system/
 import { type HostFact, hostFacts } from '../apply/host-facts.ts';
 import { hostMount, rootMounts } from '../request/mounts.ts';
 import type { Asked } from './recorded-node.fixture.ts';
+import { webhookFacts } from '../events/webhooks/facts.ts';
 
 interface Told {
   readonly ask: (asked: Asked) => Promise<Reply>;
@@ -47,7 +48,18 @@ export async function tellAccess(told: Told): Promise<void> {
   await backedUp(told);
   await audited(told, write);
   await forwarded(told);
+  await webhooks(told);
   await givenOut(told);
+}
+
+async function webhooks({ ask, record }: Told): Promise<void> {
+  const data = { url: 'https://127.0.0.1:1/', secret: `whsec_${'A'.repeat(32)}`, event_types: 'none' };
+  for (const name of ['kept', 'gone', 'kept'])
+    await ask({ operation: 'write', path: `sys/events/webhooks/${name}`, data });
+  await ask({ operation: 'delete', path: 'sys/events/webhooks/gone' });
+  const counts = { index: 1, count: 2, restoredMs: 0, delivered: 3, dropped: 4, gaps: 5, attempts: 6 };
+  const progress = { ...counts, retryAtMs: 9, deliveredMs: 7, failedMs: 8, error: 'no answer' };
+  await record(rootMounts.event, [webhookFacts.encode({ type: 'webhookAdvanced', name: 'kept', progress })]);
 }
 
 async function backedUp({ record }: Told): Promise<void> {

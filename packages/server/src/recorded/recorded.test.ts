@@ -24,6 +24,7 @@ import { policyFacts } from '@lockstep/policy/facts';
 import { afterEach, describe, expect, it } from 'vitest';
 import { decodeControlEntry } from '../apply/control-entry.ts';
 import * as engines from '../engines.ts';
+import { webhookFacts } from '../events/webhooks/facts.ts';
 import { hostFacts } from '../apply/host-facts.ts';
 import { openState, type StateDb } from '../state/state-db.ts';
 import { snapshotsDirectory } from '../state/state-directory.ts';
@@ -143,6 +144,7 @@ describe('some recording', () => {
     cubbyhole: cubbyholeFacts,
     identity: identityFacts,
     audit: auditFacts,
+    event: webhookFacts,
     kv: kvFacts,
     pki: pkiFacts,
     approle: appRoleFacts,

@@ -216,6 +216,7 @@ export class Story {
     await this.#write('pki/config/keys', { default: 'kept' });
     await this.#write('pki/config/cluster', { path: 'https://pki.example.com/v1/pki' });
     await this.#write('pki/config/crl', { auto_rebuild: true, enable_delta: true });
+    await this.#write('pki/config/expiry-events', { certificate_notice: '1h', issuer_notice: '2h', roles: ['web'] });
     await this.#write('pki/config/auto-tidy', { enabled: true, tidy_cert_store: true });
     await this.#write('pki/tidy', { tidy_cert_store: true });
     const mount = this.#mountId('pki/issue');

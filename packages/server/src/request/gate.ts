@@ -63,6 +63,12 @@ function aliveExpected(token: Token): readonly HostExpect[] {
 
 /** What a token may do, by its own policies and by who it belongs to. Undefined where that one is gone or disabled. */
 export function rightsOf(host: Host, token: Token): Rights | undefined {
+  const rights = grantsOf(host, token);
+  return rights === undefined ? undefined : { ...rights, expects: [...aliveExpected(token), ...rights.expects] };
+}
+
+/** The same for a token's policies and entity alone, whether or not the token still exists. */
+export function grantsOf(host: Host, token: Pick<Token, 'policies' | 'entityId'>): Rights | undefined {
   const whose = identityOfToken(host, token);
   if (whose === 'nobody') return undefined;
   const policies = host.state(host.mounts.policy);
@@ -74,7 +80,6 @@ export function rightsOf(host: Host, token: Token): Rights | undefined {
     identity: whose?.identity,
     acl: own?.acl ?? general,
     expects: [
-      ...aliveExpected(token),
       ...policyKeysOf(names).map((key): HostExpect => expected(host.mounts.policy, key, policies.version(key))),
       ...(whose === undefined ? [] : sameIdentity(host, whose, { hasAliases: own?.goesByAliases === true })),
     ],
@@ -82,7 +87,7 @@ export function rightsOf(host: Host, token: Token): Rights | undefined {
 }
 
 /** Who a token belongs to. `nobody`: an entity that is gone or disabled, so the token may do nothing. */
-function identityOfToken(host: Host, { entityId }: Token): KnownIdentity | 'nobody' | undefined {
+function identityOfToken(host: Host, { entityId }: Pick<Token, 'entityId'>): KnownIdentity | 'nobody' | undefined {
   if (entityId === '') return undefined;
   const state = host.state(host.mounts.identity);
   const identity = identityOf(state, entityId);

@@ -15,6 +15,7 @@ import type { Lease } from '@lockstep/engine-system/leases/facts';
 import { holds } from '../apply/expectations.ts';
 import type { FactResult } from '../apply/apply-transaction.ts';
 import { mayCallOutside } from '../apply/outside-calls.ts';
+import { webhookRoutes } from '../events/webhooks/routes.ts';
 import { Forwarding } from '../forwarding/forwarding.ts';
 import { forwardingRoutes } from '../forwarding/forwarding-routes.ts';
 import { leaseRoutes } from '../leases/lease-routes.ts';
@@ -79,6 +80,7 @@ export class Host {
   readonly wrappingRoutes: Engine;
   readonly forwarding: Forwarding = new Forwarding(() => performance.now());
   readonly forwardingRoutes: Engine;
+  readonly webhookRoutes: Engine;
   readonly tokens: TokenHost;
   readonly tokenEngine: Engine;
   readonly #parts: HostParts;
@@ -93,6 +95,7 @@ export class Host {
     this.leaseRoutes = leaseRoutes(this);
     this.wrappingRoutes = wrappingRoutes(this);
     this.forwardingRoutes = forwardingRoutes(this);
+    this.webhookRoutes = webhookRoutes(this);
     this.tokens = tokenHostOf(this, parts.keeper);
     this.tokenEngine = tokenEngineOf(this.tokens);
     const { consensus, members } = parts;

@@ -24,6 +24,7 @@ import { applyToken } from '@lockstep/auth/token/engine';
 import { identity } from '@lockstep/auth/identity/engine';
 import * as engines from '../engines.ts';
 import { OutdatedBuild } from '../apply/outdated-build.ts';
+import { webhookEngine } from '../events/webhooks/routes.ts';
 import { untilGone } from '../leases/until-gone.ts';
 import type { Host } from './host.ts';
 import { hostMount, rootMounts } from './mounts.ts';
@@ -56,6 +57,7 @@ const fixedApply: ReadonlyMap<MountId, Pick<Engine, 'apply'>> = new Map<MountId,
   [rootMounts.identity, identity],
   [rootMounts.audit, auditEngine],
   [rootMounts.forwarding, forwardingEngine],
+  [rootMounts.event, webhookEngine],
 ]);
 
 // What the host answers itself comes first; the policies' paths lie under sys/ as well, as clients expect.
@@ -71,6 +73,7 @@ function fixedMounts(host: Host): readonly FixedMount[] {
     { path: 'identity/', id: host.mounts.identity, engine: identity },
     { path: 'sys/', id: hostMount, engine: toolsEngine },
     { path: 'sys/', id: host.mounts.forwarding, engine: host.forwardingRoutes },
+    { path: 'sys/', id: host.mounts.event, engine: host.webhookRoutes },
     { path: 'sys/', id: host.mounts.audit, engine: host.auditRoutes },
     { path: 'sys/', id: host.mounts.audit, engine: auditEngine },
     { path: 'sys/', id: host.mounts.policy, engine: policyEngine },

@@ -283,7 +283,7 @@ describe('calls reach routes', () => {
   });
 
   /** Those that are no route, or whose messages are pieces of one. */
-  const beside = ['Call', 'SaveSnapshot', 'RestoreSnapshot'];
+  const beside = ['Call', 'SaveSnapshot', 'RestoreSnapshot', 'Subscribe'];
 
   test('every method of every service is in the table, and the table has no other', () => {
     for (const [service, rpcs] of Object.entries(rpcTable)) {

@@ -30,6 +30,7 @@ import {
 import { type ErrorReply, errorReplyOf, isNothing } from '../reply-shape.ts';
 import { type Callers, noCallers, Visitors } from '../visitors.ts';
 import { grpcError } from './grpc-error.ts';
+import { serveEvents } from './grpc-events.ts';
 import { openGrpcListener } from './grpc-listener.ts';
 import { callResponse, typedResponse } from './grpc-reply.ts';
 import { callContext, callTarget, type Message, readableCall, type Target, typedTarget } from './grpc-request.ts';
@@ -78,7 +79,9 @@ export async function openGrpcDoor(options: GrpcDoorOptions): Promise<GrpcDoor> 
     ...serverOptions(options.bodyBytesMax ?? bodyBytesMax),
     interceptors: [messageBounds(visitors)],
   });
+  const closing = new AbortController();
   const door: OpenDoor = {
+    closing: closing.signal,
     handle: options.handle,
     onRefused: options.onRefused,
     newRequestId: options.newRequestId ?? randomUUID,
@@ -97,6 +100,7 @@ export async function openGrpcDoor(options: GrpcDoorOptions): Promise<GrpcDoor> 
     port: listener.port,
     close: async () => {
       health.close();
+      closing.abort();
       await Promise.all([listener.close(), shutDown(server)]);
     },
   };
@@ -116,6 +120,8 @@ export function serverOptions(messageBytesMax: number): ServerOptions {
 }
 
 interface OpenDoor {
+  /** Ends the event streams, which would otherwise delay a shutdown. */
+  readonly closing: AbortSignal;
   readonly handle: Handle;
   readonly onRefused: OnRefused;
   readonly newRequestId: () => string;
@@ -161,18 +167,20 @@ function implementationOf(door: OpenDoor, name: string, service: ServiceDefiniti
 /** Where not even a refusal could be made. */
 const lastWords = { code: status.INTERNAL, details: 'internal error' };
 
-/** The calls whose messages are pieces of one large body. */
 function streamingCall(door: OpenDoor, name: string): UntypedServiceImplementation[string] {
   const path = 'sys/storage/raft/snapshot';
+  const onFault = (fault: unknown, call: ServerWritableStream<Message, Message>): void => {
+    door.onFault(fault, '');
+    call.emit('error', lastWords);
+  };
   switch (name) {
-    case 'lockstep.sys.v1.SysService.SaveSnapshot':
+    case 'lockstep.sys.v1.EventService.Subscribe':
       return contained(
-        (call: ServerWritableStream<Message, Message>) => serveDownload(door, call, path),
-        (fault, call) => {
-          door.onFault(fault, '');
-          call.emit('error', lastWords);
-        },
+        (call: ServerWritableStream<Message, Message>) => serveEvents(door, call, door.closing),
+        onFault,
       );
+    case 'lockstep.sys.v1.SysService.SaveSnapshot':
+      return contained((call: ServerWritableStream<Message, Message>) => serveDownload(door, call, path), onFault);
     case 'lockstep.sys.v1.SysService.RestoreSnapshot':
       return contained(
         (call: ServerReadableStream<Message, Message>, answer: sendUnaryData<Message>) => {

@@ -55,7 +55,7 @@ export async function serveDownload(door: StreamingDoor, call: Downloading, path
   }
 }
 
-const noStream = { kind: 'error', code: 'internal', messages: ['internal error'] } as const;
+export const noStream = { kind: 'error', code: 'internal', messages: ['internal error'] } as const;
 
 /** `RestoreSnapshot`: messages with a field `data`, the first with what the path depends on. Never rejects. */
 export async function serveUpload(
@@ -122,7 +122,7 @@ async function* dataOf(call: Uploading, first: Message, rest: AsyncIterator<Mess
 }
 
 /** Of a call that never became a request. */
-async function refusalOf(
+export async function refusalOf(
   door: StreamingDoor,
   of: { readonly call: AnyCall; readonly target: Target | undefined; readonly requestId: string },
   fault: unknown,
@@ -134,7 +134,7 @@ async function refusalOf(
 }
 
 /** Of a reply that was begun, and audited. */
-function cutShort(door: StreamingDoor, fault: unknown, requestId: string): ReturnType<typeof grpcError> {
+export function cutShort(door: StreamingDoor, fault: unknown, requestId: string): ReturnType<typeof grpcError> {
   const refusal = errorReplyOf(fault);
   if (refusal.code === 'internal') door.onFault(fault, requestId);
   return grpcError(refusal, requestId);

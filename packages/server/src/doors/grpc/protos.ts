@@ -6,6 +6,7 @@ const files = [
   'lockstep/sys/v1/sys.proto',
   'lockstep/sys/v1/cluster.proto',
   'lockstep/sys/v1/lease.proto',
+  'lockstep/sys/v1/event.proto',
   'lockstep/kv/v1/kv.proto',
   'lockstep/pki/v1/pki.proto',
   'lockstep/auth/v1/token.proto',

@@ -45,6 +45,8 @@ export const rpcTable: { readonly [service: string]: { readonly [method: string]
     AutopilotConfiguration: { operation: 'read', path: 'sys/storage/raft/autopilot/configuration' },
     ConfigureAutopilot: { operation: 'write', path: 'sys/storage/raft/autopilot/configuration' },
   },
+  // Its only method is a stream: see grpc-events.ts.
+  'lockstep.sys.v1.EventService': {},
   'lockstep.sys.v1.LeaseService': {
     LookupLease: { operation: 'write', path: 'sys/leases/lookup', dataField: 'lease' },
     RenewLease: { operation: 'write', path: 'sys/leases/renew' },

@@ -1,0 +1,77 @@
+import type { Happening } from '@lockstep/contract/happening';
+import type { ReadableState } from '@lockstep/contract/state';
+import { expect, test } from 'vitest';
+import { pki } from '../engine.ts';
+import { expiryScanKey } from '../keys.ts';
+import { expiryStepKeysMax } from '../limits.ts';
+import { issue, type TrialPki, trialPki, webRole } from '../trial-pki.fixture.ts';
+import { writeExpiryConfig } from './expiry-config.ts';
+
+const hour = 3600_000;
+const config = 'config/expiry-events';
+const open = (): Promise<TrialPki> => trialPki({ root: { ttl: '700h' }, role: { max_ttl: '600h' } });
+const names = (events: readonly Happening[] = []): unknown[] => events.map(({ metadata }) => metadata?.['name']);
+
+async function step(mount: TrialPki, afterMs: number, state = mount.state.readable): Promise<readonly Happening[]> {
+  mount.advance(afterMs);
+  expect(mount.state.due(mount.nowMs())).toContain(expiryScanKey);
+  const decision = (await pki.due?.(mount.call({ state }), expiryScanKey)) ?? expect.unreachable();
+  expect(mount.record(decision).kind).toBe('applied');
+  return decision.events ?? [];
+}
+
+test('a certificate is reported once, unless it is revoked, expired or of another role', async () => {
+  const mount = await open();
+  await mount.request('write', 'roles/other', webRole({}));
+  for (const ttl of ['1h', '10h', '30h']) await issue(mount, { common_name: `${ttl}.example.com`, ttl });
+  await issue(mount, { common_name: 'other.example.com', ttl: '10h' }, 'issue/other');
+  const { serial_number } = await issue(mount, { common_name: 'revoked.example.com', ttl: '10h' });
+  await mount.request('write', 'revoke', { serial_number });
+  await mount.request('write', config, { certificate_notice: '24h', roles: 'web' });
+  expect(names(await step(mount, 2 * hour))).toEqual(['10h.example.com']);
+  expect(await step(mount, 4 * hour)).toEqual([]);
+  expect(names(await step(mount, hour))).toEqual(['30h.example.com']);
+  await mount.request('write', config, { certificate_notice: 0 });
+  expect(mount.state.due(mount.nowMs() + hour)).not.toContain(expiryScanKey);
+});
+
+test('steps are bounded, and do not read certificates outside their slice', async () => {
+  const mount = await open();
+  const count = expiryStepKeysMax + 20;
+  for (let at = 0; at < count; at++) await issue(mount, { common_name: `n${at}.example.com`, ttl: '30h' });
+  await mount.request('write', config, { certificate_notice: '24h' });
+  let read = 0;
+  const keys: ReadableState['keys'] = (range) => {
+    read += range.limit;
+    return mount.state.readable.keys(range);
+  };
+  expect(await step(mount, 0, { ...mount.state.readable, keys })).toEqual([]);
+  const first = await step(mount, 7 * hour);
+  const all = names([...first, ...(await step(mount, 1_000))]);
+  expect([first.length <= expiryStepKeysMax, all.length, new Set(all).size]).toEqual([true, count, count]);
+  expect(await step(mount, hour, { ...mount.state.readable, keys })).toEqual([]);
+  expect(read).toBeLessThan(10);
+});
+
+test('an issuer is reported daily until it expires', async () => {
+  const mount = await open();
+  await mount.request('write', config, { issuer_notice: '100h' });
+  const counts = [];
+  for (const hours of [0, 601, 1, 23, 100]) counts.push((await step(mount, hours * hour)).length);
+  expect(counts).toEqual([0, 1, 0, 1, 0]);
+});
+
+test('only the first revocation is an event', async () => {
+  const mount = await open();
+  const { serial_number } = await issue(mount, { common_name: 'a.example.com' });
+  const first = await mount.decide('write', 'revoke', { serial_number });
+  expect(first.events).toMatchObject([{ type: 'pki/revoke', metadata: { serial_number, role: 'web' } }]);
+  mount.record(first);
+  expect((await mount.decide('write', 'revoke', { serial_number })).events).toBeUndefined();
+});
+
+test('the configuration is refused until the upgrade is finished', async () => {
+  const call = (await open()).call({ factVersion: 2 });
+  const values = { certificate_notice: 1, issuer_notice: 1, roles: [] };
+  expect(() => writeExpiryConfig(call, values)).toThrow('lockstep upgrade finish');
+});

@@ -1,0 +1,44 @@
+import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
+import { fieldError } from '@lockstep/contract/errors';
+import { requireFactVersion } from '@lockstep/contract/fact-version';
+import { durationField, type FieldsOf, listField } from '@lockstep/contract/fields';
+import type { PkiFact } from '../facts.ts';
+import { expiryScanKey } from '../keys.ts';
+import { expiryRolesMax, nameLengthMax } from '../limits.ts';
+import { readExpiryScan } from './expiry-record.ts';
+
+interface Values {
+  readonly certificate_notice: number | undefined;
+  readonly issuer_notice: number | undefined;
+  readonly roles: readonly string[] | undefined;
+}
+
+export const expiryFields: FieldsOf<Values> = {
+  certificate_notice: durationField({ description: 'report a certificate this long before it expires; 0 is off' }),
+  issuer_notice: durationField({ description: 'report an issuer daily from this long before it expires; 0 is off' }),
+  roles: listField({ description: 'report only certificates of these roles; empty for all' }),
+};
+
+export function readExpiryConfig({ state }: Call): Decision<PkiFact> {
+  const { certificateNoticeSeconds, issuerNoticeSeconds, roles } = readExpiryScan(state);
+  const data = { certificate_notice: certificateNoticeSeconds, issuer_notice: issuerNoticeSeconds, roles };
+  return { reply: { data } };
+}
+
+/** Omitted fields keep their values. The scan restarts, so everything within the notice is reported again. */
+export function writeExpiryConfig(call: Call, values: Values): Decision<PkiFact> {
+  requireFactVersion(call, 3, 'reporting expiring certificates');
+  const before = readExpiryScan(call.state);
+  const roles = values.roles ?? before.roles;
+  if (roles.length > expiryRolesMax || roles.some((role) => role.length > nameLengthMax))
+    throw fieldError('roles', `must be at most ${expiryRolesMax} names of at most ${nameLengthMax} characters`);
+  const certificateNoticeSeconds = values.certificate_notice ?? before.certificateNoticeSeconds;
+  const issuerNoticeSeconds = values.issuer_notice ?? before.issuerNoticeSeconds;
+  const dueMs = certificateNoticeSeconds === 0 && issuerNoticeSeconds === 0 ? 0 : call.now;
+  const start = { fromSeconds: 0, untilSeconds: 0, cursor: '', issuersDueMs: 0, dueMs };
+  return {
+    facts: [{ type: 'expiryScanChanged', certificateNoticeSeconds, issuerNoticeSeconds, roles, ...start }],
+    expects: [unchanged(call.state, expiryScanKey)],
+    reply: {},
+  };
+}

@@ -1,0 +1,74 @@
+// The inventory is ordered by expiry within each issuer and role. A pass reads only the slice that entered the notice period since the
+// last pass. So its cost does not depend on how many certificates are stored, and issuing writes nothing extra.
+import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
+import type { Happening } from '@lockstep/contract/happening';
+import type { ReadableState } from '@lockstep/contract/state';
+import { issuerOfId } from '../authorities/load-issuer.ts';
+import type { PkiFact } from '../facts.ts';
+import { isoTime } from '../iso-time.ts';
+import { endingFrom, expiryScanKey, inventoryOf, inventoryPrefix, issuerPrefix, tailOf } from '../keys.ts';
+import { expiryPassEveryMs, expiryStepEveryMs, expiryStepKeysMax, issuerReminderMs, issuersMax } from '../limits.ts';
+import { expiringEvents } from './certificate-events.ts';
+import { type ExpiryScan, readExpiryScan } from './expiry-record.ts';
+
+/** One bounded step. Its events and the new position are one transaction, so a failover neither repeats nor loses any. */
+export async function scanExpiry({ state, now }: Call): Promise<Decision<PkiFact>> {
+  const expects = [unchanged(state, expiryScanKey)];
+  const before = readExpiryScan(state);
+  if (before.dueMs === 0) return { reply: {} };
+  const scan = currentPass(before, Math.floor(now / 1000));
+  const { serials, cursor } = await nextSerials(state, scan);
+  const areIssuersDue = scan.issuerNoticeSeconds > 0 && scan.issuersDueMs <= now;
+  const issuers = areIssuersDue ? await expiringIssuers(state, now, scan.issuerNoticeSeconds) : [];
+  const issuersDueMs = areIssuersDue ? now + issuerReminderMs : scan.issuersDueMs;
+  const dueMs = now + (cursor === '' ? expiryPassEveryMs : expiryStepEveryMs);
+  return {
+    facts: [{ type: 'expiryScanChanged', ...scan, cursor, issuersDueMs, dueMs }],
+    events: [...issuers, ...serials.flatMap((serial) => expiringEvents(state, serial))],
+    expects,
+    reply: {},
+  };
+}
+
+/** A new pass starts where the last one ended. It skips certificates that have expired already. */
+function currentPass(scan: ExpiryScan, nowSeconds: number): ExpiryScan {
+  if (scan.cursor !== '') return scan;
+  const fromSeconds = Math.max(scan.untilSeconds, nowSeconds);
+  return { ...scan, fromSeconds, untilSeconds: nowSeconds + scan.certificateNoticeSeconds, cursor: inventoryPrefix };
+}
+
+async function nextSerials(
+  state: ReadableState,
+  scan: ExpiryScan,
+): Promise<{ readonly serials: readonly string[]; readonly cursor: string }> {
+  const serials: string[] = [];
+  if (scan.fromSeconds >= scan.untilSeconds) return { serials, cursor: '' };
+  let { cursor } = scan;
+  for (let read = 0; read < expiryStepKeysMax; read++) {
+    const [key] = await state.keys({ prefix: inventoryPrefix, from: cursor, limit: 1 });
+    if (key === undefined) return { serials, cursor: '' };
+    const [, issuerId = '', role = ''] = key.split('/');
+    const group = inventoryOf(issuerId, role);
+    const { serial, notAfterSeconds } = tailOf(key);
+    const isWanted = scan.roles.length === 0 || scan.roles.includes(role);
+    // "0" follows "/", so this skips the rest of the group.
+    if (!isWanted || notAfterSeconds >= scan.untilSeconds) cursor = `${group.slice(0, -1)}0`;
+    else if (notAfterSeconds < scan.fromSeconds) cursor = `${group}${endingFrom(scan.fromSeconds)}`;
+    else {
+      serials.push(serial);
+      cursor = `${key}\0`;
+    }
+  }
+  return { serials, cursor };
+}
+
+async function expiringIssuers(state: ReadableState, nowMs: number, seconds: number): Promise<readonly Happening[]> {
+  const keys = await state.keys({ prefix: issuerPrefix, limit: issuersMax });
+  return keys.flatMap((key) => {
+    const id = key.slice(issuerPrefix.length);
+    const endMs = issuerOfId(state, id)?.certificate.notAfterMs;
+    if (endMs === undefined || endMs < nowMs || endMs > nowMs + seconds * 1000) return [];
+    const metadata = { issuer_id: id, not_after: isoTime(endMs), modified: 'false' };
+    return [{ type: 'pki/issuer-expiring', path: `issuer/${id}`, metadata }];
+  });
+}

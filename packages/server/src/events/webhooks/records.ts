@@ -1,0 +1,24 @@
+import { emptyValue, type ReadableState } from '@lockstep/contract/state';
+import { type Progress, progress, type Webhook, webhook, webhookNames } from './facts.ts';
+
+type PointState = Pick<ReadableState, 'get'>;
+
+// These keys share a mount with those of kept-events.ts.
+export const namesKey = 'webhooks';
+export const webhookKey = (name: string): string => `webhook/${name}`;
+/** Every fact about a webhook writes this key, so its version shows any change. */
+export const progressKey = (name: string): string => `progress/${name}`;
+
+export function readNames(state: PointState): readonly string[] {
+  return webhookNames.decode(state.get(namesKey) ?? emptyValue).names;
+}
+
+export function readWebhook(state: PointState, name: string): Webhook | undefined {
+  const stored = state.get(webhookKey(name));
+  return stored === undefined ? undefined : webhook.decode(stored);
+}
+
+/** All zeros for a webhook that doesn't exist. */
+export function readProgress(state: PointState, name: string): Progress {
+  return progress.decode(state.get(progressKey(name)) ?? emptyValue);
+}
