@@ -11,7 +11,6 @@ import type { NodeConfig } from './config.ts';
 import { sealInForce } from '../apply/control-entry.ts';
 import { DataDirectory } from './data-directory.ts';
 import { freeBytesOf, openNodeDisk } from '../disk/node-disk.ts';
-import type { DoorRequest } from '../doors/door.ts';
 import { openEvents } from '../events/open-events.ts';
 import { Host } from '../request/host.ts';
 import { stateSyncMs } from '../limits.ts';
@@ -264,8 +263,6 @@ async function openDoors(parts: DoorParts): Promise<OpenNode> {
   const offload = new Offload();
   opened.defer(() => offload.close());
   const { audit, auditRoutes, tellHeads } = await openAudit(parts);
-  const logFault = (error: unknown, request: Pick<DoorRequest, 'requestId'>): void =>
-    log.error('request-fault', { request: request.requestId, ...faultFields(error) });
   const kept = new KeptThings((error) => log.error('close-failed', faultFields(error)));
   opened.defer(() => kept.close());
   const host = new Host({
@@ -281,7 +278,7 @@ async function openDoors(parts: DoorParts): Promise<OpenNode> {
     plugins: config,
     random: pooledRandom(),
     members: { ...config, founderAuthority: founderAuthorityOf(config) },
-    logFault,
+    logFault: (error, request) => log.error('request-fault', { request: request.requestId, ...faultFields(error) }),
   });
   parts.autopilot.connect(host);
   tellHeads(host);
