@@ -45,9 +45,9 @@ test('the page’s configuration is one', () => {
   expect(start).toMatchObject({ kind: 'kept', config: { advertised: { peer: 'node-1.example.com:8201' } } });
 });
 
-test('every command of docs/membership.md does what the page says', { timeout: withinMs }, async () => {
+test('every command of docs/membership.md and docs/upgrade.md works', { timeout: withinMs }, async () => {
   const first = named('node-1');
-  let script = commandsOf(page)
+  let script = commandsOf(page + readFileSync(join(root, 'docs', 'upgrade.md'), 'utf8'))
     .replaceAll('/etc/lockstep/node.json', first.configFile)
     .replaceAll('/var/lib/lockstep', join(first.folder, 'data'));
   for (const { name, address } of cluster.nodes)

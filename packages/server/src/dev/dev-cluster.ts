@@ -52,6 +52,8 @@ export class DevCluster {
     options: {
       readonly report: (line: string) => void;
       readonly nodeArguments?: readonly string[];
+      /** The `main.ts` of another build to run. */
+      readonly program?: string;
       /** What a new cluster is initialized with. */
       readonly init?: { readonly [name: string]: unknown };
     },
@@ -62,7 +64,8 @@ export class DevCluster {
       throw error;
     });
     const cluster = new DevCluster(files, { ...options, release });
-    for (const node of cluster.nodes) node.process.start({ nodeArguments: cluster.nodeArguments });
+    for (const node of cluster.nodes)
+      node.process.start({ nodeArguments: cluster.nodeArguments, program: options.program });
     try {
       await cluster.#setUp();
     } catch (error) {

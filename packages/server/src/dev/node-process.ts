@@ -32,14 +32,15 @@ export class NodeProcess {
     this.#onExit = listener;
   }
 
-  start(options: { readonly nodeArguments?: readonly string[] } = {}): void {
+  /** `program` is the `main.ts` of another build to run. */
+  start(options: { readonly nodeArguments?: readonly string[]; readonly program?: string | undefined } = {}): void {
     const log = openSync(this.#logFile, 'a', 0o600);
     const child = spawn(
       process.execPath,
       [
         ...runtimeArguments,
         ...(options.nodeArguments ?? []),
-        program,
+        options.program ?? program,
         '--config',
         this.#configFile,
         '--stop-with-stdin',
