@@ -10,7 +10,7 @@ import {
 } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { memoise, type ReadableState } from '@lockstep/contract/state';
-import { unsupportedField } from '../roles/unsupported-field.ts';
+import { unsupportedField } from '@lockstep/contract/unsupported-field';
 import { pemLengthMax } from '../signed-token/limits.ts';
 import { algorithms, pemKeys } from '../signed-token/verify-signature.ts';
 import { type JwtConfig, type JwtFact, jwtConfig } from './facts.ts';

@@ -12,7 +12,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { tokenTermFields } from '@lockstep/contract/token-terms';
 import { oldTermFields } from '../roles/old-terms.ts';
 import { roleNameField } from '../roles/role-name.ts';
-import { unsupportedField } from '../roles/unsupported-field.ts';
+import { unsupportedField } from '@lockstep/contract/unsupported-field';
 import { nameLengthMax, roleListMax } from './limits.ts';
 
 /** A leeway that is none, since 0 is the usual one. */

@@ -9,7 +9,7 @@ import {
   textField,
 } from '@lockstep/contract/fields';
 import { tokenTermFields } from '@lockstep/contract/token-terms';
-import { unsupportedField } from '../roles/unsupported-field.ts';
+import { unsupportedField } from '@lockstep/contract/unsupported-field';
 import { pageSizeMax, pemLengthMax, serversMax, textMax } from './limits.ts';
 
 const text = (description: string, max: number = textMax): FieldSpec<string | undefined> =>

@@ -1,5 +1,5 @@
-import { fieldError } from '@lockstep/contract/errors';
-import type { FieldSpec } from '@lockstep/contract/fields';
+import { fieldError } from './errors.ts';
+import type { FieldSpec } from './fields.ts';
 
 /** For what Vault has and this doesn't: taken at the value that changes nothing, so that nobody thinks it was done at another. */
 export function unsupportedField(what: string, idle: unknown): FieldSpec<undefined> {
