@@ -131,7 +131,8 @@ class Session {
       release: async () => {
         this.#kept.delete(renewNow);
         cancel();
-        if (lease !== undefined) await this.request('write', 'sys/leases/revoke', { data: { lease_id: lease } });
+        if (lease !== undefined)
+          await this.request('write', 'sys/leases/revoke', { data: { lease_id: lease, sync: false } });
       },
     };
   }

@@ -73,7 +73,7 @@ function revoke(connect: Connect): Command {
       if (options.force === true && options.prefix !== true)
         throw localFailure('--force is for --prefix: it forgets all leases below a path');
       const { api, format, terminal } = connect(self);
-      const sync = options.sync === true ? { sync: true } : {};
+      const sync = { sync: options.sync === true };
       const kind = options.force === true ? 'force' : 'prefix';
       const answer =
         options.prefix === true

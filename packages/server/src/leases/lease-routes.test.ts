@@ -59,3 +59,11 @@ test('scripts that tidy leases, as they do with Vault, go on: there is nothing t
   const tidied = await node.call('POST', 'sys/leases/tidy', { body: {} });
   expect([tidied.status, tidied.body['warnings']]).toEqual([202, [expect.stringContaining('nothing to tidy')]]);
 });
+
+test('revoking a prefix waits for the database by default, as in Vault', async () => {
+  await node.call('POST', 'database/roles/waited', { body: { db_name: 'outside', creation_statements: 'any' } });
+  for (let count = 0; count < 3; count++) await node.call('GET', 'database/creds/waited');
+  expect(outside.accounts.size).toBe(3);
+  const { status } = await node.call('POST', 'sys/leases/revoke-prefix/database/creds/waited');
+  expect([status, outside.accounts.size]).toEqual([204, 0]);
+}, 60_000);

@@ -21,7 +21,7 @@ import { revokeLease, revokePrefix } from './revoke-leases.ts';
 const id = textField({ description: 'The lease', default: '' });
 const urlId = textField({ description: 'The lease, in the path', default: '' });
 const increment = durationField({ description: 'The time to live asked for', default: 0 });
-const sync = booleanField({ description: 'Answer only once it is taken back', default: false });
+const sync = booleanField({ description: 'Answer only once it is taken back', default: true });
 const prefix = textField({ description: 'The path that gave the leases out, or the beginning of it', default: '' });
 const route = routesOf<LeaseFact>();
 

@@ -48,14 +48,22 @@ export async function revokePrefix(
   const prefix = of.prefix.endsWith('/') ? of.prefix : `${of.prefix}/`;
   if (prefix === '/') throw new LockstepError('invalid-input', 'prefix must be specified');
   await revokeTokensBelow(host, prefix, of.call);
-  const state = host.state(host.mounts.lease);
-  for (let after = ''; ; ) {
-    const ids = await leaseIds(state, { prefix, after, limit: leasesAtOnceMax });
-    const last = ids.at(-1);
-    if (last === undefined) return {};
+  // End all leases first: one database that is down must not leave the later ones alive.
+  for await (const ids of leasePages(host, prefix, of.call))
     await record(host, [{ type: of.isForced ? 'leasesEnded' : 'leasesEnding', ids }]);
-    if (of.isSync && !of.isForced) for (const id of ids) await revokeLease(host, { ...of, id });
-    of.call.signal.throwIfAborted();
+  if (!of.isSync || of.isForced) return {};
+  for await (const ids of leasePages(host, prefix, of.call))
+    for (const id of ids) await revokeLease(host, { ...of, id });
+  return {};
+}
+
+async function* leasePages(host: Host, prefix: string, call: LeaseCall): AsyncGenerator<readonly string[]> {
+  for (let after = ''; ; ) {
+    const ids = await leaseIds(host.state(host.mounts.lease), { prefix, after, limit: leasesAtOnceMax });
+    const last = ids.at(-1);
+    if (last === undefined) return;
+    yield ids;
+    call.signal.throwIfAborted();
     after = last;
   }
 }

@@ -169,7 +169,7 @@ class Round {
 
 async function revokeAll(node: DevNode): Promise<void> {
   await until('every lease is being taken back', async () => {
-    const answer = await cluster.call(node, 'POST', 'sys/leases/revoke-prefix/database/creds', {});
+    const answer = await cluster.call(node, 'POST', 'sys/leases/revoke-prefix/database/creds', { sync: false });
     return answer.status === 204;
   });
   await until('no lease is left', async () => {
