@@ -60,6 +60,14 @@ path "cubbyhole/*" {
   capabilities = ["create", "read", "update", "delete", "list"]
 }
 
+# Allow a token to hash values
+path "sys/tools/hash" {
+  capabilities = ["update"]
+}
+path "sys/tools/hash/*" {
+  capabilities = ["update"]
+}
+
 # Allow a token to wrap values, and to look up and unwrap what it was given
 path "sys/wrapping/wrap" {
   capabilities = ["update"]

@@ -2,13 +2,15 @@
 import { type Call, defineEngine, type Engine, type Route, routesOf } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
+import type { JsonObject } from '@lockstep/contract/json';
 import { policyName } from '@lockstep/contract/policy-name';
+import { unsupportedField } from '@lockstep/contract/unsupported-field';
 import { apply } from './apply.ts';
 import { defaultPolicyName, defaultPolicyText, rootPolicyName } from './built-in.ts';
 import { deletePolicy } from './delete-policy.ts';
 import { type PolicyFact, policyFacts } from './facts.ts';
 import { policyKey } from './keys.ts';
-import { policyBytesMax } from './limits.ts';
+import { detailedLengthMax, policyBytesMax } from './limits.ts';
 import { listPolicies } from './list-policies.ts';
 import { passwordRoutes } from './passwords/routes.ts';
 import { writePolicy } from './write-policy.ts';
@@ -16,15 +18,24 @@ import { writePolicy } from './write-policy.ts';
 const name = textField({ description: 'Name of the policy', required: true });
 const policyText = textField({ description: 'The rules, in HCL or JSON', default: '', max: policyBytesMax });
 const olderText = textField({ description: 'Deprecated: use policy', default: '', max: policyBytesMax });
+const prefix = textField({ description: 'List only the policies in this folder', default: '' });
+/** OpenBao has these. Ignoring them would keep a temporary policy forever, or overwrite a concurrent change. */
+const refused = {
+  ttl: unsupportedField('policies do not expire', 0),
+  expiration: unsupportedField('policies do not expire', ''),
+  cas: unsupportedField('policies have no versions', ''),
+  cas_required: unsupportedField('policies have no versions', false),
+  allow_slashes_in_identity_templates: unsupportedField('a name must not widen a rule', false),
+  allow_wildcards_in_identity_templates: unsupportedField('a name must not widen a rule', false),
+};
 const route = routesOf<PolicyFact>();
 
-/** The text of a policy; throws `not-found` with no message where there is none. `root` has no text. */
-function textOf(call: Call, checked: string): string {
+/** The text of a policy, or undefined where there is none. `root` has no text. */
+function textOf(call: Call, checked: string): string | undefined {
   if (checked === rootPolicyName) return '';
   const stored = call.state.get(policyKey(checked));
   if (stored !== undefined) return Buffer.from(stored).toString('utf8');
-  if (checked === defaultPolicyName) return defaultPolicyText;
-  throw new LockstepError('not-found', '');
+  return checked === defaultPolicyName ? defaultPolicyText : undefined;
 }
 
 /** The same under Vault's path and its older one, where the text is called `rules`. */
@@ -37,14 +48,16 @@ function policyRoutes(path: string, textIs: 'policy' | 'rules'): readonly Route<
       fields: { name },
       handle: (call, fields) => {
         const checked = policyName('name', fields.name);
-        return { reply: { data: { name: checked, [textIs]: textOf(call, checked) } } };
+        const text = textOf(call, checked);
+        if (text === undefined) throw new LockstepError('not-found', '');
+        return { reply: { data: { name: checked, [textIs]: text } } };
       },
     }),
     route({
       operation: 'write',
       path,
       summary: 'Create or replace a policy',
-      fields: { name, policy: policyText, rules: olderText },
+      fields: { name, policy: policyText, rules: olderText, ...refused },
       handle: (call, fields) => {
         if (fields.policy !== '' || fields.rules === '')
           return writePolicy(call, { name: fields.name, text: fields.policy });
@@ -53,7 +66,35 @@ function policyRoutes(path: string, textIs: 'policy' | 'rules'): readonly Route<
       },
     }),
     route({ operation: 'delete', path, summary: 'Delete a policy', fields: { name }, handle: deletePolicy }),
+    route({
+      operation: 'list',
+      path,
+      summary: 'List the policies in a folder',
+      fields: { name: prefix },
+      handle: async (call, fields) => ({ reply: { data: { keys: await namesIn(call, fields.name) } } }),
+    }),
   ];
+}
+
+async function namesIn(call: Call, folder: string): Promise<readonly string[]> {
+  // Not lower-cased: `TEAM` must not get around a rule that denies listing `team`.
+  return (await listPolicies(call)).filter((one) => folder === '' || one.startsWith(`${folder}/`));
+}
+
+function detailed(call: Call, keys: readonly string[]): JsonObject {
+  let length = 0;
+  const entries = keys.flatMap((one) => {
+    const policy = textOf(call, one);
+    if (policy === undefined) return [];
+    length += policy.length;
+    if (length > detailedLengthMax)
+      throw new LockstepError(
+        'too-large',
+        'these policies do not fit in one reply; list a folder, or read them one by one',
+      );
+    return [[one, { name: one, policy }] as const];
+  });
+  return { keys: entries.map(([one]) => one), key_info: Object.fromEntries(entries) };
 }
 
 const routes: readonly Route<PolicyFact>[] = [
@@ -78,6 +119,13 @@ const routes: readonly Route<PolicyFact>[] = [
     }),
   ),
   ...policyRoutes('policy/:name*', 'rules'),
+  route({
+    operation: 'list',
+    path: 'policies/detailed/acl/:name*',
+    summary: 'List the policies with their texts',
+    fields: { name: prefix },
+    handle: async (call, fields) => ({ reply: { data: detailed(call, await namesIn(call, fields.name)) } }),
+  }),
   ...passwordRoutes,
 ];
 

@@ -12,3 +12,5 @@ export const policiesMax = 10_000;
 export const listPageKeys = 1000;
 /** Characters of the caller's own text that an error repeats: enough to find the place, too few to flood a log. */
 export const quotedLengthMax = 40;
+/** Characters of all policy texts in one detailed list: bounds the reply, which is built in memory. */
+export const detailedLengthMax: number = 8 * 1024 * 1024;
