@@ -34,6 +34,8 @@ export interface TryEngineOptions {
   /** Deterministic randomness for a test that needs it. */
   readonly random: (size: number) => Buffer;
   readonly startMs?: number;
+  /** The newest unless given. */
+  readonly factVersion?: number;
   /** 768 hours, as a mount's default, unless given. */
   readonly maxLeaseTtlSeconds?: number;
   /** Where the requests come from; 127.0.0.1 without a certificate unless given. */
@@ -265,7 +267,7 @@ class Trial {
       cluster: this.#options.cluster ?? trialCluster,
       caller: caller ?? trialCaller,
       presentedToken,
-      factVersion: newestFactVersion,
+      factVersion: this.#options.factVersion ?? newestFactVersion,
       supersedes: undefined,
       from: from ?? { address: '127.0.0.1', certificate: undefined },
       body: undefined,

@@ -1,10 +1,12 @@
 import type { AppliedAt } from '@lockstep/contract/engine';
 import { emptyValue, type WritableState } from '@lockstep/contract/state';
+import { tokenMountRecord } from './built-in-mounts.ts';
 import {
   autopilotSettings,
   clusterAuthority,
   memberIntent,
   type MountRecord,
+  mountTuned,
   type Quota,
   quotaSettings,
   shareBackup,
@@ -25,6 +27,7 @@ import {
   quotaSettingsKey,
   quotasKey,
   shareBackupKey,
+  tokenSettingsKey,
 } from './keys.ts';
 import { readMountTable } from './mount-table.ts';
 import { changedPlugins, readPlugins, storedPlugins } from './plugin-catalog.ts';
@@ -45,7 +48,7 @@ export function apply(state: WritableState, fact: SystemFact, at: Pick<AppliedAt
     case 'mountClosed':
       return change(state, fact.id, (mount) => ({ ...mount, isClosing: true }));
     case 'mountTuned':
-      return change(state, fact.id, (mount) => tuned(mount, fact));
+      return tune(state, fact);
     case 'mountMoved':
       return move(state, fact);
     case 'mountSettled':
@@ -118,9 +121,9 @@ function useInvite(
   state.put(intentKey(node), memberIntent.encode({ node, isVoter: invite.isVoter, isGone: false }));
 }
 
-function tuned(mount: MountRecord, to: TunedMount): MountRecord {
-  const { id: _id, ...settings } = to;
-  return { ...mount, ...settings };
+function tune(state: WritableState, to: TunedMount): undefined {
+  if (to.id === tokenMountRecord.id) state.put(tokenSettingsKey, mountTuned.encode(to));
+  else change(state, to.id, (mount) => ({ ...mount, ...to }));
 }
 
 function disable(state: WritableState, id: string): undefined {

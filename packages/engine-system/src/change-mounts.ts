@@ -2,8 +2,9 @@ import { type Call, type Decision, type Engine, type EngineClass, unchanged } fr
 import { LockstepError } from '@lockstep/contract/errors';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
 import type { JsonObject } from '@lockstep/contract/json';
-import { type MountRecord, plainMount, type SystemFact } from './facts.ts';
-import { mountsKey } from './keys.ts';
+import { readTokenMount, tokenMountRecord } from './built-in-mounts.ts';
+import { type MountRecord, plainMount, type StatedSettings, type SystemFact } from './facts.ts';
+import { mountsKey, tokenSettingsKey } from './keys.ts';
 import { newMountOptions, tunedOptions } from './kv-version.ts';
 import { mountsMax } from './limits.ts';
 import { parseMountConfig, requireFit, requireTtlOrder } from './mount-config.ts';
@@ -16,6 +17,8 @@ export interface EnableValues {
   /** Below `auth/` for logins, without saying so. */
   readonly path: string;
   readonly type: string;
+  readonly isLocal?: boolean;
+  readonly isSealWrapped?: boolean;
   readonly description: string;
   readonly config: JsonObject;
   readonly options: { readonly [key: string]: string };
@@ -36,6 +39,8 @@ export function enableMount(call: Call, values: EnableValues, offered: readonly 
   requireFreePath(table, path);
   if (table.all.length >= mountsMax) throw new LockstepError('invalid-input', `there are at most ${mountsMax} mounts`);
   const config = parseMountConfig(values.config);
+  const { isLocal = false, isSealWrapped = false } = values;
+  if (isLocal || isSealWrapped) requireFactVersion(call, 3, isLocal ? 'local' : 'seal_wrap');
   const accessorHead = values.class === 'auth' ? `auth_${kind}` : kind;
   const mount: MountRecord = {
     id: call.random(12).toString('hex'),
@@ -51,6 +56,9 @@ export function enableMount(call: Call, values: EnableValues, offered: readonly 
     createdMs: call.now,
     isListed: config.isListed ?? false,
     ...plainMount,
+    isLocal,
+    isSealWrapped,
+    ...statedSettings(call, { ...plainMount, ...config.stated }),
     tokenKind: config.tokenKind ?? '',
     ...config.lockout,
   };
@@ -121,7 +129,9 @@ export interface TuneValues {
 
 /** Changes a mount's settings; what isn't given stays. */
 export function tuneMount(call: Call, values: TuneValues): Decision<SystemFact> {
-  const mount = requireMount(call, values);
+  const isToken = values.class === 'auth' && `auth/${values.path}/` === tokenMountRecord.path;
+  if (isToken) requireFactVersion(call, 3, 'tuning auth/token');
+  const mount = isToken ? readTokenMount(call.state) : requireMount(call, values);
   const config = parseMountConfig(values.config);
   const fact: SystemFact & { readonly type: 'mountTuned' } = {
     type: 'mountTuned',
@@ -132,12 +142,19 @@ export function tuneMount(call: Call, values: TuneValues): Decision<SystemFact> 
     maxLeaseTtlSeconds: config.maxLeaseTtlSeconds ?? mount.maxLeaseTtlSeconds,
     isListed: config.isListed ?? mount.isListed,
     tokenKind: config.tokenKind ?? mount.tokenKind,
+    ...statedSettings(call, { ...mount, ...config.stated }),
     ...settingsOf(mount),
     ...config.lockout,
   };
   requireTtlOrder(fact);
   requireFit(mount, config);
-  return { facts: [fact], expects: [unchanged(call.state, mountsKey)], reply: {} };
+  return { facts: [fact], expects: [unchanged(call.state, isToken ? tokenSettingsKey : mountsKey)], reply: {} };
+}
+
+/** Nodes of the version before would drop these fields, and their state would then differ. */
+function statedSettings(call: Call, { isHidden, requestHeaders, responseHeaders }: StatedSettings): StatedSettings {
+  if (requestHeaders.length + responseHeaders.length > 0) requireFactVersion(call, 3, "a mount's list of headers");
+  return { isHidden: isHidden && call.factVersion >= 3, requestHeaders, responseHeaders };
 }
 
 /** Terraform takes these words, with 400, for "not there". */

@@ -11,9 +11,10 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
 import { apply } from './apply.ts';
 import { autopilotRoutes } from './autopilot-routes.ts';
+import { builtInMounts } from './built-in-mounts.ts';
 import type { MountGone, OfferedEngine } from './change-mounts.ts';
 import { type MountRecord, type SystemFact, systemFacts } from './facts.ts';
-import { mountReply, mountsReply, tokenMountRecord } from './mount-replies.ts';
+import { mountReply, mountsReply } from './mount-replies.ts';
 import { mountRoutes } from './mount-routes.ts';
 import { quotaRoutes } from './quotas/routes.ts';
 import { shareBackupRoutes } from './share-backup.ts';
@@ -45,7 +46,9 @@ const forClients: readonly Route<SystemFact>[] = [
     fields: { path: textField({ description: 'A path in the mount', required: true }) },
     isPublic: true,
     handle: (call, fields) => {
-      const mount = mountRecordAt(call.state, fields.path);
+      const mount =
+        mountRecordAt(call.state, fields.path) ??
+        builtInMounts(call.state).find(({ path }) => `${fields.path}/`.startsWith(path));
       // Never 404: clients would take it for version 1.
       if (mount === undefined || call.caller?.mayUseBelow(mount.path) !== true)
         throw new LockstepError(
@@ -59,7 +62,7 @@ const forClients: readonly Route<SystemFact>[] = [
 
 /** Whoever may use anything in a mount may know that it is there; one that is listed, anybody. */
 function known(call: Call, of: EngineClass): readonly MountRecord[] {
-  return [tokenMountRecord, ...readMountTable(call.state).mounts].filter(
+  return [...builtInMounts(call.state), ...readMountTable(call.state).mounts].filter(
     (mount) => classOf(mount) === of && (mount.isListed || call.caller?.mayUseBelow(mount.path) === true),
   );
 }

@@ -18,7 +18,7 @@ export interface MountOption {
 }
 
 /** One mount: an engine at a path. */
-export interface MountRecord extends LockoutSettings {
+export interface MountRecord extends LockoutSettings, StatedSettings {
   /** Random, never used again. */
   readonly id: string;
   readonly kind: string;
@@ -44,6 +44,18 @@ export interface MountRecord extends LockoutSettings {
   readonly migration: string;
   /** What it gave out under its former path is being taken back. */
   readonly isMoving: boolean;
+  /** Always holds, since nothing is replicated to another cluster. Stored so that clients read back what they wrote. */
+  readonly isLocal: boolean;
+  /** Only stored, as in OpenBao and Vault's community edition. */
+  readonly isSealWrapped: boolean;
+}
+
+/** Stored so that clients read back what they wrote. Built-in engines use their protocols' headers without these lists. */
+export interface StatedSettings {
+  /** `listing_visibility` was set to `hidden`, which is also the default. */
+  readonly isHidden: boolean;
+  readonly requestHeaders: readonly string[];
+  readonly responseHeaders: readonly string[];
 }
 
 /** When a mount for logins locks somebody out; 0 is Vault's default. */
@@ -56,19 +68,26 @@ export interface LockoutSettings {
 
 /** What a `MountRecord` says where nothing was said. */
 export const plainMount: LockoutSettings &
-  Pick<MountRecord, 'isClosing' | 'tokenKind' | 'movedFrom' | 'migration' | 'isMoving'> = {
-  isClosing: false,
-  tokenKind: '',
-  lockoutThreshold: 0,
-  lockoutSeconds: 0,
-  lockoutResetSeconds: 0,
-  isLockoutOff: false,
-  movedFrom: '',
-  migration: '',
-  isMoving: false,
-};
+  StatedSettings &
+  Pick<MountRecord, 'isClosing' | 'tokenKind' | 'movedFrom' | 'migration' | 'isMoving' | 'isLocal' | 'isSealWrapped'> =
+  {
+    isClosing: false,
+    tokenKind: '',
+    lockoutThreshold: 0,
+    lockoutSeconds: 0,
+    lockoutResetSeconds: 0,
+    isLockoutOff: false,
+    movedFrom: '',
+    migration: '',
+    isMoving: false,
+    isLocal: false,
+    isSealWrapped: false,
+    isHidden: false,
+    requestHeaders: [],
+    responseHeaders: [],
+  };
 
-export interface TunedMount extends LockoutSettings {
+export interface TunedMount extends LockoutSettings, StatedSettings {
   readonly id: string;
   readonly description: string;
   readonly options: readonly MountOption[];
@@ -253,10 +272,15 @@ export const mountShape: { readonly [K in keyof MountRecord]: Field<MountRecord[
   movedFrom: text(19),
   migration: text(20),
   isMoving: bool(21),
+  isLocal: bool(22),
+  isSealWrapped: bool(23),
+  isHidden: bool(24),
+  requestHeaders: repeatedText(25),
+  responseHeaders: repeatedText(26),
 };
 const mountEnabled: MessageCodec<MountRecord> = message(mountShape);
 const mountDisabled = message({ id: text(1) });
-const mountTuned: MessageCodec<TunedMount> = message({
+export const mountTuned: MessageCodec<TunedMount> = message({
   id: text(1),
   description: text(2),
   options: repeatedEmbed(3, option),
@@ -268,6 +292,9 @@ const mountTuned: MessageCodec<TunedMount> = message({
   lockoutSeconds: uint(9),
   lockoutResetSeconds: uint(10),
   isLockoutOff: bool(11),
+  isHidden: bool(12),
+  requestHeaders: repeatedText(13),
+  responseHeaders: repeatedText(14),
 });
 
 export const clusterAuthority: MessageCodec<ClusterAuthority> = message({ certificate: bytes(1), pkcs8: bytes(2) });

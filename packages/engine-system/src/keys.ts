@@ -1,5 +1,7 @@
 /** The whole mount table, in one value: a request's mount is found in a table that is parsed once for each change. */
 export const mountsKey = 'mounts';
+/** The settings of `auth/token`, once it was tuned. */
+export const tokenSettingsKey = 'token-settings';
 /** A counter: the fact version in force. */
 export const factVersionKey = 'fact-version';
 /** The versions of Lockstep that have led, in one value. */

@@ -38,3 +38,6 @@ export const pluginSettingsMax = 64;
 export const pluginSettingLengthMax = 4_096;
 /** Versions that led, of which `sys/version-history` tells: the newest ones. */
 export const versionsRememberedMax = 200;
+/** Names in each of a mount's two header lists, and characters of one name: all mounts share one stored value. */
+export const mountHeadersMax = 16;
+export const mountHeaderLengthMax = 64;

@@ -1,8 +1,9 @@
 import { parseDuration } from '@lockstep/contract/duration';
 import { LockstepError } from '@lockstep/contract/errors';
+import { type FieldSpec, listField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import type { LockoutSettings, MountRecord } from './facts.ts';
-import { defaultTtlSeconds } from './limits.ts';
+import type { LockoutSettings, MountRecord, StatedSettings } from './facts.ts';
+import { defaultTtlSeconds, mountHeaderLengthMax, mountHeadersMax } from './limits.ts';
 import { lockoutKinds, parseLockout } from './mount-lockout.ts';
 
 export interface MountConfig {
@@ -12,28 +13,41 @@ export interface MountConfig {
   readonly tokenKind: string | undefined;
   /** What of it was given. */
   readonly lockout: Partial<LockoutSettings>;
+  readonly stated: Partial<StatedSettings>;
 }
+
+export const headersField: FieldSpec<readonly string[] | undefined> = listField({
+  description: "Only stored: built-in engines always use their protocols' headers",
+  max: mountHeadersMax,
+  elementMax: mountHeaderLengthMax,
+});
+
+const known: readonly string[] = [
+  'default_lease_ttl',
+  'max_lease_ttl',
+  'listing_visibility',
+  'token_type',
+  'user_lockout_config',
+  'passthrough_request_headers',
+  'allowed_response_headers',
+];
 
 const tokenKinds: readonly string[] = ['default-service', 'default-batch', 'service', 'batch'];
 
 /** Settings that Vault has and that change nothing here when they are at their default. */
 const ignoredAtDefault: { readonly [name: string]: readonly unknown[] } = {
   force_no_cache: [false],
+  external_entropy_access: [false],
   plugin_version: [''],
+  plugin_name: [''],
 };
 
 /** Reads a mount's `config`, or the fields of `tune`. What isn't offered is refused by name, never ignored. */
 export function parseMountConfig(raw: JsonObject): MountConfig {
   for (const [name, value] of Object.entries(raw)) {
-    if (
-      ['default_lease_ttl', 'max_lease_ttl', 'listing_visibility', 'token_type', 'user_lockout_config'].includes(
-        name,
-      ) ||
-      value === null ||
-      value === undefined
-    )
-      continue;
-    const isDefault = ignoredAtDefault[name]?.includes(value) === true || (Array.isArray(value) && value.length === 0);
+    if (known.includes(name) || value === null || value === undefined) continue;
+    const isDefault =
+      ignoredAtDefault[name]?.includes(value) === true || (Array.isArray(value) && value.every((one) => one === ''));
     if (!isDefault) throw new LockstepError('invalid-input', `${name} is not offered for mounts`);
   }
   const ttl = (name: string): number | undefined => {
@@ -48,6 +62,20 @@ export function parseMountConfig(raw: JsonObject): MountConfig {
     isListed: visibility(raw['listing_visibility']),
     tokenKind: tokenKind(raw['token_type']),
     lockout: parseLockout(raw['user_lockout_config']),
+    stated: parseStated(raw),
+  };
+}
+
+function parseStated(raw: JsonObject): Partial<StatedSettings> {
+  const headers = (name: string): readonly string[] | undefined =>
+    raw[name] === undefined || raw[name] === null ? undefined : headersField.parse(name, raw[name]);
+  const requestHeaders = headers('passthrough_request_headers');
+  const responseHeaders = headers('allowed_response_headers');
+  const listing = raw['listing_visibility'];
+  return {
+    ...(typeof listing === 'string' ? { isHidden: listing === 'hidden' } : {}),
+    ...(requestHeaders === undefined ? {} : { requestHeaders }),
+    ...(responseHeaders === undefined ? {} : { responseHeaders }),
   };
 }
 
@@ -56,6 +84,8 @@ export function requireFit(mount: Pick<MountRecord, 'kind' | 'path'>, config: Mo
   const isAuth = mount.path.startsWith('auth/');
   if (config.tokenKind !== undefined && !isAuth)
     throw new LockstepError('invalid-input', "'token_type' can only be modified on auth mounts");
+  if (mount.kind === 'token' && (config.tokenKind ?? 'default-service') !== 'default-service')
+    throw new LockstepError('invalid-input', "'token_type' cannot be set for the token auth mount");
   if (Object.keys(config.lockout).length > 0 && (!isAuth || !lockoutKinds.includes(mount.kind)))
     throw new LockstepError(
       'invalid-input',

@@ -1,5 +1,5 @@
 import type { JsonObject } from '@lockstep/contract/json';
-import { type MountRecord, plainMount } from './facts.ts';
+import type { MountRecord } from './facts.ts';
 import { defaultTtlSeconds } from './limits.ts';
 import { lockoutReply } from './mount-lockout.ts';
 import { classOf } from './mount-table.ts';
@@ -16,7 +16,7 @@ export function mountReply(mount: MountRecord): JsonObject {
       default_lease_ttl: mount.defaultLeaseTtlSeconds,
       max_lease_ttl: mount.maxLeaseTtlSeconds,
       force_no_cache: false,
-      ...(mount.isListed ? { listing_visibility: 'unauth' } : {}),
+      ...optionalSettings(mount),
       ...(classOf(mount) === 'auth' ? { token_type: mount.tokenKind || 'default-service' } : {}),
       ...(lockout === undefined ? {} : { user_lockout_config: lockout }),
     },
@@ -24,68 +24,16 @@ export function mountReply(mount: MountRecord): JsonObject {
       mount.options.length === 0 && mount.kind !== 'kv'
         ? null
         : Object.fromEntries(mount.options.map(({ key, value }) => [key, value])),
-    local: false,
-    seal_wrap: false,
+    local: mount.isLocal,
+    seal_wrap: mount.isSealWrapped,
     external_entropy_access: false,
     plugin_version: '',
     running_plugin_version: '',
     running_sha256: '',
-    deprecation_status: '',
+    deprecation_status: 'supported',
     ...(mount.isClosing ? { closing: true } : {}),
   };
 }
-
-const builtIn = {
-  id: '',
-  namespace: 'root',
-  options: [],
-  defaultLeaseTtlSeconds: 0,
-  maxLeaseTtlSeconds: 0,
-  createdMs: 0,
-  isListed: false,
-  ...plainMount,
-} as const;
-
-const cubbyholeRecord: MountRecord = {
-  ...builtIn,
-  kind: 'cubbyhole',
-  path: 'cubbyhole/',
-  description: 'per-token private secret storage',
-  accessor: 'cubbyhole_00000000',
-  uuid: '00000000-0000-4000-8000-000000000003',
-};
-const identityRecord: MountRecord = {
-  ...builtIn,
-  kind: 'identity',
-  path: 'identity/',
-  description: 'identity store',
-  accessor: 'identity_00000000',
-  uuid: '00000000-0000-4000-8000-000000000004',
-};
-const systemMountRecord: MountRecord = {
-  ...builtIn,
-  kind: 'system',
-  path: 'sys/',
-  description: 'system endpoints used for control, policy and debugging',
-  accessor: 'system_00000000',
-  uuid: '00000000-0000-4000-8000-000000000001',
-};
-export const tokenMountRecord: MountRecord = {
-  ...builtIn,
-  kind: 'token',
-  path: 'auth/token/',
-  description: 'token based credentials',
-  accessor: 'auth_token_00000000',
-  uuid: '00000000-0000-4000-8000-000000000002',
-};
-
-/** What is always there, and listed, as Vault does. */
-export const builtInMounts: readonly MountRecord[] = [
-  cubbyholeRecord,
-  identityRecord,
-  systemMountRecord,
-  tokenMountRecord,
-];
 
 /** The settings in force, which `tune` reads. */
 export function tuneReply(mount: MountRecord): JsonObject {
@@ -95,10 +43,18 @@ export function tuneReply(mount: MountRecord): JsonObject {
     max_lease_ttl: mount.maxLeaseTtlSeconds || defaultTtlSeconds,
     description: mount.description,
     force_no_cache: false,
-    ...(mount.isListed ? { listing_visibility: 'unauth' } : {}),
+    ...optionalSettings(mount),
     ...(classOf(mount) === 'auth' ? { token_type: mount.tokenKind || 'default-service' } : {}),
     ...lockoutReply(mount),
     ...(mount.options.length === 0 ? {} : { options }),
+  };
+}
+
+function optionalSettings({ isListed, isHidden, requestHeaders, responseHeaders }: MountRecord): JsonObject {
+  return {
+    ...(isListed || isHidden ? { listing_visibility: isListed ? 'unauth' : 'hidden' } : {}),
+    ...(requestHeaders.length === 0 ? {} : { passthrough_request_headers: requestHeaders }),
+    ...(responseHeaders.length === 0 ? {} : { allowed_response_headers: responseHeaders }),
   };
 }
 

@@ -1,6 +1,6 @@
 import { type Call, type Decision, type EngineClass, type Route, routesOf } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { booleanField, mapField, objectField, textField } from '@lockstep/contract/fields';
+import { booleanField, type FieldValues, listField, mapField, objectField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import {
   disableMount,
@@ -13,7 +13,9 @@ import {
 import type { MountRecord, SystemFact } from './facts.ts';
 import { descriptionLengthMax } from './limits.ts';
 import { moveRoutes } from './move-mount.ts';
-import { builtInMounts, mountReply, mountsReply, tuneReply } from './mount-replies.ts';
+import { builtInMounts } from './built-in-mounts.ts';
+import { headersField } from './mount-config.ts';
+import { mountReply, mountsReply, tuneReply } from './mount-replies.ts';
 import { classOf, readMountTable } from './mount-table.ts';
 import { tunePath } from './tune-path.ts';
 
@@ -36,9 +38,15 @@ const writeFields = {
   }),
   plugin_version: textField({ description: 'Not offered: engines are built in' }),
   description: textField({ description: 'For people to read', max: descriptionLengthMax }),
-  local: booleanField({ description: 'Not offered: every mount is replicated', default: false }),
-  seal_wrap: booleanField({ description: 'Not offered: every value is sealed', default: false }),
-  external_entropy_access: booleanField({ description: 'Not offered', default: false }),
+  local: booleanField({ description: 'Only stored: no mount is replicated to another cluster', default: false }),
+  seal_wrap: booleanField({ description: 'Only stored: every value is encrypted by the barrier', default: false }),
+  external_entropy_access: booleanField({ description: 'Not offered' }),
+  force_no_cache: booleanField({ description: 'Not offered: no read is ever stale' }),
+  plugin_name: textField({ description: 'The kind of engine, where type is "plugin"', default: '' }),
+  passthrough_request_headers: headersField,
+  allowed_response_headers: headersField,
+  audit_non_hmac_request_keys: listField({ description: 'Not offered: the audit hashes every string' }),
+  audit_non_hmac_response_keys: listField({ description: 'Not offered: the audit hashes every string' }),
 };
 
 /** `sys/mounts` for secrets, `sys/auth` for logins. */
@@ -58,7 +66,7 @@ function routesFor(of: EngineClass, offered: readonly OfferedEngine[], gone: Mou
       summary: `List the ${what}s that are mounted`,
       fields: {},
       handle: (call) => {
-        const mounted = [...builtInMounts, ...readMountTable(call.state).all];
+        const mounted = [...builtInMounts(call.state), ...readMountTable(call.state).all];
         return { reply: { data: mountsReply(mounted.filter((mount) => classOf(mount) === of)) } };
       },
     }),
@@ -87,7 +95,7 @@ function routesFor(of: EngineClass, offered: readonly OfferedEngine[], gone: Mou
       fields: { path },
       handle: (call, fields) => {
         const place = placeOf(of, fields.path);
-        requireOwn(place, 'disabled');
+        requireOwn(call, place, 'disabled');
         return disableMount(call, place, gone);
       },
     }),
@@ -114,61 +122,47 @@ function placeOf(of: EngineClass, at: string): Place {
 }
 
 function readMount(call: Call, place: Place): JsonObject {
-  const mount = builtInAt(place) ?? requireMount(call, place);
+  const mount = builtInAt(call, place) ?? requireMount(call, place);
   return place.isTune ? tuneReply(mount) : mountReply(mount);
 }
 
-function builtInAt(place: Place): MountRecord | undefined {
+function builtInAt(call: Call, place: Place): MountRecord | undefined {
   const path = `${place.class === 'auth' ? 'auth/' : ''}${place.path.replace(/\/+$/, '')}/`;
-  return builtInMounts.find((mount) => mount.path === path);
+  return builtInMounts(call.state).find((mount) => mount.path === path);
 }
 
-function requireOwn(place: Place, what: string): void {
-  const builtIn = builtInAt(place);
+function requireOwn(call: Call, place: Place, what: string): void {
+  const builtIn = builtInAt(call, place);
   if (builtIn !== undefined)
     throw new LockstepError('failed-precondition', `${builtIn.path.slice(0, -1)} cannot be ${what}`);
-}
-
-interface WriteFields {
-  readonly type: string;
-  readonly config: JsonObject;
-  readonly options: { readonly [key: string]: string };
-  readonly description: string | undefined;
-  readonly local: boolean;
-  readonly seal_wrap: boolean;
-  readonly external_entropy_access: boolean;
-  readonly default_lease_ttl: string | undefined;
-  readonly max_lease_ttl: string | undefined;
-  readonly listing_visibility: string | undefined;
-  readonly token_type: string | undefined;
-  readonly plugin_version: string | undefined;
-  readonly user_lockout_config: JsonObject | undefined;
 }
 
 function writeMount(
   call: Call,
   place: Place,
-  { fields, offered }: { readonly fields: WriteFields; readonly offered: readonly OfferedEngine[] },
+  { fields, offered }: { readonly fields: FieldValues<typeof writeFields>; readonly offered: readonly OfferedEngine[] },
 ): Decision<SystemFact> {
-  const { type, options, description, local, seal_wrap, external_entropy_access } = fields;
-  const wanted = Object.entries({ local, seal_wrap, external_entropy_access }).find(([, isWanted]) => isWanted);
-  if (wanted !== undefined) throw new LockstepError('invalid-input', `${wanted[0]} is not offered for mounts`);
-  const { default_lease_ttl, max_lease_ttl, listing_visibility, token_type, plugin_version } = fields;
-  const { user_lockout_config } = fields;
-  const given = {
-    default_lease_ttl,
-    max_lease_ttl,
-    listing_visibility,
-    token_type,
-    plugin_version,
-    user_lockout_config,
-  };
-  const config = { ...fields.config, ...definedOnly(given) };
+  const {
+    path: _path,
+    type,
+    plugin_name,
+    options,
+    description,
+    local,
+    seal_wrap,
+    config: nested,
+    ...settings
+  } = fields;
+  const config = { ...nested, ...definedOnly(settings) };
   if (place.isTune) {
-    requireOwn(place, 'tuned yet');
+    if (local || seal_wrap)
+      throw new LockstepError('invalid-input', 'local and seal_wrap can only be set when a mount is enabled');
+    if (place.class !== 'auth') requireOwn(call, place, 'tuned');
     return tuneMount(call, { ...place, description, config, options });
   }
-  return enableMount(call, { ...place, type, config, options, description: description ?? '' }, offered);
+  const named = type === 'plugin' ? plugin_name : type;
+  const mount = { ...place, config, options, description: description ?? '', isLocal: local, isSealWrapped: seal_wrap };
+  return enableMount(call, { ...mount, type: named === 'generic' ? 'kv' : named }, offered);
 }
 
 function definedOnly(values: { readonly [name: string]: JsonObject[string] | undefined }): JsonObject {

@@ -9,7 +9,7 @@ import { systemEngine } from './trial-system.fixture.ts';
 import { raiseFactVersion, readFactVersion } from './fact-version.ts';
 import { type MountRecord, plainMount, type SystemFact, systemFacts } from './facts.ts';
 import { descriptionLengthMax, mountPathLengthMax } from './limits.ts';
-import { tokenMountRecord } from './mount-replies.ts';
+import { tokenMountRecord } from './built-in-mounts.ts';
 import { mountAt, readMountTable } from './mount-table.ts';
 
 const system = (): TriedEngine => tryEngine(systemEngine, { random: randomBytes, mountPath: 'sys/' });
@@ -22,8 +22,10 @@ async function withMounts(...paths: readonly string[]): Promise<TriedEngine> {
 
 describe('refusals', () => {
   it.each<[Operation, string, { readonly [name: string]: unknown }, string, string]>([
-    ['write', 'mounts/a', { ...kv, local: true }, 'invalid-input', 'local is not offered for mounts'],
-    ['write', 'mounts/a', { ...kv, seal_wrap: 'true' }, 'invalid-input', 'seal_wrap is not offered for mounts'],
+    ['write', 'mounts/a', { ...kv, external_entropy_access: true }, 'invalid-input', 'is not offered for mounts'],
+    ['write', 'auth/token/tune', { audit_non_hmac_request_keys: 'id' }, 'invalid-input', 'is not offered for mounts'],
+    ['write', 'auth/token/tune', { seal_wrap: true }, 'invalid-input', 'can only be set when'],
+    ['write', 'auth/token/tune', { allowed_response_headers: 'a'.repeat(65) }, 'invalid-input', 'at most 64'],
     [
       'write',
       'mounts/a',
@@ -45,14 +47,8 @@ describe('refusals', () => {
     ['write', 'mounts/auth/token', kv, 'invalid-input', 'path is already in use at token/'],
     ['write', 'mounts/root', kv, 'invalid-input', 'path is already in use at root/'],
     ['write', 'mounts/none/tune', { max_lease_ttl: '1h' }, 'invalid-input', 'No secret engine mount at none/'],
-    ['write', 'mounts/sys/tune', { max_lease_ttl: '1h' }, 'failed-precondition', 'sys cannot be tuned yet'],
-    [
-      'write',
-      'mounts/auth/token/tune',
-      { max_lease_ttl: '1h' },
-      'failed-precondition',
-      'auth/token cannot be tuned yet',
-    ],
+    ['write', 'mounts/sys/tune', { max_lease_ttl: '1h' }, 'failed-precondition', 'sys cannot be tuned'],
+    ['write', 'mounts/auth/token/tune', { token_type: 'batch' }, 'invalid-input', "'token_type' cannot be set"],
     ['read', 'auth/userpass', {}, 'invalid-input', 'No auth engine at userpass/'],
     ['read', 'mounts/auth/userpass/tune', {}, 'invalid-input', 'No auth engine at userpass/'],
     [
@@ -283,5 +279,24 @@ describe('apply and lookup', () => {
       }),
       { numRuns: 50 },
     );
+  });
+});
+
+describe('before an upgrade to fact version 3 is finished', () => {
+  const older = (): TriedEngine => tryEngine(systemEngine, { random: randomBytes, mountPath: 'sys/', factVersion: 2 });
+
+  it.each([
+    ['mounts/a', { ...kv, local: true }],
+    ['mounts/a', { ...kv, seal_wrap: true }],
+    ['mounts/a', { ...kv, allowed_response_headers: 'Link' }],
+    ['auth/token/tune', { max_lease_ttl: '1h' }],
+  ])('%s %j is refused', async (path, body) => {
+    await expect(older().request('write', path, body)).rejects.toThrow('needs a finished upgrade');
+  });
+
+  it('listing_visibility=hidden is accepted and not stored', async () => {
+    const tried = older();
+    await tried.request('write', 'mounts/a', { ...kv, listing_visibility: 'hidden' });
+    expect((await tried.request('read', 'mounts/a/tune')).data).not.toHaveProperty('listing_visibility');
   });
 });

@@ -5,7 +5,7 @@ import { drawMountUuid } from './change-mounts.ts';
 import type { SystemFact } from './facts.ts';
 import { mountsKey } from './keys.ts';
 import { requireFreePath, requireMountPath } from './mount-path.ts';
-import { builtInMounts } from './mount-replies.ts';
+import { builtInMounts } from './built-in-mounts.ts';
 import { readMountTable } from './mount-table.ts';
 
 const route = routesOf<SystemFact>();
@@ -18,7 +18,7 @@ function moveMount(call: Call, asked: { readonly from: string; readonly to: stri
   if (asked.from === '' || asked.to === '')
     throw new LockstepError('invalid-input', "both 'from' and 'to' path must be specified as a string");
   const [from, to] = [requireMountPath(asked.from), requireMountPath(asked.to)];
-  const isBuiltIn = (path: string): boolean => builtInMounts.some((mount) => mount.path === path);
+  const isBuiltIn = (path: string): boolean => builtInMounts(call.state).some((mount) => mount.path === path);
   if (isBuiltIn(from)) throw new LockstepError('invalid-input', `cannot remount "${from}"`);
   const isLogin = from.startsWith('auth/');
   if (isLogin && !to.startsWith('auth/'))

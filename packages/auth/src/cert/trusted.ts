@@ -9,7 +9,7 @@ import {
   listField,
   textField,
 } from '@lockstep/contract/fields';
-import type { JsonObject } from '@lockstep/contract/json';
+import { type JsonObject, orNull } from '@lockstep/contract/json';
 import { changedTerms, restoredTerms, tokenTermFields } from '@lockstep/contract/token-terms';
 import { type Roles, rolesOf } from '../roles/find-role.ts';
 import { oldNamesUsed, oldTermFields, termsReplyWithOldNames, underNewNames } from '../roles/old-terms.ts';
@@ -147,17 +147,17 @@ export function trustedReply(role: TrustedCertificate): JsonObject {
   return {
     certificate: role.certificate,
     display_name: role.displayName === '' ? role.name : role.displayName,
-    allowed_names: role.allowedNames,
-    allowed_common_names: role.commonNames,
-    allowed_dns_sans: role.dnsSans,
-    allowed_email_sans: role.emailSans,
-    allowed_uri_sans: role.uriSans,
-    allowed_organizational_units: role.organizationalUnits,
-    required_extensions: role.requiredExtensions,
-    allowed_metadata_extensions: role.metadataExtensions,
+    allowed_names: orNull(role.allowedNames),
+    allowed_common_names: orNull(role.commonNames),
+    allowed_dns_sans: orNull(role.dnsSans),
+    allowed_email_sans: orNull(role.emailSans),
+    allowed_uri_sans: orNull(role.uriSans),
+    allowed_organizational_units: orNull(role.organizationalUnits),
+    required_extensions: orNull(role.requiredExtensions),
+    allowed_metadata_extensions: orNull(role.metadataExtensions),
     ocsp_enabled: role.asksOcsp,
     ocsp_ca_certificates: role.ocspAuthorities,
-    ocsp_servers_override: role.ocspServers,
+    ocsp_servers_override: orNull(role.ocspServers),
     ocsp_fail_open: role.opensOnFailure,
     ocsp_query_all_servers: role.asksAllServers,
     ...termsReplyWithOldNames(restoredTerms(role.terms), role.oldNames),

@@ -77,7 +77,7 @@ const listing: readonly Route<IdentityFact>[] = (['id', 'name'] as const).map((b
       const keys = await call.state.keys({ prefix: entityPrefix, limit: listedMax });
       const found = keys.map((key) => readEntity(call.state, key.slice(entityPrefix.length)));
       const entities = found.filter((entity) => entity !== undefined);
-      if (by === 'name') return { reply: { data: { keys: entities.map((entity) => entity.name) } } };
+      if (by === 'name') return { reply: { data: { keys: entities.map((entity) => entity.name).sort() } } };
       const info = entities.map((entity) => [entity.id, entityHead(call, entity)] as const);
       return { reply: { data: { keys: entities.map((entity) => entity.id), key_info: Object.fromEntries(info) } } };
     },

@@ -1,6 +1,7 @@
 import { type Call, type Decision, type Route, routesOf, unchanged } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { listField, mapField, textField } from '@lockstep/contract/fields';
+import type { JsonObject } from '@lockstep/contract/json';
 import { requireMetadata, requirePolicies } from './checked-values.ts';
 import { drawUuid } from './draw-uuid.ts';
 import type { Group, IdentityFact } from './facts.ts';
@@ -132,8 +133,13 @@ const listing: readonly Route<IdentityFact>[] = (['id', 'name'] as const).map((b
       const groups = keys
         .map((key) => readGroup(call.state, key.slice(groupPrefix.length)))
         .filter((group) => group !== undefined);
-      if (by === 'name') return { reply: { data: { keys: groups.map((group) => group.name) } } };
-      const heads = Object.fromEntries(groups.map((group) => [group.id, groupHead(call, group)]));
+      if (by === 'name') return { reply: { data: { keys: groups.map((group) => group.name).sort() } } };
+      const heads: { [id: string]: JsonObject } = {};
+      for (const group of groups) {
+        if (call.signal.aborted)
+          throw new LockstepError('deadline-exceeded', 'the list did not finish in time; list the groups by name');
+        heads[group.id] = await groupHead(call, group);
+      }
       return { reply: { data: { keys: groups.map((group) => group.id), key_info: heads } } };
     },
   }),

@@ -1,14 +1,13 @@
 import type { Call } from '@lockstep/contract/engine';
-import type { JsonObject } from '@lockstep/contract/json';
+import { type JsonObject, orNull } from '@lockstep/contract/json';
 import type { Alias, Entity, Group, Pair } from './facts.ts';
-import { membersPrefix } from './keys.ts';
+import { groupKey, membersPrefix } from './keys.ts';
 import { listedMax } from './limits.ts';
 import { directGroups, identityOf, readAlias, readEntity } from './read-identity.ts';
 
 const rfc3339 = (ms: number): string => new Date(ms).toISOString();
 const objectOf = (pairs: readonly Pair[]): JsonObject | null =>
   pairs.length === 0 ? null : Object.fromEntries(pairs.map(({ key, value }) => [key, value]));
-const orNull = (list: readonly string[]): readonly string[] | null => (list.length === 0 ? null : list);
 
 /** Where the mount that knows somebody is, as far as it is still there. */
 function mountOf(call: Call, accessor: string): { readonly mount_path: string; readonly mount_type: string } {
@@ -68,10 +67,12 @@ export function entityHead(call: Call, { name, aliasIds }: Entity): JsonObject {
 }
 
 /** A group in a list of all. */
-export function groupHead(call: Call, group: Group): JsonObject {
+export async function groupHead(call: Call, group: Group): Promise<JsonObject> {
+  const members = await membersOf(call, group.id);
   const alias = group.aliasId === '' ? undefined : readAlias(call.state, group.aliasId);
   return {
     name: group.name,
+    num_member_entities: members.filter((id) => call.state.version(groupKey(id)) === 0).length,
     num_parent_groups: directGroups(call.state, group.id).length,
     ...(alias === undefined ? {} : { alias: aliasHead(call, alias) }),
   };

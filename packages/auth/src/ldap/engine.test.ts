@@ -42,7 +42,8 @@ describe('with a real directory', () => {
     await tried.request('write', 'groups/local', { policies: 'friend' });
     await tried.request('write', 'users/ann', { policies: 'self', groups: 'local' });
     expect(await tried.logIn('login/Ann', { password: 'ann-password' })).toMatchObject({
-      alias: { name: 'ann' },
+      alias: { name: 'ann', metadata: { name: 'ann' } },
+      metadata: { username: 'ann' },
       groups: ['Ops', 'local'],
       terms: { policies: ['all', 'friend', 'operator', 'self'] },
     });

@@ -68,12 +68,13 @@ function grantOf(
   const groups = [...new Set([...person.groups, ...(user?.groups ?? [])])];
   const ofGroups = groups.flatMap((group) => findGroup(call, group)?.policies ?? []);
   const terms = restoredTerms(config.terms);
-  const metadata = { username: name };
+  const username = spelled(call, name);
+  const metadata = { username };
   return {
     login: {
-      alias: { name: person.alias, metadata },
+      alias: { name: person.alias, metadata: { name: username, username } },
       groups,
-      displayName: name,
+      displayName: username,
       metadata,
       terms: { ...terms, policies: [...new Set([...terms.policies, ...(user?.policies ?? []), ...ofGroups])].sort() },
       payload: loggedIn.encode({ name, person }),

@@ -77,14 +77,14 @@ function shown<T>(found: T | undefined): T {
 export const policyRoutes: readonly Route<LdapFact>[] = [
   route({
     operation: 'write',
-    path: 'users/:name',
+    path: 'users/:name*',
     summary: 'Say what somebody gets besides',
     fields: { ...named, policies, groups },
     handle: writeUser,
   }),
   route({
     operation: 'read',
-    path: 'users/:name',
+    path: 'users/:name*',
     summary: 'Show that',
     fields: named,
     handle: (call, { name }) => {
@@ -94,28 +94,28 @@ export const policyRoutes: readonly Route<LdapFact>[] = [
   }),
   route({
     operation: 'delete',
-    path: 'users/:name',
+    path: 'users/:name*',
     summary: 'Forget that; he can still log in',
     fields: named,
     handle: (call, { name }) => ({ facts: [{ type: 'userForgotten', name: spelled(call, name) }], reply: {} }),
   }),
   route({
     operation: 'write',
-    path: 'groups/:name',
+    path: 'groups/:name*',
     summary: 'Say what all get who are in a group',
     fields: { ...named, policies },
     handle: writeGroup,
   }),
   route({
     operation: 'read',
-    path: 'groups/:name',
+    path: 'groups/:name*',
     summary: 'Show that',
     fields: named,
     handle: (call, { name }) => ({ reply: { data: { policies: shown(findGroup(call, name)).policies } } }),
   }),
   route({
     operation: 'delete',
-    path: 'groups/:name',
+    path: 'groups/:name*',
     summary: 'Forget that',
     fields: named,
     handle: (call, { name }) => ({ facts: [{ type: 'groupForgotten', name: spelled(call, name) }], reply: {} }),

@@ -44,7 +44,8 @@ export async function createToken(
   if (isBatch(parent)) throw new LockstepError('invalid-input', 'batch tokens cannot create more tokens');
   if (parent.numUses > 0) throw new LockstepError('invalid-input', 'restricted use token cannot generate child tokens');
   refuseUnprivileged(call, request, as);
-  const made = withRole(request, { role: as.role, parent, address: call.from?.address ?? '' });
+  const asked = { ...request, ttl: request.ttl || request.lease };
+  const made = withRole(asked, { role: as.role, parent, address: call.from?.address ?? '' });
   requireAlias(request.entity_alias, as.role);
   const isBatchWanted = made.type === 'batch';
   // All else is checked first: who is refused makes nobody.

@@ -29,7 +29,7 @@ function lookup(
   if (found === undefined) throw new LockstepError('denied', 'bad token');
   // Clients tell none from an empty list.
   const identity = host.identityPolicies(found.entityId);
-  const more = identity.length === 0 ? {} : { identity_policies: identity };
+  const more = identity.length === 0 ? {} : { identity_policies: identity, external_namespace_policies: {} };
   return { reply: { data: { ...lookupReply(call, found, shownToken), ...more } } };
 }
 

@@ -55,6 +55,8 @@ async function lifeNow(
     const { mount, login } = await services.renewLogin(call, token, incrementSeconds);
     return { mount, life: lifeOf(login) };
   }
-  const { ttlSeconds, periodSeconds, explicitMaxTtlSeconds } = token;
+  const { periodSeconds, explicitMaxTtlSeconds, renewedMs } = token;
+  // As in Vault, a renewal without an increment repeats the TTL that was granted last.
+  const ttlSeconds = renewedMs === 0 ? token.ttlSeconds : Math.round((token.expiresMs - renewedMs) / 1000);
   return { mount: call.mount, life: { ttlSeconds, periodSeconds, explicitMaxTtlSeconds } };
 }

@@ -1,7 +1,7 @@
 import { type Call, type Decision, type Route, routesOf, unchanged } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, durationField, type FieldValues, listField, textField } from '@lockstep/contract/fields';
-import type { JsonObject } from '@lockstep/contract/json';
+import { type JsonObject, orNull } from '@lockstep/contract/json';
 import { changedTerms, restoredTerms, termsReply, tokenTermFields } from '@lockstep/contract/token-terms';
 import { createFields } from './create-fields.ts';
 import { createToken } from './create-token.ts';
@@ -100,10 +100,11 @@ function roleReply(role: TokenRole): JsonObject {
     orphan: role.isOrphan,
     renewable: role.isRenewable,
     path_suffix: role.pathSuffix,
-    allowed_entity_aliases: role.allowedAliases,
+    allowed_entity_aliases: orNull(role.allowedAliases),
     // By their older names too, for clients that wrote them so.
     period: rest['token_period'] ?? 0,
     explicit_max_ttl: rest['token_explicit_max_ttl'] ?? 0,
+    ...(role.terms?.boundCidrs.length === 0 ? {} : { bound_cidrs: role.terms?.boundCidrs }),
     ...rest,
     ...(rest['token_type'] === 'default' ? { token_type: 'default-service' } : {}),
   };

@@ -59,7 +59,7 @@ function headerRoutes(): readonly Route<AuditFact>[] {
         const name = fields.header.toLowerCase();
         const found = headersReply(call)[name];
         if (found === undefined) throw new LockstepError('invalid-input', 'Could not find header in config');
-        return { reply: { data: { [name]: found } } };
+        return { reply: { data: { [fields.header]: found } } };
       },
     }),
     route({

@@ -68,10 +68,22 @@ async function digestOf(state: StateDb, folder: string, directory: string): Prom
   return digestOfSnapshot(join(snapshotsDirectory(join(directory, 'state')), `${id}.snap`), id, keyOf(folder));
 }
 
+/** Lists of certificate roles and token roles that Vault returns as null when they are empty. */
+function withNulls(data: unknown, fields: RegExp): object {
+  const isNull = (name: string, value: unknown): boolean =>
+    fields.test(name) && Array.isArray(value) && value.length === 0;
+  return Object.fromEntries(
+    Object.entries(data as object).map(([name, value]) => [name, isNull(name, value) ? null : value]),
+  );
+}
+
 /** What changed on purpose: durations and roles of tokens are written as Vault writes them, and every issuer answers OCSP. */
 function asWordedNow(path: string, data: unknown): unknown {
   if (path === 'pki/config/crl') return { ...(data as object), expiry: '48h' };
-  if (path === 'auth/token/roles/nomad') return { ...(data as object), period: 3_600, token_type: 'default-service' };
+  if (path === 'auth/token/roles/nomad')
+    return { ...withNulls(data, /^allowed_entity_aliases$/), period: 3_600, token_type: 'default-service' };
+  if (path === 'auth/cert/certs/web') return withNulls(data, /^(allowed|required|ocsp)_/);
+  if (path === 'sys/mounts/pki') return { ...(data as object), deprecation_status: 'supported' };
   const usage = 'crl-signing,issuing-certificates,ocsp-signing,read-only';
   return path === 'pki/issuer/default' ? { ...(data as object), usage } : data;
 }

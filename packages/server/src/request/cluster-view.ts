@@ -1,6 +1,6 @@
 import type { ClusterView } from '@lockstep/contract/cluster-view';
 import type { Consensus } from '@lockstep/core/port';
-import { tokenMountRecord } from '@lockstep/engine-system/mount-replies';
+import { tokenMountRecord } from '@lockstep/engine-system/built-in-mounts';
 import { classOf, readMountTable } from '@lockstep/engine-system/mount-table';
 import type { Host } from './host.ts';
 

@@ -3,7 +3,7 @@ import type { MountId } from '@lockstep/contract/ids';
 import { RouteTable } from '@lockstep/contract/route-table';
 import type { ReadableState } from '@lockstep/contract/state';
 import { defaultTtlSeconds } from '@lockstep/engine-system/limits';
-import { tokenMountRecord } from '@lockstep/engine-system/mount-replies';
+import { readTokenMount } from '@lockstep/engine-system/built-in-mounts';
 import {
   classOf,
   engineKind,
@@ -107,10 +107,9 @@ const fixedByHost = new WeakMap<Host, readonly FixedMount[]>();
 export function resolveMount(host: Host, operation: Operation, path: string): ResolvedMount | undefined {
   const asked = `${path}/`;
   const candidates = fixedMountsOf(host).filter((mount) => asked.startsWith(mount.path));
-  const found =
-    candidates.find(
-      (mount) => routesOf(mount.engine).find(operation, path.slice(mount.path.length)).kind === 'found',
-    ) ?? candidates.at(-1);
+  const first = (kind: 'found' | 'other-operations'): FixedMount | undefined =>
+    candidates.find((mount) => routesOf(mount.engine).find(operation, path.slice(mount.path.length)).kind === kind);
+  const found = first('found') ?? first('other-operations') ?? candidates.at(-1);
   if (found !== undefined) return resolved(fixedView(host, found), found.engine, path);
   const mount = mountAt(host.state(host.mounts.system), path);
   if (mount === undefined) return undefined;
@@ -136,9 +135,16 @@ export function mountsOf(host: Host): readonly { readonly path: string; readonly
 }
 
 function fixedView(host: Host, mount: FixedMount): MountView {
-  const ttl = { defaultLeaseTtlSeconds: defaultTtlSeconds, maxLeaseTtlSeconds: defaultTtlSeconds };
-  const accessor = mount.id === host.mounts.token ? tokenMountRecord.accessor : '';
-  return { id: mount.id, namespace: host.namespace, path: mount.path, accessor, options: {}, ...ttl };
+  const token = mount.engine === host.tokenEngine ? readTokenMount(host.state(host.mounts.system)) : undefined;
+  return {
+    id: mount.id,
+    namespace: host.namespace,
+    path: mount.path,
+    accessor: token?.accessor ?? '',
+    options: {},
+    defaultLeaseTtlSeconds: (token?.defaultLeaseTtlSeconds ?? 0) || defaultTtlSeconds,
+    maxLeaseTtlSeconds: (token?.maxLeaseTtlSeconds ?? 0) || defaultTtlSeconds,
+  };
 }
 
 function resolved(view: MountView, engine: Engine, path: string): ResolvedMount {

@@ -1,0 +1,62 @@
+import { memoise, type ReadableState } from '@lockstep/contract/state';
+import { type MountRecord, mountTuned, plainMount } from './facts.ts';
+import { tokenSettingsKey } from './keys.ts';
+
+const builtIn = {
+  id: '',
+  namespace: 'root',
+  options: [],
+  defaultLeaseTtlSeconds: 0,
+  maxLeaseTtlSeconds: 0,
+  createdMs: 0,
+  isListed: false,
+  ...plainMount,
+} as const;
+
+const cubbyholeRecord: MountRecord = {
+  ...builtIn,
+  kind: 'cubbyhole',
+  isLocal: true,
+  path: 'cubbyhole/',
+  description: 'per-token private secret storage',
+  accessor: 'cubbyhole_00000000',
+  uuid: '00000000-0000-4000-8000-000000000003',
+};
+const identityRecord: MountRecord = {
+  ...builtIn,
+  kind: 'identity',
+  path: 'identity/',
+  description: 'identity store',
+  accessor: 'identity_00000000',
+  uuid: '00000000-0000-4000-8000-000000000004',
+};
+const systemMountRecord: MountRecord = {
+  ...builtIn,
+  kind: 'system',
+  path: 'sys/',
+  description: 'system endpoints used for control, policy and debugging',
+  accessor: 'system_00000000',
+  uuid: '00000000-0000-4000-8000-000000000001',
+};
+export const tokenMountRecord: MountRecord = {
+  ...builtIn,
+  id: 'token',
+  kind: 'token',
+  path: 'auth/token/',
+  description: 'token based credentials',
+  accessor: 'auth_token_00000000',
+  uuid: '00000000-0000-4000-8000-000000000002',
+};
+
+/** The mounts that every cluster has. They are listed, as in Vault, but are not in the mount table. */
+export function builtInMounts(state: Pick<ReadableState, 'get'>): readonly MountRecord[] {
+  return [cubbyholeRecord, identityRecord, systemMountRecord, readTokenMount(state)];
+}
+
+/** `auth/token` with its current settings. */
+export function readTokenMount(state: Pick<ReadableState, 'get'>): MountRecord {
+  const stored = state.get(tokenSettingsKey);
+  return stored === undefined ? tokenMountRecord : parseTokenMount(stored);
+}
+
+const parseTokenMount = memoise((bytes): MountRecord => ({ ...tokenMountRecord, ...mountTuned.decode(bytes) }));
