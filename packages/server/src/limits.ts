@@ -114,3 +114,5 @@ export const auditSearchMs = 20_000;
 
 /** Entries after a restore that may be sealed by the keys of before: far more than a leader appends while one is being committed. */
 export const sealedBeforeRestoreMax = 10_000;
+/** Keys that `sys/internal/counters` reads in one step: other requests run between the steps. */
+export const countedKeysAtOnce = 1_000;

@@ -5,6 +5,7 @@ import type { DoorReply, DoorRequest } from '../doors/door.ts';
 import { subscribeRoute } from '../events/subscribe-route.ts';
 import { isOutside } from '../members/outside.ts';
 import { metricsJson } from '../metrics/metrics-json.ts';
+import { hostInfo, sanitizedConfig } from './diagnostic-routes.ts';
 import { clusterName, type NodeContext, requireCapability } from './node-context.ts';
 import { ceremonyRoutes } from '../seals/ceremony-routes.ts';
 import { rotationRoutes } from '../seals/rotation-routes.ts';
@@ -32,6 +33,8 @@ const routes: { readonly [operationAndPath: string]: NodeRoute } = {
   'write sys/storage/raft/snapshot-force': restoreByForce,
   'read sys/leader': (node) => flat(200, leader(node)),
   'read sys/metrics': metrics,
+  'read sys/host-info': hostInfo,
+  'read sys/config/state/sanitized': sanitizedConfig,
 };
 
 export function nodeRoute(request: Pick<DoorRequest, 'operation' | 'path'>): NodeRoute | undefined {

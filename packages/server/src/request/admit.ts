@@ -5,9 +5,11 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { parseFields } from '@lockstep/contract/fields';
 import { nobody } from '@lockstep/contract/identity-template';
 import type { TimeMs } from '@lockstep/contract/ids';
+import type { RouteLookup } from '@lockstep/contract/route-table';
 import { mountsKey } from '@lockstep/engine-system/keys';
 import type { DoorRequest } from '../doors/door.ts';
 import { templateIdentity } from './caller-acl.ts';
+import { isNodePath } from './describe/node-paths.ts';
 import { type Asker, askerOf } from './gate.ts';
 import type { Host } from './host.ts';
 import { policyPath, requireAllowed } from './require-allowed.ts';
@@ -51,9 +53,7 @@ export function admit(host: Host, request: DoorRequest, now: TimeMs): Admitted {
   if (found?.kind !== 'found' || mount === undefined) {
     const anyOf = request.operation === 'write' ? (['create', 'update'] as const) : [request.operation];
     if (acl !== undefined) requireAllowed(host, request, { acl, now, anyOf, needsSudo: false });
-    if (found?.kind === 'other-operations')
-      throw new LockstepError('unsupported-operation', `unsupported operation: ${request.operation} ${request.path}`);
-    throw new LockstepError('not-found', `no handler for route "${request.path}". route entry not found.`);
+    throw noRoute(request, found?.kind);
   }
   const { route, parameters } = found.match;
   const parsed = parseFieldsAfterPolicy(route, request.data, parameters);
@@ -91,6 +91,15 @@ export function admit(host: Host, request: DoorRequest, now: TimeMs): Admitted {
     restoredIndex,
     mountsUnchanged,
   };
+}
+
+/** In Vault's words: clients take "unsupported path" to mean that a server lacks a feature. `lookup` is undefined outside any mount. */
+function noRoute({ operation, path }: DoorRequest, lookup: RouteLookup<unknown>['kind'] | undefined): LockstepError {
+  if (lookup === undefined)
+    return new LockstepError('not-found', `no handler for route "${path}". route entry not found.`);
+  return lookup === 'other-operations' || isNodePath(path)
+    ? new LockstepError('unsupported-operation', `unsupported operation: ${operation} ${path}`)
+    : new LockstepError('not-found', `unsupported path: ${path}`);
 }
 
 function strangerRefusal({ token, operation, path, data }: DoorRequest): LockstepError {

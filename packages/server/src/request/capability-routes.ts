@@ -1,3 +1,4 @@
+import { batchTokenLengthMax } from '@lockstep/auth/token/limits';
 import { tokenOfAccessor, type Token } from '@lockstep/auth/token/lookup';
 import { type Call, defineEngine, type Engine, type Reply, type Route, routesOf } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
@@ -9,6 +10,7 @@ import { explainDenial } from './explain-denial.ts';
 import { denialIdLengthMax } from './denials.ts';
 import { rightsOf, tokenPresented } from './gate.ts';
 import type { Host } from './host.ts';
+import { operatorRoutes } from './operator-routes.ts';
 
 const pathFields = {
   paths: listField({ description: 'Paths to tell the capabilities on', default: [] }),
@@ -25,7 +27,7 @@ export function capabilityRoutes(host: Host): Engine {
     kind: 'capabilities',
     description: 'what a token may do',
     facts: { encode: () => Buffer.alloc(0), decode: neverRecorded },
-    routes: [...capabilitiesOn(host), ...insights(host), ...describeRoutes(host)],
+    routes: [...capabilitiesOn(host), ...insights(host), ...describeRoutes(host), ...operatorRoutes(host)],
     apply: neverRecorded,
   });
 }
@@ -38,7 +40,10 @@ function capabilitiesOn(host: Host): readonly Route<never>[] {
       operation: 'write',
       path: 'capabilities-self',
       summary: 'What the calling token may do on the given paths',
-      fields: pathFields,
+      fields: {
+        ...pathFields,
+        token: textField({ description: "Unused, as in Vault; Go's client sends it", max: batchTokenLengthMax }),
+      },
       handle: (call, fields) => ({ reply: answer(host, callingToken(host, call), fields) }),
     }),
     route({

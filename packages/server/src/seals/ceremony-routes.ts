@@ -1,7 +1,6 @@
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { booleanField, integerField, listField, parseFields, textField } from '@lockstep/contract/fields';
+import { parseFields } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { pgpKeyCharsMax } from '@lockstep/seal/limits';
 import { readPgpKeys } from '@lockstep/seal/pgp-keys';
 import { shamirKind } from '@lockstep/seal/seal-configuration';
 import type { DoorReply, DoorRequest } from '../doors/door.ts';
@@ -9,6 +8,7 @@ import { openStepsPerMinute } from '../limits.ts';
 import { type NodeContext, requireCapability } from '../node/node-context.ts';
 import { askLeader } from './ask-leader.ts';
 import type { CeremonyStep } from './ceremonies.ts';
+import { generationFields, rekeyFields, shareFields } from './seal-fields.ts';
 
 type Route = (node: NodeContext, request: DoorRequest) => Promise<DoorReply>;
 type StepOf = (request: DoorRequest) => CeremonyStep | Promise<CeremonyStep>;
@@ -103,18 +103,6 @@ async function told(node: NodeContext, step: CeremonyStep): Promise<DoorReply> {
   return { kind: 'flat', status: 200, body: await askLeader(node.consensus, step) };
 }
 
-const rekeyFields = {
-  secret_shares: integerField({ description: 'Shares to make', min: 1, max: 255 }),
-  secret_threshold: integerField({ description: 'Shares needed to unseal', min: 1, max: 255 }),
-  require_verification: booleanField({ description: 'Wait until the new shares were given once', default: false }),
-  pgp_keys: listField({
-    description: 'Public keys of those who hold them, in base64: one for each share',
-    max: 255,
-    elementMax: pgpKeyCharsMax,
-  }),
-  backup: booleanField({ description: 'Keep the encrypted shares as well', default: false }),
-} as const;
-
 async function rekeyStart(request: DoorRequest): Promise<CeremonyStep> {
   const { values } = parseFields(rekeyFields, request.data);
   const pgpKeys = await readPgpKeys('pgp_keys', values.pgp_keys ?? []);
@@ -131,15 +119,6 @@ async function rekeyStart(request: DoorRequest): Promise<CeremonyStep> {
   };
 }
 
-const generationFields = {
-  pgp_key: textField({
-    description: 'Who is to read the token: a public key in base64',
-    default: '',
-    max: pgpKeyCharsMax,
-  }),
-  otp: textField({ description: 'Refused: the cluster draws it', default: '' }),
-} as const;
-
 async function generationStart(request: DoorRequest): Promise<CeremonyStep> {
   const { pgp_key: given, otp } = parseFields(generationFields, request.data).values;
   if (otp !== '') throw fieldError('otp', "can't be given: the answer has one");
@@ -150,11 +129,6 @@ async function generationStart(request: DoorRequest): Promise<CeremonyStep> {
 function generationUpdate(request: DoorRequest): CeremonyStep {
   return { of: 'generate-root', step: 'update', ...givenShare(request) };
 }
-
-const shareFields = {
-  key: textField({ description: 'One share, hex or base64', default: '' }),
-  nonce: textField({ description: 'What the share is given for', default: '' }),
-} as const;
 
 function givenShare(request: DoorRequest): { readonly key: string; readonly nonce: string } {
   const { values } = parseFields(shareFields, request.data);

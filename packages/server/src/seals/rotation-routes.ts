@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { goDuration } from '@lockstep/contract/duration';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { booleanField, durationField, integerField, parseFields } from '@lockstep/contract/fields';
+import { parseFields } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { defaultRotation } from '@lockstep/seal/key-rotation';
 import { freshKey } from '@lockstep/seal/keyring';
@@ -10,6 +10,7 @@ import type { DoorReply, DoorRequest } from '../doors/door.ts';
 import { type NodeContext, requireCapability } from '../node/node-context.ts';
 import { changeConfiguration, rotateKeyring } from './change-configuration.ts';
 import { guardedByAll } from './guarded-by-all.ts';
+import { rotationFields } from './seal-fields.ts';
 
 type Route = (node: NodeContext, request: DoorRequest) => Promise<DoorReply>;
 
@@ -83,23 +84,12 @@ export function operationsOf({ keeper, consensus }: Pick<NodeContext, 'keeper' |
   return Math.max(0, consensus.status().raft.commit - (keeper.configuration?.keyFromIndex ?? 0));
 }
 
-/** Vault's bounds. */
-const operationsMin = 1_000_000;
+/** Vault's bound. */
 const intervalSecondsMin = 86_400;
-
-const configFields = {
-  enabled: booleanField({ description: 'Whether the keyring is rotated by itself' }),
-  interval: durationField({ description: 'Longest life of a key version before the next; 0: any' }),
-  max_operations: integerField({
-    description: 'Entries of the log that one key version seals at most',
-    min: operationsMin,
-    max: defaultRotation.operationsMax,
-  }),
-} as const;
 
 async function configure(node: NodeContext, request: DoorRequest): Promise<DoorReply> {
   await requireCapability(node, request, ['update', 'sudo']);
-  const { enabled, interval, max_operations: operationsMax } = parseFields(configFields, request.data).values;
+  const { enabled, interval, max_operations: operationsMax } = parseFields(rotationFields, request.data).values;
   if (interval !== undefined && interval !== 0 && interval < intervalSecondsMin)
     throw fieldError('interval', `must be greater or equal to ${goDuration(intervalSecondsMin)}`);
   const { keeper } = node;

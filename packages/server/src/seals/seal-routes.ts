@@ -1,7 +1,6 @@
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { booleanField, integerField, listField, parseFields, textField } from '@lockstep/contract/fields';
+import { parseFields } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { pgpKeyCharsMax } from '@lockstep/seal/limits';
 import { readPgpKeys, requireKeyForEach } from '@lockstep/seal/pgp-keys';
 import type { SealChoice } from '@lockstep/seal/root-key';
 import { shamirKind } from '@lockstep/seal/seal-configuration';
@@ -12,6 +11,7 @@ import { initialiseNode } from '../node/initialise-node.ts';
 import { clusterName, type NodeContext, requireCapability } from '../node/node-context.ts';
 import { apiLevel, version } from '../node/version.ts';
 import { unsealTryMs } from '../limits.ts';
+import { initFields, unsealFields } from './seal-fields.ts';
 
 /** Unauthenticated, sealed or not. */
 export function sealStatus(node: NodeContext): JsonObject {
@@ -39,29 +39,6 @@ export function sealStatus(node: NodeContext): JsonObject {
     ...(keeper.isSealed ? {} : { cluster_name: clusterName(node), cluster_id: config.clusterId }),
   };
 }
-
-const shareCount = (description: string): ReturnType<typeof integerField> =>
-  integerField({ description, min: 0, max: 255 });
-
-const initFields = {
-  secret_shares: shareCount('Shares to split the unseal key into'),
-  secret_threshold: shareCount('Shares needed to unseal'),
-  recovery_shares: shareCount(
-    'The same where seals of the nodes open the cluster: then shares are for when all of those are gone',
-  ),
-  recovery_threshold: shareCount('Recovery shares needed'),
-  pgp_keys: listField({
-    description: 'Public keys in base64, one for each share: it is shown encrypted',
-    max: 255,
-    elementMax: pgpKeyCharsMax,
-  }),
-  recovery_pgp_keys: listField({ description: 'The same for recovery shares', max: 255, elementMax: pgpKeyCharsMax }),
-  root_token_pgp_key: textField({
-    description: 'A public key in base64: the root token is shown encrypted',
-    default: '',
-    max: pgpKeyCharsMax,
-  }),
-} as const;
 
 export async function initialise(node: NodeContext, request: DoorRequest): Promise<JsonObject> {
   const { values } = parseFields(initFields, request.data);
@@ -101,18 +78,6 @@ function sealsAsked({ keeper }: NodeContext, asked: InitValues): readonly SealCh
   const auto = autoSeals.map((seal): SealChoice => ({ kind: 'auto', seal }));
   return shares === 0 && threshold === 0 ? auto : [...auto, { kind: 'shamir', shares, threshold }];
 }
-
-const unsealFields = {
-  key: textField({
-    description: 'One share, hex or base64; without any, the seals of the node itself are asked',
-    default: '',
-  }),
-  reset: booleanField({ description: 'Forget the shares given so far', default: false }),
-  migrate: booleanField({
-    description: 'As Vault has it; refused, since seals are changed while the cluster serves',
-    default: false,
-  }),
-} as const;
 
 export async function unseal(node: NodeContext, request: DoorRequest): Promise<JsonObject> {
   const { values } = parseFields(unsealFields, request.data);

@@ -17,21 +17,29 @@ const operations = ['read', 'list', 'scan', 'write', 'patch', 'delete'] as const
 /** The API tells about itself: `sys/internal/specs/openapi`, and `?help=1` on any path, which the door brings here. */
 export function describeRoutes(host: Host): readonly Route<never>[] {
   return [
-    route({
-      operation: 'read',
-      path: 'internal/specs/openapi',
-      summary: 'Every path that the caller may know of, as an OpenAPI document',
-      // As Vault has it: who has no token gets a document without paths.
-      isPublic: true,
-      fields: {
-        generic_mount_paths: booleanField({ description: 'Not served: paths are those of the mounts', default: false }),
-      },
-      handle: (call, fields) => {
-        if (fields.generic_mount_paths)
-          throw new LockstepError('invalid-input', 'generic_mount_paths is not served: paths are those of the mounts');
-        return { reply: plain(openApiOf(seenBy(host, call), version)) };
-      },
-    }),
+    ...(['read', 'write'] as const).map((operation) =>
+      route({
+        operation,
+        path: 'internal/specs/openapi',
+        summary: 'Every path that the caller may know of, as an OpenAPI document',
+        // As Vault has it: who has no token gets a document without paths.
+        isPublic: true,
+        fields: {
+          generic_mount_paths: booleanField({
+            description: 'Not served: paths are those of the mounts',
+            default: false,
+          }),
+        },
+        handle: (call, fields) => {
+          if (fields.generic_mount_paths)
+            throw new LockstepError(
+              'invalid-input',
+              'generic_mount_paths is not served: paths are those of the mounts',
+            );
+          return { reply: plain(openApiOf(seenBy(host, call), version)) };
+        },
+      }),
+    ),
     route({
       operation: 'write',
       path: 'internal/unserved',

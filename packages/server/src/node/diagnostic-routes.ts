@@ -1,0 +1,75 @@
+import { statfs } from 'node:fs/promises';
+import { cpus, freemem, hostname, machine, platform, release, totalmem, uptime } from 'node:os';
+import type { JsonObject } from '@lockstep/contract/json';
+import { defaultTtlSeconds } from '@lockstep/engine-system/limits';
+import type { DoorReply, DoorRequest } from '../doors/door.ts';
+import type { Listener } from './config.ts';
+import { clusterName, type NodeContext, requireCapability } from './node-context.ts';
+
+/** `sys/host-info`: those of Vault's fields that Node can measure. */
+export async function hostInfo(node: NodeContext, request: DoorRequest): Promise<DoorReply> {
+  await requireCapability(node, request, ['read']);
+  const [nowMs, processors, total, available] = [node.wallMs(), cpus(), totalmem(), freemem()];
+  const data = {
+    timestamp: new Date(nowMs).toISOString(),
+    cpu: processors.map(({ model, speed }, cpu) => ({ cpu, modelName: model, mhz: speed })),
+    cpu_times: processors.map(({ times }, cpu) => ({
+      cpu: `cpu${cpu}`,
+      user: times.user / 1000,
+      system: times.sys / 1000,
+      idle: times.idle / 1000,
+      nice: times.nice / 1000,
+      irq: times.irq / 1000,
+    })),
+    disk: [await diskUsage(node.config.dataDirectory)],
+    host: {
+      hostname: hostname(),
+      uptime: Math.floor(uptime()),
+      bootTime: Math.floor(nowMs / 1000 - uptime()),
+      os: platform(),
+      kernelVersion: release(),
+      kernelArch: machine(),
+    },
+    memory: { total, available, used: total - available, usedPercent: (100 * (total - available)) / total },
+  };
+  return { kind: 'reply', requestId: request.requestId, reply: { data } };
+}
+
+async function diskUsage(path: string): Promise<JsonObject> {
+  const { bsize, blocks, bfree, bavail } = await statfs(path);
+  const [used, free] = [(blocks - bfree) * bsize, bavail * bsize];
+  return { path, total: blocks * bsize, free, used, usedPercent: (100 * used) / (used + free) };
+}
+
+/** `sys/config/state/sanitized`. Each value is picked by name, so a secret that is added to the configuration cannot appear here. */
+export async function sanitizedConfig(node: NodeContext, request: DoorRequest): Promise<DoorReply> {
+  await requireCapability(node, request, ['read']);
+  const { config } = node;
+  const self = node.consensus.status().members.find((member) => member.node === config.node.id);
+  const apiAddress = self?.apiAddress ?? '';
+  const clusterAddress = self === undefined ? '' : `https://${self.peerAddress}`;
+  const seals = config.seals.length === 0 ? ['shamir'] : config.seals.map(({ type }) => type);
+  const data = {
+    api_addr: apiAddress,
+    cluster_addr: clusterAddress,
+    cluster_name: clusterName(node),
+    default_lease_ttl: defaultTtlSeconds,
+    max_lease_ttl: defaultTtlSeconds,
+    enable_ui: config.hasConsole,
+    listeners: [listenerReply('tcp', config.http), listenerReply('grpc', config.grpc)],
+    log_format: 'json',
+    log_level: 'info',
+    plugin_directory: config.pluginDirectory ?? '',
+    raw_storage_endpoint: false,
+    seals: seals.map((type) => ({ type, disabled: false })),
+    storage: { type: 'raft', cluster_addr: clusterAddress, redirect_addr: apiAddress, disable_clustering: false },
+  };
+  return { kind: 'reply', requestId: request.requestId, reply: { data } };
+}
+
+function listenerReply(type: string, { host, port, tls }: Listener): JsonObject {
+  return {
+    type,
+    config: { address: `${host.includes(':') ? `[${host}]` : host}:${port}`, tls_disable: tls === undefined },
+  };
+}
