@@ -55,3 +55,21 @@ test.each([
 ])('%s is refused', async (_, make) => {
   await expect(collected(unarchived(pieces(await make(), 100)))).rejects.toMatchObject({ code: 'invalid-input' });
 });
+
+const header = (name: string, size: string): Buffer => Buffer.from((name.padEnd(124, '\0') + size).padEnd(512, '\0'));
+const ours = header('state.lockstep', '0');
+
+test.each([
+  ['endless padding', [ours, Buffer.alloc(2 ** 22)], /expands/],
+  ['endless entries', [ours, ...Array.from({ length: 2 ** 13 }, () => header('a', '0'))], /expands/],
+  ['a huge state of zeros', [header('state.lockstep', '77777777777'), Buffer.alloc(2 ** 22)], /expands/],
+  ['a negative size', [header('state.lockstep', '-1000'), Buffer.alloc(2048)], /no snapshot/],
+])('an archive with %s is refused', async (_, parts, message) => {
+  await expect(collected(unarchived(pieces(gzipSync(Buffer.concat(parts)), 1000)))).rejects.toThrow(message);
+});
+
+test('an archive that was compressed again is accepted', async () => {
+  const file = randomBytes(2 ** 21);
+  const archive = gzipSync(Buffer.concat([header('state.lockstep', file.length.toString(8)), file]));
+  expect((await collected(unarchived(pieces(archive, 70_000)))).equals(file)).toBe(true);
+});

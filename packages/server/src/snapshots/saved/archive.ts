@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { crc32, createGunzip } from 'node:zlib';
 import { LockstepError } from '@lockstep/contract/errors';
+import { archiveGrowthBytesMax, archiveRatioMax } from './limits.ts';
 
 // What Vault's clients take for a snapshot: a gzipped tar with a file SHA256SUMS.sealed that is not empty. The saved file lies in it as it
 // is. Sealed bytes can't be compressed, so they are stored (RFC 1951, 3.2.4): that costs no work, and the length is known beforehand.
@@ -133,7 +134,14 @@ async function* unzipped(data: AsyncIterable<Uint8Array>): AsyncGenerator<Buffer
   const gunzip = createGunzip();
   from.on('error', (error) => gunzip.destroy(error));
   try {
-    yield* from.pipe(gunzip);
+    const pieces: AsyncIterable<Buffer> = from.pipe(gunzip);
+    let bytes = 0;
+    for await (const piece of pieces) {
+      bytes += piece.length;
+      if (bytes > archiveRatioMax * gunzip.bytesWritten + archiveGrowthBytesMax)
+        throw new LockstepError('invalid-input', 'the archive expands too much to be a snapshot');
+      yield piece;
+    }
   } catch (cause) {
     if (cause instanceof LockstepError) throw cause;
     const isCut = cause instanceof Error && 'code' in cause && cause.code === 'Z_BUF_ERROR';
@@ -179,7 +187,7 @@ function entryOf(header: Buffer): { readonly isFile: boolean; bytes: number; pad
       ? Number(header.readBigUInt64BE(128))
       : Number.parseInt(header.toString('latin1', 124, 135), 8);
   const isFile = name === fileName;
-  if (!Number.isSafeInteger(bytes) || (!isFile && bytes > besideBytesMax)) throw noSnapshot();
+  if (!Number.isSafeInteger(bytes) || bytes < 0 || (!isFile && bytes > besideBytesMax)) throw noSnapshot();
   return { isFile, bytes, padding: padded(bytes) - bytes };
 }
 

@@ -13,3 +13,8 @@ export const savesAtOnceMax = 2;
 export const takeRetryMs = 250;
 /** and for how long. */
 export const takeDeadlineMs = 60_000;
+
+/** How much larger an archive may get when it is decompressed. Ciphertext doesn't compress; only the head and tar's padding do. */
+export const archiveGrowthBytesMax: number = 2048 * KiB;
+/** The same for the framing of chunks, which grows with the file. */
+export const archiveRatioMax = 2;
