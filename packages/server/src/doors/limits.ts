@@ -101,5 +101,7 @@ export const eventBytesWaitingMax: number = 64 * KiB;
 export const slowSubscriberMs = 30_000;
 /** A silent connection is looked after so often; who doesn't answer until the next time is gone. */
 export const eventsPingMs = 30_000;
+/** What a subscriber may send between two pings. Frames pass no quota, and each costs CPU. This allows several pings a second. */
+export const subscriberBytesMax: number = 16 * KiB;
 /** RFC 6455 5.5: 125 bytes with the code. */
 export const closeReasonBytesMax = 123;

@@ -1,4 +1,7 @@
+import { once } from 'node:events';
+import { connect } from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { subscriberBytesMax } from '../doors/limits.ts';
 import { openRealNode, type RealNode } from '../node/real-node.fixture.ts';
 import { type Heard, listen } from './listener.fixture.ts';
 
@@ -140,4 +143,25 @@ test('a client that talks is sent away', async () => {
   const listener = await listen(node, 'kv*');
   listener.socket.send('hello');
   expect(await listener.ended()).toBe('1003 this node only tells');
+});
+
+test.each(['GET', 'LIST'])(
+  'an upgrade pipelined behind a %s closes the connection, not the process',
+  async (method) => {
+    const socket = connect(node.config.http.port, '127.0.0.1').resume();
+    const upgrade =
+      'GET /v1/sys/events/subscribe/* HTTP/1.1\r\nHost: a\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n\r\n';
+    socket.write(`${method} /v1/sys/mounts HTTP/1.1\r\nHost: a\r\n\r\n${upgrade}`);
+    await once(socket, 'close');
+    await put('app/still');
+    expect(node.logged).not.toContain('-fault');
+  },
+);
+
+test.each(['ping', 'pong'] as const)('a flood of %s frames closes the connection', async (kind) => {
+  const { socket, ended } = await listen(node, 'kv*');
+  socket.ping();
+  await once(socket, 'pong');
+  for (let bytes = 0; bytes <= subscriberBytesMax; bytes += 100) socket[kind](Buffer.alloc(100));
+  expect(await ended()).toBe('1006 ');
 });

@@ -9,6 +9,7 @@ import {
   eventBytesWaitingMax,
   eventsPingMs,
   slowSubscriberMs,
+  subscriberBytesMax,
   subscriberMessageBytesMax,
 } from '../limits.ts';
 import { hasBody } from './http-body.ts';
@@ -57,16 +58,23 @@ export class EventSockets {
     );
   }
 
-  /** A request for a WebSocket: until it is open there is a response, by which it can be refused. */
-  await(response: ServerResponse, awaited: Awaited): void {
+  /** Attaches the response that can refuse an upgrade. Returns false if it had to close the connection instead. */
+  await(response: ServerResponse, awaited: Awaited): boolean {
     const { socket } = awaited;
     // Node has let go of it, and of its errors.
     socket.on('error', () => socket.destroy());
-    // An upgraded connection is a stream like any other, whatever its type says.
-    response.assignSocket(socket as Parameters<ServerResponse['assignSocket']>[0]);
+    try {
+      // An upgraded connection is a stream like any other, whatever its type says.
+      response.assignSocket(socket as Parameters<ServerResponse['assignSocket']>[0]);
+    } catch {
+      // The client pipelined the upgrade, and an earlier response still owns the socket.
+      socket.destroy();
+      return false;
+    }
     response.shouldKeepAlive = false;
     response.once('finish', () => socket.end(() => socket.destroy()));
     this.#awaited.set(response, awaited);
+    return true;
   }
 
   isAwaited(response: ServerResponse): boolean {
@@ -102,9 +110,15 @@ export class EventSockets {
 
   #keep(opened: WebSocket, request: IncomingMessage, position: () => string): void {
     let isThere = true;
+    let receivedBytes = 0;
+    request.socket.on('data', (data: Buffer) => {
+      receivedBytes += data.length;
+      if (receivedBytes > subscriberBytesMax) opened.terminate();
+    });
     const timer = setInterval(() => {
       if (!isThere) return opened.terminate();
       isThere = false;
+      receivedBytes = 0;
       // With how far it has come, also where nothing was for this client.
       opened.ping(position());
     }, eventsPingMs);

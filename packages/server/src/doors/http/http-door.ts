@@ -117,8 +117,7 @@ export async function openHttpDoor(options: HttpDoorOptions): Promise<HttpDoor> 
   // Only who may ask for events comes here; to all others the header says nothing.
   server.on('upgrade', (request, socket, head) => {
     const response = new ServerResponse(request);
-    door.sockets.await(response, { socket, head });
-    onRequest(request, response);
+    if (door.sockets.await(response, { socket, head })) onRequest(request, response);
   });
   acceptLists(server, uploads);
   await listen(server, options);
