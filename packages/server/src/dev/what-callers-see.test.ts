@@ -84,7 +84,8 @@ describe('a token', () => {
     ]);
     expect((await as(token, 'GET', 'sys/internal/ui/mounts/pki/issue')).status).toBe(403);
     const all = await as(token, 'GET', 'sys/internal/ui/mounts');
-    expect(Object.keys((all.body['data'] as { secret: object }).secret)).toEqual(['secret/']);
+    // The default policy grants paths in cubbyhole/ and sys/.
+    expect(Object.keys((all.body['data'] as { secret: object }).secret)).toEqual(['cubbyhole/', 'sys/', 'secret/']);
     expect((await as('', 'GET', 'sys/internal/ui/mounts/secret/web')).status).toBe(403);
   });
 });
