@@ -2,8 +2,6 @@
 export const nameLengthMax = 128;
 /** Names in one list. More are refused with a word on paging, since a cut list would look like a whole one. */
 export const listedNamesMax = 100_000;
-/** Keys that one range read returns while a list is made. */
-export const listPageKeys = 1000;
 /** Statements of one kind that a role may have. */
 export const statementsMax = 100;
 /** Characters of one statement: a long block of PL/pgSQL, and still a small part of a log's entry. */

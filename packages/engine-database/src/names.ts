@@ -1,7 +1,8 @@
 import type { Call } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, textField } from '@lockstep/contract/fields';
-import { listedNamesMax, listPageKeys, nameLengthMax } from './limits.ts';
+import { listPage, type PageRequest } from '@lockstep/contract/list-page';
+import { listedNamesMax, nameLengthMax } from './limits.ts';
 
 const namePattern = /^\w(?:[\w.-]*\w)?$/;
 const text = textField({ description: 'The name', required: true, max: nameLengthMax });
@@ -20,17 +21,8 @@ export const nameField: FieldSpec<string> = {
 };
 
 /** What follows `prefix` in the mount's keys, in byte order. As in Vault, an empty list is `not-found`. */
-export async function listNames(call: Call, prefix: string): Promise<readonly string[]> {
-  const names: string[] = [];
-  for (let from = prefix; names.length <= listedNamesMax; ) {
-    const keys = await call.state.keys({ prefix, from, limit: listPageKeys });
-    names.push(...keys.map((key) => key.slice(prefix.length)));
-    const last = keys.at(-1);
-    if (last === undefined || keys.length < listPageKeys) break;
-    from = `${last}\0`;
-  }
+export async function listNames(call: Call, prefix: string, page: PageRequest): Promise<readonly string[]> {
+  const names = await listPage(call.state, prefix, page, listedNamesMax);
   if (names.length === 0) throw new LockstepError('not-found', '');
-  if (names.length > listedNamesMax)
-    throw new LockstepError('failed-precondition', `there are more than ${listedNamesMax} names`);
   return names;
 }

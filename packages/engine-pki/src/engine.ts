@@ -1,6 +1,7 @@
 // START HERE: what a mount of certificate authorities answers to, one row for each operation on a path.
 import { defineEngine, type Engine, type Route, routesOf } from '@lockstep/contract/engine';
 import { type FieldSpec, type Fields, textField } from '@lockstep/contract/fields';
+import { listPageFields } from '@lockstep/contract/list-page';
 import { serialTextMax } from '@lockstep/x509/limits';
 import { doAcmeWork } from './acme/due.ts';
 import { authorizationPrefix } from './acme/keys.ts';
@@ -127,7 +128,7 @@ const authorityRoutes: readonly Route<PkiFact>[] = [
 
 // biome-ignore format: a table, one row for each route
 const issuerRoutes: readonly Route<PkiFact>[] = [
-  route({ operation: 'list', path: 'issuers', summary: 'the authorities of this mount', fields: {}, isPublic: true, handle: issuers.listIssuers }),
+  route({ operation: 'list', path: 'issuers', summary: 'the authorities of this mount', fields: listPageFields, isPublic: true, handle: issuers.listIssuers }),
   route({ operation: 'read', path: 'issuer/:issuer_ref', summary: 'an authority and its settings', fields: issuerInPath, handle: issuers.readIssuer }),
   route({ operation: 'write', path: 'issuer/:issuer_ref', summary: 'set its settings; what is left out goes back to its default', fields: ofIssuer(issuerUpdateFields), handle: updateIssuer }),
   route({ operation: 'patch', path: 'issuer/:issuer_ref', summary: 'change some of its settings', fields: ofIssuer(issuerUpdateFields), handle: patchIssuer }),
@@ -141,7 +142,7 @@ const issuerRoutes: readonly Route<PkiFact>[] = [
 
 // biome-ignore format: a table, one row for each route
 const keyRoutes: readonly Route<PkiFact>[] = [
-  route({ operation: 'list', path: 'keys', summary: 'the keys of this mount', fields: {}, handle: keys.listKeys }),
+  route({ operation: 'list', path: 'keys', summary: 'the keys of this mount', fields: listPageFields, handle: keys.listKeys }),
   route({ operation: 'read', path: 'key/:key_ref', summary: 'what kind of key it is; never the key', fields: keys.keyInPath, handle: keys.readKey }),
   route({ operation: 'write', path: 'key/:key_ref', summary: 'rename a key', fields: { ...keys.keyInPath, key_name: keyFields.key_name }, handle: keys.renameKey }),
   route({ operation: 'delete', path: 'key/:key_ref', summary: 'delete a key that no issuer needs', fields: keys.keyInPath, handle: keys.deleteKey }),

@@ -1,6 +1,7 @@
 import { type Call, type Decision, type Route, routesOf } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
+import { listPageFields } from '@lockstep/contract/list-page';
 import type { Connection, DatabaseFact } from '../facts.ts';
 import { connectionPrefix } from '../keys.ts';
 import { listNames, nameField } from '../names.ts';
@@ -16,7 +17,7 @@ const named = { name: nameField };
 
 // biome-ignore format: a table, one row for each route
 export const connectionRoutes: readonly Route<DatabaseFact>[] = [
-  route({ operation: 'list', path: 'config', summary: 'names of the connections', fields: {}, handle: async (call) => ({ reply: { data: { keys: await listNames(call, connectionPrefix) } } }) }),
+  route({ operation: 'list', path: 'config', summary: 'names of the connections', fields: listPageFields, handle: async (call, page) => ({ reply: { data: { keys: await listNames(call, connectionPrefix, page) } } }) }),
   route({ operation: 'write', path: 'config/:name', summary: 'configure a connection to a database', fields: connectionFields, exists: (call, fields) => findConnection(call.state, fields.name) !== undefined, handle: writeConnection }),
   route({ operation: 'read', path: 'config/:name', summary: 'read a connection, without its secrets', fields: named, handle: readConnection }),
   route({ operation: 'delete', path: 'config/:name', summary: 'delete a connection', fields: named, handle: deleteConnection }),

@@ -1,6 +1,7 @@
 import { type Call, type Decision, type Route, routesOf } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { durationField, type FieldSpec, type FieldValues, mapField, textField } from '@lockstep/contract/fields';
+import { listPageFields } from '@lockstep/contract/list-page';
 import { credentialConfig, shownConfig } from '../credentials/credential-config.ts';
 import type { DatabaseFact, Role } from '../facts.ts';
 import { roleKey, rolePrefix } from '../keys.ts';
@@ -39,7 +40,7 @@ const roleFields = {
 
 // biome-ignore format: a table, one row for each route
 export const roleRoutes: readonly Route<DatabaseFact>[] = [
-  route({ operation: 'list', path: 'roles', summary: 'names of the roles', fields: {}, handle: async (call) => ({ reply: { data: { keys: await listNames(call, rolePrefix) } } }) }),
+  route({ operation: 'list', path: 'roles', summary: 'names of the roles', fields: listPageFields, handle: async (call, page) => ({ reply: { data: { keys: await listNames(call, rolePrefix, page) } } }) }),
   route({ operation: 'write', path: 'roles/:name', summary: 'make or change a role', fields: roleFields, exists: (call, fields) => findRole(call.state, fields.name) !== undefined, handle: writeRole }),
   route({ operation: 'read', path: 'roles/:name', summary: 'read a role', fields: named, handle: readRole }),
   route({ operation: 'delete', path: 'roles/:name', summary: 'delete a role; accounts that it made live until their leases end', fields: named, handle: deleteRole }),

@@ -2,6 +2,7 @@ import { type Call, type Decision, type Route, routesOf } from '@lockstep/contra
 import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldValues, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
+import { listPageFields } from '@lockstep/contract/list-page';
 import { Secret } from '@lockstep/contract/secret';
 import { textDetail } from '../connections/detail-fields.ts';
 import { requireAllowed } from '../connections/find-connection.ts';
@@ -34,7 +35,7 @@ const staticRoleFields = {
 
 // biome-ignore format: a table, one row for each route
 export const staticRoleRoutes: readonly Route<DatabaseFact>[] = [
-  route({ operation: 'list', path: 'static-roles', summary: 'names of the static roles', fields: {}, handle: async (call) => ({ reply: { data: { keys: await listNames(call, staticRolePrefix) } } }) }),
+  route({ operation: 'list', path: 'static-roles', summary: 'names of the static roles', fields: listPageFields, handle: async (call, page) => ({ reply: { data: { keys: await listNames(call, staticRolePrefix, page) } } }) }),
   route({ operation: 'write', path: 'static-roles/:name', summary: "take over an account's password, which changes at once, or change how it is kept", fields: staticRoleFields, exists: (call, fields) => findStaticRole(call.state, fields.name) !== undefined, handle: writeStaticRole }),
   route({ operation: 'read', path: 'static-roles/:name', summary: 'read a static role', fields: named, handle: readStaticRole }),
   route({ operation: 'delete', path: 'static-roles/:name', summary: 'leave the account alone from now on, with the password that it has', fields: named, handle: deleteStaticRole }),

@@ -2,6 +2,7 @@
 import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, textField } from '@lockstep/contract/fields';
+import { type PageRequest, slicePage } from '@lockstep/contract/list-page';
 import { publicPartOf } from '@lockstep/x509/import-key';
 import { keyIdentifier } from '@lockstep/x509/public-key';
 import type { PkiFact } from '../facts.ts';
@@ -18,8 +19,8 @@ export const keyInPath: { readonly key_ref: FieldSpec<string> } = {
   key_ref: textField({ required: true, max: nameLengthMax, description: 'the key: a name, an id, or "default"' }),
 };
 
-export async function listKeys(call: Call): Promise<Decision<PkiFact>> {
-  const keys = await allKeys(call.state);
+export async function listKeys(call: Call, page: PageRequest): Promise<Decision<PkiFact>> {
+  const keys = slicePage(await allKeys(call.state), page);
   if (keys.length === 0) throw new LockstepError('not-found', '');
   const chosen = defaultKeyId(call.state);
   const info = keys.map(({ id, record }) => [id, { is_default: id === chosen, key_name: record.name }] as const);

@@ -1,6 +1,7 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
+import { listPage, type PageRequest } from '@lockstep/contract/list-page';
 import { writeCertificateBag } from '@lockstep/x509/pkcs12';
 import { colonSerial } from '@lockstep/x509/serials';
 import type { PkiFact } from '../facts.ts';
@@ -46,12 +47,11 @@ export function readCaJson(call: Call): Decision<PkiFact> {
   };
 }
 
-export async function listIssuers(call: Call): Promise<Decision<PkiFact>> {
-  const keys = await call.state.keys({ prefix: issuerPrefix, limit: issuersMax });
-  if (keys.length === 0) throw new LockstepError('not-found', '');
+export async function listIssuers(call: Call, page: PageRequest): Promise<Decision<PkiFact>> {
+  const ids = await listPage(call.state, issuerPrefix, page, issuersMax);
+  if (ids.length === 0) throw new LockstepError('not-found', '');
   const chosen = call.state.get(defaultIssuerKey);
   const defaultId = chosen === undefined ? '' : idOf(chosen);
-  const ids = keys.map((key) => key.slice(issuerPrefix.length));
   const info = ids.map((id): readonly [string, JsonObject] => {
     const issuer = issuerOfId(call.state, id);
     return [

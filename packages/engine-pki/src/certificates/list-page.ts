@@ -1,7 +1,8 @@
 // Lists, one bounded page at a time.
 import type { Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { type FieldSpec, integerField, textField } from '@lockstep/contract/fields';
+import { type FieldSpec, textField } from '@lockstep/contract/fields';
+import { limitField } from '@lockstep/contract/list-page';
 import type { ReadableState } from '@lockstep/contract/state';
 import { serialTextMax } from '@lockstep/x509/limits';
 import type { PkiFact } from '../facts.ts';
@@ -13,7 +14,7 @@ export interface PageValues {
 }
 export const pageFields: { readonly [K in keyof PageValues]: FieldSpec<PageValues[K]> } = {
   after: textField({ default: '', max: serialTextMax, description: 'goes on after this key of an earlier page' }),
-  limit: integerField({ default: 0, max: listDefault, description: `at most this many keys; 0 is ${listDefault}` }),
+  limit: limitField(listDefault, `at most this many keys; 0 is ${listDefault}`),
 };
 
 export interface Page {

@@ -90,9 +90,20 @@ function entriesOf(text: string, { issuer }: FoundIssuer): readonly CrlEntry[] {
 
 export interface SignListValues extends ListValues {
   readonly revoked_certs: Objects;
+  readonly extensions: Objects;
 }
 export const signListFields: { readonly [K in keyof SignListValues]: FieldSpec<SignListValues[K]> } = {
   ...listFields,
+  extensions: {
+    type: 'list',
+    description: 'not supported: must be empty',
+    isRequired: false,
+    initial: [],
+    parse: (name, raw) => {
+      if (!Array.isArray(raw) || raw.length > 0) throw fieldError(name, 'is not supported');
+      return [];
+    },
+  },
   revoked_certs: {
     type: 'list',
     description: 'objects with serial_number and revocation_time (RFC 3339)',
