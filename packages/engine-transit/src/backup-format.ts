@@ -3,12 +3,17 @@ import { createPrivateKey, createPublicKey, type KeyObject } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import { decodeBase64 } from './base64.ts';
+import { requireKeySize } from './create-key.ts';
 import type { KeySettings, KeyVersion, NumberedVersion } from './facts.ts';
+import { requireTypeOf } from './import-key.ts';
+import { mapInTurns } from './in-turns.ts';
+import { requireAutoRotate } from './key-rules.ts';
 import { findKeyType, type KeyType, keyTypeOfNumber } from './key-types.ts';
-import { keyVersionsMax } from './limits.ts';
+import { keyVersionsMax, restoredVersionMax } from './limits.ts';
+import { mlDsaMaterial, seedBytes } from './ml-dsa.ts';
 import { publicKeyText } from './read-key.ts';
 import { firstVersion } from './records.ts';
-import { privateKeyOf, typeOf } from './usable-key.ts';
+import { ed25519KeyOf, privateKeyOf, typeOf } from './usable-key.ts';
 
 export interface KeyBackup {
   readonly name: string;
@@ -30,9 +35,11 @@ const refuse = (rule: string): never => {
   throw new LockstepError('invalid-input', `backup ${rule}`);
 };
 
-export function encodeBackup({ name, settings, versions }: KeyBackup): string {
+export async function encodeBackup(signal: AbortSignal, { name, settings, versions }: KeyBackup): Promise<string> {
   const type = typeOf(settings);
-  const written = new Map(versions.map((version) => [version.number, versionJson(type, version)]));
+  const written = new Map(
+    await mapInTurns(signal, versions, (version) => [version.number, versionJson(type, version)] as const),
+  );
   const current = [...written].filter(([number]) => number >= settings.minDecryptionVersion);
   // The archive's place n holds version n, counted from the oldest that is kept.
   const archived = Array.from(
@@ -95,7 +102,7 @@ function versionJson(type: KeyType, version: KeyVersion): object {
     hmac_key: base64(version.hmacKey),
     time: iso(version.createdMs),
     ...(key === undefined ? {} : numbersOf(key)),
-    public_key: type.family === 'ed25519' || type.family === 'ec' ? publicKeyText(type, version.publicKey) : '',
+    public_key: type.canSign && type.family !== 'rsa' ? publicKeyText(type, version.publicKey) : '',
     convergent_version: version.convergentVersion,
     creation_time: Math.floor(version.createdMs / 1_000),
     certificate_chain: version.certificateChain.length === 0 ? null : version.certificateChain.map(base64),
@@ -116,7 +123,7 @@ const base64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base6
 const iso = (ms: number): string => new Date(ms).toISOString();
 
 /** Refuses what is no backup, or one of a key that can't be used here. Numbers in it are bounded before anything is done by them. */
-export function decodeBackup(text: string): KeyBackup {
+export async function decodeBackup(signal: AbortSignal, text: string): Promise<KeyBackup> {
   const { policy, archived_keys: archive } = objectOf(parsed(text), 'must hold a JSON object');
   const key = objectOf(policy, 'has no policy');
   const type = typeOfBackup(key);
@@ -124,13 +131,17 @@ export function decodeBackup(text: string): KeyBackup {
   const first = firstVersion(settings);
   if (settings.latestVersion < first || settings.latestVersion - first >= keyVersionsMax)
     refuse(`must have 1 to ${keyVersionsMax} versions`);
+  const { latestVersion, minDecryptionVersion, minEncryptionVersion } = settings;
+  if (latestVersion > restoredVersionMax) refuse(`has a version above ${restoredVersionMax}`);
+  if (Math.max(minDecryptionVersion, minEncryptionVersion) > latestVersion)
+    refuse('has a minimum version above its latest');
   const archived = isObject(archive) && Array.isArray(archive['keys']) ? archive['keys'] : [];
   const current = objectOf(key['keys'], 'has no keys');
-  const versions: NumberedVersion[] = [];
-  for (let number = first; number <= settings.latestVersion; number++) {
+  const numbers = Array.from({ length: latestVersion + 1 - first }, (_, at) => first + at);
+  const versions = await mapInTurns(signal, numbers, (number) => {
     const found: unknown = current[String(number)] ?? archived[number - settings.minAvailableVersion];
-    versions.push({ number, ...versionOf(type, objectOf(found, `lacks version ${number}`)) });
-  }
+    return { number, ...versionOf(type, objectOf(found, `lacks version ${number}`)) };
+  });
   return { name: typeof key['name'] === 'string' ? key['name'] : '', settings, versions };
 }
 
@@ -164,6 +175,7 @@ function settingsOf(key: Read, type: KeyType): KeySettings {
   if (isDerived && (numberOf(key['kdf']) !== 1 || !type.canDerive))
     refuse('is of a key whose derivation is not supported');
   if (isConvergent && (!isDerived || !type.canEncrypt)) refuse('is of a convergent key without derivation');
+  if ((key['version_template'] ?? '') !== '') refuse('has a version_template, which is not supported');
   return {
     keyType: type.name,
     isDerived,
@@ -175,11 +187,11 @@ function settingsOf(key: Read, type: KeyType): KeySettings {
     minDecryptionVersion: Math.max(numberOf(key['min_decryption_version']), 1),
     minAvailableVersion: numberOf(key['min_available_version']),
     latestVersion: numberOf(key['latest_version']),
-    autoRotateSeconds: Math.floor(numberOf(key['auto_rotate_period']) / 1e9),
+    autoRotateSeconds: requireAutoRotate(secondsOf(key['auto_rotate_period'])),
     isImported: key['Imported'] === true,
     mayRotateImported: key['AllowImportedKeyRotation'] === true,
     isSoftDeleted: key['soft_deleted'] === true,
-    hmacKeyBytes: type.family === 'hmac' ? numberOf(key['key_size']) : 0,
+    hmacKeyBytes: type.family === 'hmac' ? requireKeySize(type, numberOf(key['key_size'])) : 0,
     backup: copiedOf(key['backup_info']),
     restore: undefined,
   };
@@ -195,6 +207,12 @@ function numberOf(value: unknown): number {
   return typeof value === 'number' && Number.isSafeInteger(value) && value >= 0
     ? value
     : refuse('has a number that is none');
+}
+
+/** Go's durations are 63 bits of nanoseconds. Above 104 days they are parsed as a bigint. */
+function secondsOf(value: unknown): number {
+  if (typeof value === 'bigint' && value < 2n ** 63n) return Number(value / 1_000_000_000n);
+  return Math.floor(numberOf(value) / 1e9);
 }
 
 function timeOf(value: unknown): number {
@@ -230,13 +248,25 @@ function materialOf(type: KeyType, read: Read): Pick<KeyVersion, 'secret' | 'pub
       return secret.length === type.bytes ? { secret, publicKey: none } : refuse('has a key of the wrong length');
     case 'hmac':
       return secret.length > 0 ? { secret, publicKey: none } : refuse('has a version without its key');
-    case 'ed25519':
+    case 'ed25519': {
       if (secret.length !== 64) refuse('has an Ed25519 key that is not 64 bytes long');
-      return { secret, publicKey: Buffer.concat([ed25519SpkiHead, secret.subarray(32)]) };
+      const publicKey = createPublicKey(ed25519KeyOf(secret.subarray(0, 32))).export({ format: 'der', type: 'spki' });
+      return publicKey.subarray(-32).equals(secret.subarray(32))
+        ? { secret, publicKey }
+        : refuse('has a key that is not valid');
+    }
+    case 'mldsa': {
+      // Vault uses these type numbers for other keys, which have no matching public key.
+      const material =
+        secret.length === seedBytes ? mlDsaMaterial(type, secret) : refuse('has a key of the wrong length');
+      return publicKeyText(type, material.publicKey) === read['public_key']
+        ? material
+        : refuse('has a key that is not valid');
+    }
     case 'ec': {
       const size = curveBytes[type.label] ?? 0;
       const part = (name: string): string => numberText(read[name], size);
-      return ofJwk({ kty: 'EC', crv: type.label, x: part('ec_x'), y: part('ec_y'), d: part('ec_d') });
+      return ofJwk(type, { kty: 'EC', crv: type.label, x: part('ec_x'), y: part('ec_y'), d: part('ec_d') });
     }
     case 'rsa': {
       const { N, E, D, Primes, Precomputed } = objectOf(read['rsa_key'], 'has a version without its RSA key');
@@ -244,14 +274,12 @@ function materialOf(type: KeyType, read: Read): Pick<KeyVersion, 'secret' | 'pub
         Array.isArray(Primes) && Primes.length === 2 ? Primes : refuse('has an RSA key without two primes');
       const { Dp, Dq, Qinv } = objectOf(Precomputed, 'has an RSA key without its precomputed numbers');
       const [n, e, d, dp, dq, qi] = [N, E, D, Dp, Dq, Qinv].map((number) => numberText(number, 0));
-      return ofJwk({ kty: 'RSA', n, e, d, p: numberText(p, 0), q: numberText(q, 0), dp, dq, qi });
+      return ofJwk(type, { kty: 'RSA', n, e, d, p: numberText(p, 0), q: numberText(q, 0), dp, dq, qi });
     }
     default:
       return type satisfies never;
   }
 }
-
-const ed25519SpkiHead = Buffer.from('302a300506032b6570032100', 'hex');
 
 /** Base64url of the number's bytes, at least `size` of them. */
 function numberText(value: unknown, size: number): string {
@@ -261,9 +289,13 @@ function numberText(value: unknown, size: number): string {
   return Buffer.from(whole.padStart(size * 2, '0'), 'hex').toString('base64url');
 }
 
-function ofJwk(jwk: { readonly [name: string]: string | undefined }): Pick<KeyVersion, 'secret' | 'publicKey'> {
+function ofJwk(
+  type: KeyType,
+  jwk: { readonly [name: string]: string | undefined },
+): Pick<KeyVersion, 'secret' | 'publicKey'> {
   try {
     const key = createPrivateKey({ key: jwk, format: 'jwk' });
+    requireTypeOf(key, type);
     return {
       secret: key.export({ format: 'der', type: 'pkcs8' }),
       publicKey: createPublicKey(key).export({ format: 'der', type: 'spki' }),

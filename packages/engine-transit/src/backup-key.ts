@@ -6,14 +6,17 @@ import { requireKey } from './configure-key.ts';
 import { requireKeyName } from './create-key.ts';
 import type { TransitFact } from './facts.ts';
 import { inputField } from './input-fields.ts';
+import { requireTypeInForce } from './key-rules.ts';
 import { settingsKey } from './keys.ts';
 import { nameLengthMax } from './limits.ts';
 import { keptVersions } from './read-key.ts';
 import { firstVersion, readSettings } from './records.ts';
+import { requireNotDeleted, typeOf } from './usable-key.ts';
 
 /** The whole key in plain, for whoever may have it. That it left is recorded. */
-export function backupKey(call: Call, { name }: { readonly name: string }): Decision<TransitFact> {
+export async function backupKey(call: Call, { name }: { readonly name: string }): Promise<Decision<TransitFact>> {
   const { settings, expects } = requireKey(call, name, `key "${name}" not found`);
+  requireNotDeleted(settings);
   if (!settings.isExportable) throw new LockstepError('invalid-input', 'exporting is disallowed on the policy');
   if (!settings.allowsBackup) throw new LockstepError('invalid-input', 'plaintext backup is disallowed on the policy');
   const told = { ...settings, backup: { atMs: call.now, version: settings.latestVersion } };
@@ -21,7 +24,7 @@ export function backupKey(call: Call, { name }: { readonly name: string }): Deci
   return {
     facts: [{ type: 'keyConfigured', name, ...told }],
     expects,
-    reply: { data: { backup: encodeBackup({ name, settings: told, versions }) } },
+    reply: { data: { backup: await encodeBackup(call.signal, { name, settings: told, versions }) } },
     isSecret: true,
   };
 }
@@ -37,10 +40,11 @@ export const restoreFields: FieldsOf<RestoreRequest> = {
   force: booleanField({ description: 'In place of a key with that name', default: false }),
 };
 
-export function restoreKey(call: Call, asked: RestoreRequest): Decision<TransitFact> {
+export async function restoreKey(call: Call, asked: RestoreRequest): Promise<Decision<TransitFact>> {
   if (asked.backup === undefined || asked.backup === '')
     throw new LockstepError('invalid-input', "'backup' must be supplied");
-  const { settings, versions, ...backup } = decodeBackup(asked.backup);
+  const { settings, versions, ...backup } = await decodeBackup(call.signal, asked.backup);
+  requireTypeInForce(call, typeOf(settings));
   const name = requireKeyName(asked.name === '' ? backup.name : asked.name);
   const isTaken = readSettings(call.state, name) !== undefined;
   if (isTaken && !asked.force) throw new LockstepError('invalid-input', `key "${name}" already exists`);

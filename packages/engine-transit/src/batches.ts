@@ -1,4 +1,3 @@
-import { setImmediate } from 'node:timers/promises';
 import type { Reply } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import {
@@ -12,8 +11,9 @@ import {
   textField,
 } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
+import { mapInTurns } from './in-turns.ts';
 import { nameField } from './input-fields.ts';
-import { batchItemsMax, batchMsMax, itemsPerTurn } from './limits.ts';
+import { batchItemsMax } from './limits.ts';
 
 type RawItem = { readonly [name: string]: unknown };
 export type Batch = readonly RawItem[];
@@ -73,23 +73,17 @@ export interface BatchResults {
 
 /** Each item has a result of its own; what is wrong with one is told there. */
 export async function runBatch<S extends Fields>(work: BatchWork<S>): Promise<BatchResults> {
-  const results: JsonObject[] = [];
   let failures = 0;
-  const startedMs = performance.now();
-  for (const [at, item] of work.items.entries()) {
-    // Ten thousand signatures take minutes of the threads that logins wait for too.
-    if (work.signal.aborted || performance.now() - startedMs > batchMsMax)
-      throw new LockstepError('deadline-exceeded', `the batch was given up after ${at} items: send fewer at once`);
-    if (at > 0 && at % itemsPerTurn === 0) await setImmediate();
+  const results = await mapInTurns(work.signal, work.items, async (item): Promise<JsonObject> => {
     const reference = typeof item['reference'] === 'string' ? item['reference'] : '';
     try {
-      results.push({ ...(await work.one(parseFields(work.fields, item).values)), reference });
+      return { ...(await work.one(parseFields(work.fields, item).values)), reference };
     } catch (fault) {
       if (!(fault instanceof LockstepError) || !isItemsOwn(fault)) throw fault;
       failures += 1;
-      results.push({ ...work.failed, error: fault.message, reference });
+      return { ...work.failed, error: fault.message, reference };
     }
-  }
+  });
   return { results, failures };
 }
 

@@ -7,6 +7,8 @@ import { askedVersions } from './export-key.ts';
 import type { KeyVersion, TransitFact } from './facts.ts';
 import { requireWrappingHash } from './import-key.ts';
 import type { KeyType } from './key-types.ts';
+import { mlDsaPkcs8 } from './ml-dsa.ts';
+import { byVersion } from './read-key.ts';
 import { privateKeyOf, publicKeyOf, requireUsableKey, versionForNew } from './usable-key.ts';
 
 export interface ByokExportRequest {
@@ -26,7 +28,7 @@ export const byokExportFields: FieldsOf<ByokExportRequest> = {
 };
 
 /** Encrypts a key for another store, in the form that its `import` takes. */
-export function byokExport(call: Call, asked: ByokExportRequest): Decision<TransitFact> {
+export async function byokExport(call: Call, asked: ByokExportRequest): Promise<Decision<TransitFact>> {
   const destination = requireUsableKey(call, asked.destination, 'no such destination key to export to');
   const source = requireUsableKey(call, asked.source, 'no such source key for export');
   if (!source.settings.isExportable) throw new LockstepError('invalid-input', 'key is not exportable');
@@ -40,7 +42,7 @@ export function byokExport(call: Call, asked: ByokExportRequest): Decision<Trans
     return Buffer.concat([head, wrapKey(material(source.type, version), inner)]).toString('base64');
   };
   const versions = askedVersions(call, { name: asked.source, version: asked.version }, source.settings);
-  const keys = Object.fromEntries(versions.map((version) => [String(version.number), wrapped(version)]));
+  const keys = await byVersion(call, versions, wrapped);
   return { reply: { data: { keys, name: asked.source, type: source.type.name } } };
 }
 
@@ -48,5 +50,5 @@ function material(type: KeyType, version: KeyVersion): Buffer {
   if (type.family === 'aead' || type.family === 'hmac') return Buffer.from(version.secret);
   const key = privateKeyOf(type, version);
   if (key === undefined) throw new LockstepError('invalid-input', 'a version has only a public key');
-  return key.export({ format: 'der', type: 'pkcs8' });
+  return type.family === 'mldsa' ? mlDsaPkcs8(type, version.secret) : key.export({ format: 'der', type: 'pkcs8' });
 }

@@ -23,13 +23,17 @@ export function requireKey(call: Call, name: string, missing: string): FoundKey 
 }
 
 /** Records new settings, and answers with the key as it is then. */
-function configured(call: Call, { name, expects }: FoundKey, settings: KeySettings): Decision<TransitFact> {
+async function configured(
+  call: Call,
+  { name, expects }: FoundKey,
+  settings: KeySettings,
+): Promise<Decision<TransitFact>> {
   const oldest = Math.max(firstVersion(settings), settings.minDecryptionVersion);
   const versions = keptVersions(call, name, { ...settings, oldest });
   return {
     facts: [{ type: 'keyConfigured', name, ...settings }],
     expects,
-    reply: { data: keyReply({ name, settings, versions, context: '' }) },
+    reply: { data: await keyReply(call, { name, settings, versions, context: '' }) },
   };
 }
 
@@ -44,7 +48,7 @@ export interface ConfigRequest {
 }
 
 /** Changes what is given. What once may leave the mount, may for ever: it could have left already. */
-export function configureKey(call: Call, asked: ConfigRequest): Decision<TransitFact> {
+export async function configureKey(call: Call, asked: ConfigRequest): Promise<Decision<TransitFact>> {
   const key = requireKey(call, asked.name, `no existing key named ${asked.name} could be found`);
   const { settings } = key;
   const minDecryptionVersion = minVersion('decryption', asked.min_decryption_version, settings) || 1;
@@ -56,9 +60,11 @@ export function configureKey(call: Call, asked: ConfigRequest): Decision<Transit
     refuse(
       `cannot set min encryption/decryption values; min encryption version of ${minEncryptionVersion} must be greater than or equal to min decryption version of ${minDecryptionVersion}`,
     );
+  if (asked.min_encryption_version !== undefined && minEncryptionVersion < settings.minAvailableVersion)
+    refuse('min encryption version should not be less than min available version');
   if (minDecryptionVersion < settings.minAvailableVersion)
     refuse('min decryption version should not be less then min available version');
-  return configured(call, key, {
+  return await configured(call, key, {
     ...settings,
     minDecryptionVersion,
     minEncryptionVersion,
@@ -81,10 +87,10 @@ function minVersion(what: 'encryption' | 'decryption', asked: number | undefined
 }
 
 /** Removes the versions below one for good. */
-export function trimKey(
+export async function trimKey(
   call: Call,
   asked: { readonly name: string; readonly min_available_version: number | undefined },
-): Decision<TransitFact> {
+): Promise<Decision<TransitFact>> {
   const key = requireKey(call, asked.name, 'invalid key name');
   const { settings } = key;
   const min = asked.min_available_version;
@@ -92,6 +98,7 @@ export function trimKey(
     throw new LockstepError('invalid-input', rule);
   };
   if (min === undefined) return refuse('missing min_available_version');
+  if (min < 1) refuse('minimum available version should be positive');
   if (min < settings.minAvailableVersion) refuse('minimum available version cannot be decremented');
   if (settings.minEncryptionVersion === 0)
     refuse('minimum available version cannot be set when minimum encryption version is not set');
@@ -99,12 +106,12 @@ export function trimKey(
     refuse('minimum available version cannot be greater than minmum encryption version');
   if (min > settings.minDecryptionVersion)
     refuse('minimum available version cannot be greater than minimum decryption version');
-  return configured(call, key, { ...settings, minAvailableVersion: min });
+  return await configured(call, key, { ...settings, minAvailableVersion: min });
 }
 
-export function softDeleteKey(call: Call, name: string, isSoftDeleted: boolean): Decision<TransitFact> {
+export async function softDeleteKey(call: Call, name: string, isSoftDeleted: boolean): Promise<Decision<TransitFact>> {
   const key = requireKey(call, name, 'key not found');
-  return configured(call, key, { ...key.settings, isSoftDeleted });
+  return await configured(call, key, { ...key.settings, isSoftDeleted });
 }
 
 export function deleteKey(call: Call, { name }: { readonly name: string }): Decision<TransitFact> {
@@ -131,7 +138,7 @@ export async function rotateKey(call: Call, { name }: { readonly name: string })
   return {
     facts: [{ type: 'versionWritten', name, ...next }],
     expects: key.expects,
-    reply: { data: keyReply({ name, settings: after, versions, context: '' }) },
+    reply: { data: await keyReply(call, { name, settings: after, versions, context: '' }) },
   };
 }
 

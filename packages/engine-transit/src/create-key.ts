@@ -3,9 +3,9 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { KeySettings, NumberedVersion, TransitFact } from './facts.ts';
 import { settingsKey } from './keys.ts';
 import { findKeyType, type KeyType } from './key-types.ts';
-import { requireAutoRotate } from './key-rules.ts';
+import { refuseExternalKey, requireAutoRotate, requireTypeInForce } from './key-rules.ts';
 import { keyReply, readKeyReply } from './read-key.ts';
-import { hmacKeyBytesMax, hmacKeyBytesMin } from './limits.ts';
+import { hmacKeyBytesMax, hmacKeyBytesMin, nameLengthMax } from './limits.ts';
 import { newVersion } from './new-version.ts';
 import type { UsableKey } from './usable-key.ts';
 
@@ -24,11 +24,11 @@ export interface CreateRequest {
 
 /** Generates a key. One that is there stays as it is, whatever is asked for, as in Vault. */
 export async function createKey(call: Call, asked: CreateRequest): Promise<Decision<TransitFact>> {
-  const known = readKeyReply(call, asked);
-  if (known !== undefined) return { reply: { data: known } };
-  if (asked.external_key_ref !== '')
-    throw new LockstepError('invalid-input', 'external_key_ref is not supported: keys are kept here');
+  refuseExternalKey(asked.external_key_ref);
   const type = requireKeyType(asked.type);
+  const known = await readKeyReply(call, asked);
+  if (known !== undefined) return { reply: { data: known } };
+  requireTypeInForce(call, type);
   const { decision, versions, settings } = await createdKey(call, asked.name, {
     ...newSettings({ type, isDerived: asked.derived, isConvergent: asked.convergent_encryption }),
     isExportable: asked.exportable,
@@ -36,7 +36,10 @@ export async function createKey(call: Call, asked: CreateRequest): Promise<Decis
     autoRotateSeconds: requireAutoRotate(asked.auto_rotate_period),
     hmacKeyBytes: requireKeySize(type, asked.key_size),
   });
-  return { ...decision, reply: { data: keyReply({ name: asked.name, settings, versions, context: asked.context }) } };
+  return {
+    ...decision,
+    reply: { data: await keyReply(call, { name: asked.name, settings, versions, context: asked.context }) },
+  };
 }
 
 export function requireKeyType(name: string): KeyType {
@@ -45,7 +48,7 @@ export function requireKeyType(name: string): KeyType {
   return type;
 }
 
-function requireKeySize(type: KeyType, bytes: number): number {
+export function requireKeySize(type: KeyType, bytes: number): number {
   if (type.family !== 'hmac') {
     if (bytes === 0) return 0;
     throw new LockstepError('invalid-input', `key_size is not valid for algorithm ${type.name}`);
@@ -121,6 +124,8 @@ export async function createdKey(call: Call, name: string, settings: KeySettings
 
 /** Vault's form of a name, so that every key could live there too. */
 export function requireKeyName(name: string): string {
+  if (name.length > nameLengthMax)
+    throw new LockstepError('invalid-input', `name must be at most ${nameLengthMax} characters long`);
   if (!/^\w([\w.-]*\w)?$/.test(name))
     throw new LockstepError('invalid-input', 'name may hold letters, digits, "_", and between them "." and "-"');
   return name;

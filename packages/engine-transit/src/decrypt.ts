@@ -5,7 +5,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { requireBase64 } from './base64.ts';
 import { batchFields, batchReply, type BatchRequest, referenceField, runBatch } from './batches.ts';
 import { open } from './ciphers.ts';
-import { requireEncryption, sealedReply } from './encrypt.ts';
+import { refuseAssociatedData, requireEncryption, sealedReply } from './encrypt.ts';
 import type { TransitFact } from './facts.ts';
 import { associatedDataField, contextField, inputField, keyVersionField } from './input-fields.ts';
 import { runWork } from './run-work.ts';
@@ -78,7 +78,10 @@ async function decrypted(call: Call, key: UsableKey, item: CiphertextItem): Prom
   requireContext(key.settings, context);
   const sealed = bytesIn(parsed, 'ciphertext');
   const { type, settings } = key;
-  if (type.family === 'rsa') return await openRsa(call, type, { version, sealed });
+  if (type.family === 'rsa') {
+    refuseAssociatedData(type.name, associatedData);
+    return await openRsa(call, type, { version, sealed });
+  }
   if (type.family !== 'aead') throw new Error(`invariant broken: ${type.name} encrypts`);
   const secret = settings.isDerived ? derive(version.secret, context, type.bytes) : symmetricKeyOf(version.secret);
   const plaintext = open(sealed, { name: type.name, key: secret, associatedData });

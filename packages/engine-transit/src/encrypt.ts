@@ -125,8 +125,7 @@ function sealWith(call: Call, { type, settings }: UsableKey, { version }: Chosen
       : call.random(nonceBytes(name));
     return seal(input.plaintext, nonce, { name, key, associatedData: input.associatedData });
   }
-  if (input.associatedData.length > 0)
-    throw new LockstepError('invalid-input', `associated_data is not supported for key type ${type.name}`);
+  refuseAssociatedData(type.name, input.associatedData);
   try {
     return publicEncrypt(
       { key: publicKeyOf(version), padding: constants.RSA_PKCS1_OAEP_PADDING, oaepHash: 'sha256' },
@@ -135,4 +134,10 @@ function sealWith(call: Call, { type, settings }: UsableKey, { version }: Chosen
   } catch (cause) {
     throw new LockstepError('invalid-input', `plaintext is too long for key type ${type.name}`, { cause });
   }
+}
+
+/** RSA cannot authenticate associated data. */
+export function refuseAssociatedData(typeName: string, associatedData: Buffer): void {
+  if (associatedData.length > 0)
+    throw new LockstepError('invalid-input', `associated_data is not supported for key type ${typeName}`);
 }

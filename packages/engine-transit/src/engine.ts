@@ -1,18 +1,23 @@
 // START HERE: one row for each route. Callers have texts encrypted, signed and authenticated by keys that they never see (Vault's transit).
 import { type Decision, defineEngine, type Engine, type Route, routesOf } from '@lockstep/contract/engine';
 import { booleanField, durationField, type FieldSpec, integerField, textField } from '@lockstep/contract/fields';
+import { listPage, listPageFields } from '@lockstep/contract/list-page';
 import { apply } from './apply.ts';
 import { backupKey, restoreFields, restoreKey } from './backup-key.ts';
 import { byokExport, byokExportFields } from './byok-export.ts';
+import { certificateRoutes } from './certificates.ts';
 import { configureKey, deleteKey, rotateDueKey, rotateKey, softDeleteKey, trimKey } from './configure-key.ts';
 import { createKey } from './create-key.ts';
 import { decrypt, decryptFields, rewrap, rewrapFields } from './decrypt.ts';
+import { deriveFields, deriveKey } from './derive-key.ts';
 import { encrypt, encryptFields } from './encrypt.ts';
 import { exportFields, exportKey } from './export-key.ts';
 import { type TransitFact, transitFacts } from './facts.ts';
 import { importFields, importKey, importVersion, importVersionFields, readWrappingKeyReply } from './import-key.ts';
 import { contextField, nameField } from './input-fields.ts';
-import { listFields, listKeys } from './list-keys.ts';
+import { refuseExternalKey } from './key-rules.ts';
+import { namePrefix } from './keys.ts';
+import { listedMax } from './limits.ts';
 import { dataKeyFields, makeDataKey } from './make-data-key.ts';
 import { macFields, makeMac } from './make-mac.ts';
 import { cacheRoutes, settingsRoutes } from './mount-settings.ts';
@@ -27,21 +32,25 @@ const route = routesOf<TransitFact>();
 const minVersion = (description: string): FieldSpec<number | undefined> =>
   integerField({ description, min: Number.MIN_SAFE_INTEGER });
 
+const externalKeyField = textField({ description: 'Not supported: keys are kept here', default: '' });
+
 const keys: readonly Route<TransitFact>[] = [
   route({
     operation: 'list',
     path: 'keys',
     summary: 'List the keys',
-    fields: listFields,
-    handle: async (call, asked) => ({ reply: { data: { keys: await listKeys(call, asked) } } }),
+    fields: listPageFields,
+    handle: async (call, asked) => ({
+      reply: { data: { keys: await listPage(call.state, namePrefix, asked, listedMax) } },
+    }),
   }),
   route({
     operation: 'read',
     path: 'keys/:name',
     summary: 'Read what may be told of a key',
     fields: { name: nameField, context: contextField },
-    handle: (call, asked) => {
-      const data = readKeyReply(call, asked);
+    handle: async (call, asked) => {
+      const data = await readKeyReply(call, asked);
       return { reply: data === undefined ? {} : { data } };
     },
   }),
@@ -59,7 +68,7 @@ const keys: readonly Route<TransitFact>[] = [
       auto_rotate_period: durationField({ description: 'Rotate after this time; 0 is never', default: 0 }),
       key_size: integerField({ description: 'Bytes, for the type hmac', default: 0 }),
       context: contextField,
-      external_key_ref: textField({ description: 'Not supported: keys are kept here', default: '' }),
+      external_key_ref: externalKeyField,
     },
     handle: createKey,
   }),
@@ -89,8 +98,11 @@ const keys: readonly Route<TransitFact>[] = [
     operation: 'write',
     path: 'keys/:name/rotate',
     summary: 'Make the next version of a key',
-    fields: { name: nameField },
-    handle: rotateKey,
+    fields: { name: nameField, external_key_ref: externalKeyField },
+    handle: (call, asked) => {
+      refuseExternalKey(asked.external_key_ref);
+      return rotateKey(call, asked);
+    },
   }),
   route({
     operation: 'write',
@@ -136,6 +148,13 @@ const moves: readonly Route<TransitFact>[] = [
     summary: 'Import the next version of an imported key',
     fields: importVersionFields,
     handle: importVersion,
+  }),
+  route({
+    operation: 'write',
+    path: 'derive-key/:name',
+    summary: 'Create a symmetric key by ECDH',
+    fields: deriveFields,
+    handle: deriveKey,
   }),
   ...(['export/:type/:name', 'export/:type/:name/:version'] as const).map((path) =>
     route({ operation: 'read', path, summary: 'Read a key itself', fields: exportFields, handle: exportKey }),
@@ -218,7 +237,7 @@ export const transit: Engine = defineEngine<TransitFact>({
   kind: 'transit',
   description: 'encryption, signatures and MACs for callers that must not hold the keys',
   facts: transitFacts,
-  routes: [...keys, ...moves, ...withData, ...settingsRoutes, ...cacheRoutes],
+  routes: [...keys, ...moves, ...certificateRoutes, ...withData, ...settingsRoutes, ...cacheRoutes],
   apply,
   due: (call, key): Promise<Decision<TransitFact>> => rotateDueKey(call, key),
 });

@@ -5,9 +5,10 @@ import { pem } from '@lockstep/x509/pem';
 import type { KeySettings, KeyVersion, NumberedVersion, TransitFact } from './facts.ts';
 import { nameField } from './input-fields.ts';
 import type { KeyType } from './key-types.ts';
-import { keptVersions, publicKeyText } from './read-key.ts';
+import { mlDsaPkcs8 } from './ml-dsa.ts';
+import { byVersion, chainText, keptVersions, publicKeyText } from './read-key.ts';
 import { firstVersion, readSettings, readVersion } from './records.ts';
-import { privateKeyOf, typeOf } from './usable-key.ts';
+import { privateKeyOf, requireNotDeleted, typeOf } from './usable-key.ts';
 
 export interface ExportRequest {
   readonly name: string;
@@ -17,28 +18,33 @@ export interface ExportRequest {
 }
 export const exportFields: FieldsOf<ExportRequest> = {
   name: nameField,
-  type: textField({ description: 'encryption-key, signing-key, hmac-key or public-key', required: true }),
+  type: textField({
+    description: 'encryption-key, signing-key, hmac-key, public-key or certificate-chain',
+    required: true,
+  }),
   version: textField({ description: 'A number or latest; all unless given', default: '' }),
   format: textField({ description: 'raw, der or pem; what the type usually has unless given', default: '' }),
 };
 
 /** Undefined data where there is no such key. */
-export function exportKey(call: Call, asked: ExportRequest): Decision<TransitFact> {
+export async function exportKey(call: Call, asked: ExportRequest): Promise<Decision<TransitFact>> {
   const refuse = (rule: string): never => {
     throw new LockstepError('invalid-input', rule);
   };
-  if (!['encryption-key', 'signing-key', 'hmac-key', 'public-key'].includes(asked.type))
+  const isPublic = asked.type === 'public-key' || asked.type === 'certificate-chain';
+  if (!isPublic && !['encryption-key', 'signing-key', 'hmac-key'].includes(asked.type))
     refuse(`invalid export type: ${asked.type}`);
   if (!['', 'raw', 'der', 'pem'].includes(asked.format)) refuse(`invalid format: ${asked.format}`);
   const settings = readSettings(call.state, asked.name);
   if (settings === undefined) return { reply: {} };
   const type = typeOf(settings);
-  if (asked.type !== 'public-key' && !settings.isExportable) refuse('private key material is not exportable');
+  requireNotDeleted(settings);
+  if (!isPublic && !settings.isExportable) refuse('private key material is not exportable');
   if (asked.type === 'encryption-key' && !type.canEncrypt) refuse('encryption not supported for the key');
   if (asked.type === 'signing-key' && !type.canSign) refuse('signing not supported for the key');
   const versions = askedVersions(call, asked, settings);
-  const shown = versions.map((version) => [String(version.number), exported(type, version, asked)]);
-  return { reply: { data: { keys: Object.fromEntries(shown), name: asked.name, type: type.name } } };
+  const keys = await byVersion(call, versions, (version) => exported(type, version, asked));
+  return { reply: { data: { keys, name: asked.name, type: type.name } } };
 }
 
 export function askedVersions(
@@ -51,8 +57,8 @@ export function askedVersions(
   const refuse = (rule: string): never => {
     throw new LockstepError('invalid-input', rule);
   };
-  if (asked.version !== 'latest' && !/^\d{1,9}$/.test(asked.version)) refuse('invalid key version');
-  const number = asked.version === 'latest' ? settings.latestVersion : Number(asked.version);
+  if (asked.version !== 'latest' && !/^v?\d{1,9}$/.test(asked.version)) refuse('invalid key version');
+  const number = asked.version === 'latest' ? settings.latestVersion : Number(asked.version.replace('v', ''));
   if (number < oldest) refuse('version for export is below minimum decryption version');
   const version = readVersion(call.state, asked.name, number);
   return version === undefined ? refuse('version does not exist or cannot be found') : [{ number, ...version }];
@@ -63,6 +69,10 @@ function exported(
   version: KeyVersion,
   asked: { readonly type: string; readonly format: string },
 ): string {
+  if (asked.type === 'certificate-chain') {
+    if (version.certificateChain.length > 0) return chainText(version);
+    throw new LockstepError('invalid-input', 'selected key version does not have a certificate chain imported');
+  }
   if (asked.type === 'hmac-key') return symmetric(version.hmacKey, asked.format);
   if (asked.type === 'public-key') return publicPart(type, version, asked.format);
   return type.family === 'aead' ? symmetric(version.secret, asked.format) : privatePart(type, version, asked.format);
@@ -74,8 +84,13 @@ function symmetric(key: Uint8Array, format: string): string {
   return Buffer.from(key).toString('base64');
 }
 
+const hasRawFormat = ({ family }: KeyType): boolean => family === 'ed25519' || family === 'mldsa';
+
+/** OpenBao ends the PEM of RSA keys with a newline, and no other. */
+const ended = ({ family }: KeyType, text: string): string => `${text.trimEnd()}${family === 'rsa' ? '\n' : ''}`;
+
 function requireNoRaw(type: KeyType, format: string): void {
-  if (format === 'raw' && type.family !== 'ed25519')
+  if (format === 'raw' && !hasRawFormat(type))
     throw new LockstepError('invalid-input', `${type.name} has no raw format: ask for der or pem`);
 }
 
@@ -84,7 +99,7 @@ function publicPart(type: KeyType, { publicKey }: KeyVersion, format: string): s
     throw new LockstepError('invalid-input', `unknown key type ${type.name} for export type public-key`);
   requireNoRaw(type, format);
   if (format === 'der') return Buffer.from(publicKey).toString('base64');
-  return format === 'pem' ? pem('PUBLIC KEY', publicKey) : publicKeyText(type, publicKey);
+  return ended(type, format === 'pem' ? pem('PUBLIC KEY', publicKey) : publicKeyText(type, publicKey));
 }
 
 function privatePart(type: KeyType, version: KeyVersion, format: string): string {
@@ -92,10 +107,11 @@ function privatePart(type: KeyType, version: KeyVersion, format: string): string
   if (key === undefined)
     throw new LockstepError('invalid-input', 'this version has only a public key, which public-key exports');
   requireNoRaw(type, format);
-  const pkcs8 = (): Buffer => key.export({ format: 'der', type: 'pkcs8' });
+  const pkcs8 = (): Buffer =>
+    type.family === 'mldsa' ? mlDsaPkcs8(type, version.secret) : key.export({ format: 'der', type: 'pkcs8' });
   if (format === 'der') return pkcs8().toString('base64');
-  if (format === 'pem') return pem('PRIVATE KEY', pkcs8());
-  if (type.family === 'ed25519') return Buffer.from(version.secret).toString('base64');
+  if (format === 'pem') return ended(type, pem('PRIVATE KEY', pkcs8()));
+  if (hasRawFormat(type)) return Buffer.from(version.secret).toString('base64');
   const traditional = type.family === 'rsa' ? ('pkcs1' as const) : ('sec1' as const);
-  return key.export({ format: 'pem', type: traditional }).toString();
+  return ended(type, key.export({ format: 'pem', type: traditional }).toString());
 }

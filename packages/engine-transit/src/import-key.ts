@@ -4,20 +4,22 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, durationField, type FieldsOf, integerField, textField } from '@lockstep/contract/fields';
 import { generateKey } from '@lockstep/x509/generate-key';
+import { isSoundKey } from '@lockstep/x509/sound-key';
 import { requireBase64 } from './base64.ts';
 import { unwrapKey } from './ciphers.ts';
 import { requireKey, requireRoom } from './configure-key.ts';
 import { convergentVersion } from './convergent.ts';
 import { newSettings, requireKeyName, requireKeyType } from './create-key.ts';
 import type { KeyVersion, TransitFact } from './facts.ts';
-import { inputField, nameField } from './input-fields.ts';
+import { contextField, inputField, nameField } from './input-fields.ts';
 import type { KeyType } from './key-types.ts';
-import { requireAutoRotate } from './key-rules.ts';
+import { requireAutoRotate, requireTypeInForce } from './key-rules.ts';
 import { settingsKey, wrappingKeyKey } from './keys.ts';
 import { hmacKeyBytesMax, hmacKeyBytesMin } from './limits.ts';
+import { mlDsaMaterial, seedOf } from './ml-dsa.ts';
 import { readSettings, readVersion, readWrappingKey } from './records.ts';
 import { runWork } from './run-work.ts';
-import { typeOf } from './usable-key.ts';
+import { requireNotDeleted, typeOf } from './usable-key.ts';
 
 interface MaterialRequest {
   readonly name: string;
@@ -38,6 +40,8 @@ export interface ImportRequest extends MaterialRequest {
   readonly type: string;
   readonly allow_rotation: boolean;
   readonly derived: boolean;
+  readonly convergent_encryption: boolean;
+  readonly context: string;
   readonly exportable: boolean;
   readonly allow_plaintext_backup: boolean;
   readonly auto_rotate_period: number;
@@ -47,6 +51,8 @@ export const importFields: FieldsOf<ImportRequest> = {
   type: textField({ description: 'Type of the key', default: 'aes256-gcm96' }),
   allow_rotation: booleanField({ description: 'Later versions may be made here', default: false }),
   derived: booleanField({ description: 'A key for each context is derived', default: false }),
+  convergent_encryption: booleanField({ description: 'Not supported for imported keys', default: false }),
+  context: { ...contextField, description: 'Has no effect on an import, as in Vault' },
   exportable: booleanField({ description: 'The key may be read', default: false }),
   allow_plaintext_backup: booleanField({ description: 'The key may be backed up', default: false }),
   auto_rotate_period: durationField({ description: 'Rotate after this time; 0 is never', default: 0 }),
@@ -89,6 +95,9 @@ export async function importKey(call: Call, asked: ImportRequest): Promise<Decis
       'the import path cannot be used with an existing key; use import_version to rotate an existing imported key',
     );
   const type = requireKeyType(asked.type);
+  requireTypeInForce(call, type);
+  if (asked.convergent_encryption)
+    throw new LockstepError('invalid-input', 'import cannot be used on keys with convergent encryption enabled');
   const settings = newSettings({ type, isDerived: asked.derived, isConvergent: false });
   const material = await importedMaterial(call, type, asked);
   const autoRotateSeconds = requireAutoRotate(asked.auto_rotate_period);
@@ -116,7 +125,7 @@ export async function importKey(call: Call, asked: ImportRequest): Promise<Decis
 
 type Material = Pick<KeyVersion, 'secret' | 'publicKey'>;
 
-function importedVersion(call: Call, type: KeyType, material: Material, isConvergent: boolean): KeyVersion {
+export function importedVersion(call: Call, type: KeyType, material: Material, isConvergent: boolean): KeyVersion {
   return {
     ...material,
     createdMs: call.now,
@@ -131,6 +140,7 @@ export async function importVersion(call: Call, asked: ImportVersionRequest): Pr
   const { name } = asked;
   const key = requireKey(call, name, `no key found with name ${name}; to import a new key, use the import/ endpoint`);
   const { settings } = key;
+  requireNotDeleted(settings);
   if (!settings.isImported)
     throw new LockstepError('invalid-input', 'the import_version endpoint can only be used with an imported key');
   const type = typeOf(settings);
@@ -195,9 +205,16 @@ async function unwrapped(call: Call, ciphertext: Buffer, hashName: string): Prom
 function publicMaterial(type: KeyType, text: string): Material {
   if (type.family === 'aead' || type.family === 'hmac')
     throw new LockstepError('invalid-input', 'provided type does not support public_key import');
-  const key = parsed('public_key', () => createPublicKey({ key: text, format: 'pem' }));
+  return {
+    secret: Buffer.alloc(0),
+    publicKey: requirePublicKey(type, text, 'public_key').export({ format: 'der', type: 'spki' }),
+  };
+}
+
+export function requirePublicKey(type: KeyType, text: string, field: string): KeyObject {
+  const key = parsed(field, () => createPublicKey({ key: text, format: 'pem' }));
   requireTypeOf(key, type);
-  return { secret: Buffer.alloc(0), publicKey: key.export({ format: 'der', type: 'spki' }) };
+  return key;
 }
 
 export function privateMaterial(type: KeyType, key: Buffer): Material {
@@ -209,6 +226,11 @@ export function privateMaterial(type: KeyType, key: Buffer): Material {
   }
   const own = parsed('key', () => createPrivateKey({ key, format: 'der', type: 'pkcs8' }));
   requireTypeOf(own, type);
+  if (type.family === 'mldsa') {
+    const seed = seedOf(own);
+    if (seed === undefined) throw new LockstepError('invalid-input', 'an ML-DSA key must include its seed');
+    return mlDsaMaterial(type, seed);
+  }
   const publicKey = createPublicKey(own).export({ format: 'der', type: 'spki' });
   const pkcs8 = own.export({ format: 'der', type: 'pkcs8' });
   if (type.family !== 'ed25519') return { secret: pkcs8, publicKey };
@@ -227,13 +249,15 @@ function parsed(what: string, parse: () => KeyObject): KeyObject {
 
 const curveNames: { readonly [bits: number]: string } = { 256: 'prime256v1', 384: 'secp384r1', 521: 'secp521r1' };
 
-function requireTypeOf(key: KeyObject, type: KeyType): void {
+export function requireTypeOf(key: KeyObject, type: KeyType): void {
+  if (!isSoundKey(key))
+    throw new LockstepError('invalid-input', 'this is not a valid key: its numbers are inconsistent');
   const { modulusLength, namedCurve } = key.asymmetricKeyDetails ?? {};
   const fits =
     type.family === 'rsa'
       ? key.asymmetricKeyType === 'rsa' && modulusLength === type.bits
       : type.family === 'ec'
         ? key.asymmetricKeyType === 'ec' && namedCurve === curveNames[type.bits]
-        : key.asymmetricKeyType === type.family;
+        : key.asymmetricKeyType === (type.family === 'mldsa' ? type.nodeName : type.family);
   if (!fits) throw new LockstepError('invalid-input', `the key is none of type ${type.name}`);
 }

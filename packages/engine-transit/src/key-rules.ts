@@ -1,8 +1,21 @@
+import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
+import { requireFactVersion } from '@lockstep/contract/fact-version';
+import type { KeyType } from './key-types.ts';
 import { autoRotateSecondsMin } from './limits.ts';
 
 export function requireAutoRotate(seconds: number): number {
   if (seconds !== 0 && seconds < autoRotateSecondsMin)
     throw new LockstepError('invalid-input', 'auto rotate period must be 0 to disable or at least an hour');
   return seconds;
+}
+
+/** A node of an older build could store an ML-DSA key, but not use it. */
+export function requireTypeInForce(call: Call, type: KeyType): void {
+  if (type.family === 'mldsa') requireFactVersion(call, 3, `key type ${type.name}`);
+}
+
+export function refuseExternalKey(reference: string): void {
+  if (reference !== '')
+    throw new LockstepError('invalid-input', 'external_key_ref is not supported: keys are kept here');
 }

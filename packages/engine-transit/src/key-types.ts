@@ -29,7 +29,18 @@ export type KeyType =
       /** What the private key's part takes about. */
       readonly microseconds: number;
     })
+  | MlDsaType
   | (Traits & { readonly family: 'hmac'; readonly name: 'hmac' });
+
+/** The post-quantum signatures of FIPS 204. */
+export interface MlDsaType extends Traits {
+  readonly family: 'mldsa';
+  readonly name: string;
+  readonly nodeName: string;
+  readonly oid: string;
+  /** The approximate time of one signature. */
+  readonly microseconds: number;
+}
 
 const encrypts = { canEncrypt: true, canSign: false, canDerive: true } as const;
 const signs = { canEncrypt: false, canSign: true, canDerive: false } as const;
@@ -47,6 +58,12 @@ function rsa(bits: number, number: number, microseconds: number): KeyType {
   return { family: 'rsa', name, bits, ...signs, canEncrypt: true, number, microseconds, label: name };
 }
 
+function mlDsa(level: number, number: number, arc: number, microseconds: number): KeyType {
+  const name = `mldsa-${level}`;
+  const oid = `2.16.840.1.101.3.4.3.${arc}`;
+  return { family: 'mldsa', name, nodeName: `ml-dsa-${level}`, oid, ...signs, number, microseconds, label: name };
+}
+
 const all: readonly KeyType[] = [
   aead('aes256-gcm96', 32, 0),
   aead('aes128-gcm96', 16, 8),
@@ -60,6 +77,9 @@ const all: readonly KeyType[] = [
   rsa(2048, 3, 700),
   rsa(3072, 9, 2_200),
   rsa(4096, 4, 4_500),
+  mlDsa(44, 12, 17, 1_000),
+  mlDsa(65, 13, 18, 1_500),
+  mlDsa(87, 14, 19, 2_100),
   { family: 'hmac', name: 'hmac', canEncrypt: false, canSign: false, canDerive: false, number: 10, label: 'hmac' },
 ];
 

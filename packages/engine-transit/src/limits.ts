@@ -8,8 +8,10 @@ export const inputLengthMax: number = 1024 * KiB;
 export const batchItemsMax = 10_000;
 /** For how long one batch is worked on: as long as clients wait for an answer. */
 export const batchMsMax = 60_000;
-/** Small items that are worked through before others get their turn: below a millisecond or two. */
-export const itemsPerTurn = 100;
+/** The highest version number in a backup. Ciphertexts have room for nine digits, and rotation must be able to go on. */
+export const restoredVersionMax = 100_000_000;
+/** Characters of a certificate chain in PEM. Reading a key returns the chain of every version. */
+export const chainLengthMax: number = 32 * KiB;
 /** Versions of one key that are kept: one an hour for a year. A key is deleted, trimmed and listed in one go. */
 export const keyVersionsMax = 10_000;
 /** Bytes of a key of the type `hmac` (Vault's bounds). */

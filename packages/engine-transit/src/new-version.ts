@@ -3,6 +3,7 @@ import { generateKey } from '@lockstep/x509/generate-key';
 import type { KeySettings, KeyVersion } from './facts.ts';
 import { convergentVersion } from './convergent.ts';
 import type { KeyType } from './key-types.ts';
+import { mlDsaMaterial, seedBytes } from './ml-dsa.ts';
 
 /** 256 bits, whatever the type: it serves for MACs with any hash. */
 const hmacKeyBytes = 32;
@@ -37,6 +38,8 @@ async function newMaterial(
         publicKey: made.publicKey.spki,
       };
     }
+    case 'mldsa':
+      return mlDsaMaterial(type, call.random(seedBytes));
     case 'ec':
     case 'rsa': {
       const made = await generateKey(call, { type: type.family, bits: type.bits });

@@ -4,6 +4,7 @@ import type { Json, JsonObject } from '@lockstep/contract/json';
 import { pem } from '@lockstep/x509/pem';
 import { requireBase64 } from './base64.ts';
 import type { Copied, KeySettings, KeyVersion, NumberedVersion } from './facts.ts';
+import { mapInTurns } from './in-turns.ts';
 import type { KeyType } from './key-types.ts';
 import { firstVersion, readSettings, readVersion } from './records.ts';
 import { derive, ed25519KeyOf, typeOf } from './usable-key.ts';
@@ -17,14 +18,18 @@ export interface ShownKey {
 }
 
 /** Undefined where there is no such key. */
-export function readKeyReply(
+export async function readKeyReply(
   call: Call,
   asked: { readonly name: string; readonly context: string },
-): JsonObject | undefined {
+): Promise<JsonObject | undefined> {
   const settings = readSettings(call.state, asked.name);
   if (settings === undefined) return undefined;
   const oldest = Math.max(firstVersion(settings), settings.minDecryptionVersion);
-  return keyReply({ ...asked, settings, versions: keptVersions(call, asked.name, { ...settings, oldest }) });
+  return await keyReply(call, {
+    ...asked,
+    settings,
+    versions: keptVersions(call, asked.name, { ...settings, oldest }),
+  });
 }
 
 /** From `oldest` to the latest. */
@@ -42,7 +47,7 @@ export function keptVersions(
 }
 
 /** All that may be told of a key, in Vault's shape. */
-export function keyReply({ name, settings, versions, context }: ShownKey): JsonObject {
+export async function keyReply(call: Call, { name, settings, versions, context }: ShownKey): Promise<JsonObject> {
   const type = typeOf(settings);
   const shown = (version: KeyVersion): Json =>
     type.family === 'aead' ? Math.floor(version.createdMs / 1_000) : publicPart({ type, settings, version, context });
@@ -66,7 +71,7 @@ export function keyReply({ name, settings, versions, context }: ShownKey): JsonO
     type: type.name,
     ...(type.family === 'hmac'
       ? { key_size: settings.hmacKeyBytes }
-      : { keys: Object.fromEntries(versions.map((version) => [String(version.number), shown(version)])) }),
+      : { keys: await byVersion(call, versions, shown) }),
     ...(settings.isDerived ? { kdf: 'hkdf_sha256', convergent_encryption: settings.isConvergent } : {}),
     // Each version has its own.
     ...(settings.isConvergent ? { convergent_encryption_version: -1 } : {}),
@@ -74,6 +79,19 @@ export function keyReply({ name, settings, versions, context }: ShownKey): JsonO
     ...(settings.backup === undefined ? {} : { backup_info: copiedReply(settings.backup) }),
     ...(settings.restore === undefined ? {} : { restore_info: copiedReply(settings.restore) }),
   };
+}
+
+/** The `keys` of a response: one value for each version number. */
+export async function byVersion(
+  call: Call,
+  versions: readonly NumberedVersion[],
+  show: (version: KeyVersion) => Json,
+): Promise<JsonObject> {
+  return Object.fromEntries(await mapInTurns(call.signal, versions, (version) => [version.number, show(version)]));
+}
+
+export function chainText({ certificateChain }: KeyVersion): string {
+  return certificateChain.map((der) => pem('CERTIFICATE', der)).join('\n');
 }
 
 function copiedReply({ atMs, version }: Copied): JsonObject {
@@ -90,7 +108,7 @@ interface ShownVersion {
 function publicPart({ type, settings, version, context }: ShownVersion): JsonObject {
   const derived = (): string => (context === '' ? '' : derivedPublicKey(version, requireBase64(context)));
   return {
-    certificate_chain: version.certificateChain.map((der) => pem('CERTIFICATE', der)).join('\n'),
+    certificate_chain: chainText(version),
     creation_time: new Date(version.createdMs).toISOString(),
     name: type.label,
     public_key: settings.isDerived ? derived() : publicKeyText(type, version.publicKey),
@@ -103,8 +121,12 @@ export function derivedPublicKey(version: KeyVersion, context: Buffer): string {
   return key.export({ format: 'der', type: 'spki' }).subarray(-32).toString('base64');
 }
 
-/** Ed25519 as its 32 bytes in base64, others in PEM with a line end. */
+/** The bytes of a SubjectPublicKeyInfo before an ML-DSA key itself. */
+const mlDsaHeadBytes = 22;
+
+/** Ed25519 and ML-DSA as raw bytes in base64, others in PEM with a line end. */
 export function publicKeyText(type: KeyType, spki: Uint8Array): string {
+  if (type.family === 'mldsa') return Buffer.from(spki.subarray(mlDsaHeadBytes)).toString('base64');
   return type.family === 'ed25519'
     ? Buffer.from(spki.subarray(-32)).toString('base64')
     : `${pem('PUBLIC KEY', spki)}\n`;

@@ -34,13 +34,13 @@ export interface SchemeRequest {
   readonly prehashed: boolean;
 }
 export const schemeFields: FieldsOf<SchemeRequest> = {
-  hash_algorithm: textField({ description: 'sha1, sha2-…, sha3-… or none; not for Ed25519' }),
+  hash_algorithm: textField({ description: 'sha1, sha2-…, sha3-… or none; not for Ed25519 or ML-DSA' }),
   algorithm: textField({ description: 'Older name of hash_algorithm' }),
   urlalgorithm: textField({ description: 'The same, in the path' }),
   signature_algorithm: textField({ description: 'For RSA: pss or pkcs1v15', default: '' }),
   marshaling_algorithm: textField({ description: 'asn1, or jws for what a JWT holds', default: 'asn1' }),
   salt_length: textField({ description: 'Of PSS: auto, hash, or a number of bytes', default: 'auto' }),
-  prehashed: booleanField({ description: 'The input is a hash already; not for Ed25519', default: false }),
+  prehashed: booleanField({ description: 'The input is a hash already; not for Ed25519 or ML-DSA', default: false }),
 };
 
 interface SignItem {
@@ -73,19 +73,28 @@ export function requireScheme(type: KeyType, asked: SchemeRequest): Scheme {
   if (marshaling !== 'asn1' && marshaling !== 'jws') refuse(`invalid marshaling type "${marshaling}"`);
   if (type.family === 'rsa' && !['', 'pss', 'pkcs1v15'].includes(padding))
     refuse(`unsupported rsa signature algorithm ${padding}`);
-  const name = asked.urlalgorithm ?? asked.hash_algorithm ?? asked.algorithm ?? 'sha2-256';
+  const name = hashNameOf(asked);
+  const hashesItself = type.family === 'ed25519' || type.family === 'mldsa';
   const isBare = name === 'none';
-  if (isBare && !(prehashed && padding === 'pkcs1v15'))
+  if (isBare && !hashesItself && !(prehashed && padding === 'pkcs1v15'))
     refuse('hash_algorithm=none requires both prehashed=true and signature_algorithm=pkcs1v15');
   const hash = isBare ? undefined : requireHash(name, { sha1: true });
   return {
-    // Ed25519 hashes by itself, twice: what it is told about hashes has no meaning.
-    ...(type.family === 'ed25519' ? { hash: undefined, isPrehashed: false } : { hash, isPrehashed: prehashed }),
+    // Ed25519 and ML-DSA sign the input as a message, whatever hash is named.
+    ...(hashesItself ? { hash: undefined, isPrehashed: false } : { hash, isPrehashed: prehashed }),
     rsaPadding: padding === 'pkcs1v15' ? 'pkcs1v15' : 'pss',
-    saltBytes: saltBytes(asked.salt_length),
+    saltBytes: saltBytes(asked.salt_length.toLowerCase()),
     encoding: marshaling === 'jws' ? 'ieee-p1363' : 'der',
     isJws: marshaling === 'jws',
   };
+}
+
+/** Clients send an empty string for a value that was not set. */
+export function hashNameOf(asked: SchemeRequest): string {
+  return (
+    [asked.urlalgorithm, asked.hash_algorithm, asked.algorithm].find((name) => name !== undefined && name !== '') ??
+    'sha2-256'
+  );
 }
 
 function saltBytes(text: string): SignatureWork['saltBytes'] {
@@ -98,7 +107,7 @@ function saltBytes(text: string): SignatureWork['saltBytes'] {
 /** What others would wait for. Curves in JavaScript, for hashes that come from outside, are slower by far. */
 export function microsecondsOf(type: KeyType, scheme: Scheme): number {
   if (type.family === 'ec') return scheme.isPrehashed ? type.microseconds + 3_000 : type.microseconds;
-  return type.family === 'rsa' ? type.microseconds : 0;
+  return type.family === 'rsa' || type.family === 'mldsa' ? type.microseconds : 0;
 }
 
 export async function sign(call: Call, asked: SignRequest): Promise<Decision<TransitFact>> {
@@ -111,9 +120,11 @@ export async function sign(call: Call, asked: SignRequest): Promise<Decision<Tra
     signal: call.signal,
     items: asked.batch_input,
     fields: { ...itemFields, reference: referenceField },
-    one: ({ input, context }) => {
+    one: async ({ input, context }) => {
       if (input === undefined) throw new LockstepError('invalid-input', 'missing input');
-      return signed(call, signing, { input, context });
+      // Vault spells this field differently in a batch.
+      const { public_key: publickey, ...result } = await signed(call, signing, { input, context });
+      return publickey === undefined ? result : { ...result, publickey };
     },
     failed: { key_version: 0 },
   });

@@ -1,10 +1,11 @@
 // A key as the operations on data see it.
-import { createHmac, createPrivateKey, createPublicKey, createSecretKey, hkdfSync, type KeyObject } from 'node:crypto';
+import { createHmac, createPrivateKey, createPublicKey, createSecretKey, type KeyObject } from 'node:crypto';
 import type { Call } from '@lockstep/contract/engine';
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import { memoise } from '@lockstep/contract/state';
 import type { KeySettings, KeyVersion } from './facts.ts';
 import { findKeyType, type KeyType } from './key-types.ts';
+import { mlDsaKeyOf } from './ml-dsa.ts';
 import { readSettings, readVersion } from './records.ts';
 
 export interface UsableKey {
@@ -75,9 +76,13 @@ export function requireContext(settings: KeySettings, context: Buffer): void {
     );
 }
 
-/** HKDF-SHA256 without a salt: the key for one context. */
+/** HKDF-SHA256 without a salt (RFC 5869): the key for one context. Node's `hkdfSync` throws on a context above 1024 bytes. */
 export function derive(secret: Uint8Array, context: Buffer, bytes: number): Buffer {
-  return Buffer.from(hkdfSync('sha256', secret, '', context, bytes));
+  const key = createHmac('sha256', Buffer.alloc(32)).update(secret).digest();
+  const blocks: Buffer[] = [];
+  while (blocks.length * 32 < bytes)
+    blocks.push(hmacOf('sha256', key, Buffer.concat([...blocks.slice(-1), context, Buffer.of(blocks.length + 1)])));
+  return Buffer.concat(blocks, bytes);
 }
 
 export const symmetricKeyOf: (secret: Uint8Array) => KeyObject = memoise((secret) => createSecretKey(secret));
@@ -89,6 +94,7 @@ const spkiKeyOf = memoise((spki) => createPublicKey({ key: Buffer.from(spki), fo
 /** Undefined where only the public key is here. */
 export function privateKeyOf(type: KeyType, { secret }: KeyVersion): KeyObject | undefined {
   if (secret.length === 0) return undefined;
+  if (type.family === 'mldsa') return mlDsaKeyOf(type, secret);
   return type.family === 'ed25519' ? seedKeyOf(secret) : pkcs8KeyOf(secret);
 }
 

@@ -9,7 +9,7 @@ import type { KeyVersion, TransitFact } from './facts.ts';
 import { requireHash } from './hashes.ts';
 import { contextField, inputField, nameField } from './input-fields.ts';
 import { runWork } from './run-work.ts';
-import { microsecondsOf, requireScheme, type Scheme, type SchemeRequest, schemeFields } from './sign.ts';
+import { hashNameOf, microsecondsOf, requireScheme, type Scheme, schemeFields, type SchemeRequest } from './sign.ts';
 import {
   derive,
   ed25519KeyOf,
@@ -64,7 +64,11 @@ export async function verify(call: Call, asked: VerifyRequest): Promise<Decision
     signal: call.signal,
     items,
     fields: { ...itemFields, reference: referenceField },
-    one,
+    one: (item) => {
+      if (item.input === undefined) throw new LockstepError('invalid-input', 'missing input');
+      return one(item);
+    },
+    failed: what === 'signature' ? { valid: false } : {},
   });
   return { reply: { data: { batch_results: results } } };
 }
@@ -107,8 +111,7 @@ function checkingKey({ settings }: UsableKey, version: KeyVersion, context: Buff
 }
 
 function macCheck(key: UsableKey, asked: SchemeRequest): Check {
-  const name = asked.urlalgorithm ?? asked.hash_algorithm ?? asked.algorithm ?? 'sha2-256';
-  const hash = requireHash(name, { sha1: true });
+  const hash = requireHash(hashNameOf(asked), { sha1: true });
   return (item) => {
     const input = requireBase64(item.input ?? '', 'unable to decode input as base64: ');
     const parsed = parseVersionedText(item.hmac ?? '', 'HMAC to verify');

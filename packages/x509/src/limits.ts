@@ -37,3 +37,5 @@ export const ocspNonceMax = 160;
 export const ocspRequestBytesMax = 4096;
 /** OpenSSL's default: it takes a millisecond. Who keeps the file keeps its password elsewhere. */
 export const macIterations = 2048;
+/** The largest public exponent of an imported RSA key (as in certificates). A long exponent makes every verification slow. */
+export const rsaExponentMax: number = 2 ** 32 - 1;

@@ -6,14 +6,18 @@ import { type SignatureAlgorithm, type SigningKey, signed } from './sign-der.ts'
 
 export interface CsrContent {
   readonly subject: Der;
-  readonly publicKey: PublicKey;
+  readonly publicKey: Pick<PublicKey, 'spki'>;
   /** As certificates have them. */
   readonly extensions: readonly Der[];
 }
 
 export function writeCsr(content: CsrContent, key: SigningKey, algorithm: SignatureAlgorithm): Buffer {
-  const { subject, publicKey, extensions } = content;
+  return signed(csrInfo(content), key, algorithm);
+}
+
+/** The part of a request that is signed. */
+export function csrInfo({ subject, publicKey, extensions }: CsrContent): Buffer {
   const wanted =
     extensions.length === 0 ? [] : [sequence(oids.extensionRequest, wrap(0x31, [sequence(...extensions)]))];
-  return signed(encode(sequence(integer(0), subject, publicKey.spki, explicit(0, ...wanted))), key, algorithm);
+  return encode(sequence(integer(0), subject, publicKey.spki, explicit(0, ...wanted)));
 }

@@ -1,0 +1,116 @@
+// A signing key can request a certificate, and store the chain that it receives.
+import { X509Certificate } from 'node:crypto';
+import { type Call, type Decision, type Route, routesOf, unchanged } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import { textField } from '@lockstep/contract/fields';
+import { bitString, type Der, encode, oid, sequence } from '@lockstep/x509/der';
+import { pem, pemBlocks } from '@lockstep/x509/pem';
+import { signatureAlgorithm } from '@lockstep/x509/sign-der';
+import { verifyCsr } from '@lockstep/x509/verify-csr';
+import { csrInfo } from '@lockstep/x509/write-csr';
+import type { KeyVersion, TransitFact } from './facts.ts';
+import { keyVersionField, nameField } from './input-fields.ts';
+import type { KeyType } from './key-types.ts';
+import { settingsKey } from './keys.ts';
+import { chainLengthMax } from './limits.ts';
+import { runWork } from './run-work.ts';
+import { type ChosenVersion, privateKeyOf, publicKeyOf, requireUsableKey, versionForNew } from './usable-key.ts';
+
+const route = routesOf<TransitFact>();
+const keyFields = { name: nameField, version: keyVersionField };
+
+export const certificateRoutes: readonly Route<TransitFact>[] = [
+  route({
+    operation: 'write',
+    path: 'keys/:name/csr',
+    summary: 'Create a certificate request for a key',
+    fields: {
+      ...keyFields,
+      csr: textField({
+        description: 'A request in PEM whose subject and extensions are copied',
+        default: '',
+        max: chainLengthMax,
+      }),
+    },
+    handle: createCsr,
+  }),
+  route({
+    operation: 'write',
+    path: 'keys/:name/set-certificate',
+    summary: "Store a key's certificate chain",
+    fields: {
+      ...keyFields,
+      certificate_chain: textField({
+        description: "PEM, with the key's own certificate first",
+        required: true,
+        max: chainLengthMax,
+      }),
+    },
+    handle: setCertificate,
+  }),
+];
+
+interface KeyRequest {
+  readonly name: string;
+  readonly version: number;
+}
+
+function refuse(rule: string): never {
+  throw new LockstepError('invalid-input', rule);
+}
+
+function requireSigningVersion(call: Call, asked: KeyRequest): ChosenVersion & { readonly type: KeyType } {
+  const key = requireUsableKey(call, asked.name, `key with provided name '${asked.name}' not found`);
+  if (!key.type.canSign) refuse(`key type '${key.type.name}' does not support signing`);
+  if (key.settings.isDerived) refuse('operation not supported on keys with derivation enabled');
+  return { type: key.type, ...versionForNew(key, asked.version) };
+}
+
+async function createCsr(call: Call, asked: KeyRequest & { readonly csr: string }): Promise<Decision<TransitFact>> {
+  const { type, version } = requireSigningVersion(call, asked);
+  const key = privateKeyOf(type, version) ?? refuse('this version has only a public key, which cannot sign');
+  const template = asked.csr === '' ? undefined : verifyCsr(asked.csr);
+  const input = csrInfo({
+    subject: template?.subject ?? sequence(),
+    publicKey: { spki: Buffer.from(version.publicKey) },
+    extensions: template?.extensions.map(({ der }) => der) ?? [],
+  });
+  const { der, hash } = algorithmOf(type, version);
+  const scheme = { isPrehashed: false, rsaPadding: 'pkcs1v15', saltBytes: 0, encoding: 'der' } as const;
+  const work = { ...scheme, key, input, hash: hash ?? undefined };
+  const signature =
+    (await runWork(call, 'makeSignature', work, Number.POSITIVE_INFINITY)) ?? refuse('the key cannot sign');
+  const csr = `${pem('CERTIFICATE REQUEST', encode(sequence(input, der, bitString(signature))))}\n`;
+  return { reply: { data: { csr, name: asked.name, type: type.name } } };
+}
+
+function algorithmOf(type: KeyType, { secret }: KeyVersion): { readonly der: Der; readonly hash: string | null } {
+  if (type.family === 'mldsa') return { der: sequence(oid(type.oid)), hash: null };
+  return signatureAlgorithm({ type: type.family, bits: 'bits' in type ? type.bits : 0, pkcs8: secret });
+}
+
+function setCertificate(call: Call, asked: KeyRequest & { readonly certificate_chain: string }): Decision<TransitFact> {
+  const { name, certificate_chain } = asked;
+  const { type, number, version } = requireSigningVersion(call, asked);
+  const chain = pemBlocks(certificate_chain, 'certificate_chain').map(({ der }) => parseCertificate(der));
+  const [leaf, ...issuers] = chain;
+  if (leaf === undefined) refuse('could not decode a PEM block in the certificate chain');
+  if (issuers.some(({ ca }) => !ca)) refuse('only the first certificate of the chain may be a leaf');
+  const own = publicKeyOf(version);
+  if (leaf.publicKey.asymmetricKeyType !== own.asymmetricKeyType || !leaf.publicKey.equals(own))
+    refuse('the first certificate is not for this version of the key');
+  return {
+    facts: [{ type: 'versionWritten', name, number, ...version, certificateChain: chain.map(({ raw }) => raw) }],
+    expects: [unchanged(call.state, settingsKey(name))],
+    reply: { data: { certificate_chain, name, type: type.name } },
+  };
+}
+
+function parseCertificate(der: Buffer): Pick<X509Certificate, 'ca' | 'publicKey' | 'raw'> {
+  try {
+    const { ca, publicKey, raw } = new X509Certificate(der);
+    return { ca, publicKey, raw };
+  } catch (cause) {
+    throw new LockstepError('invalid-input', 'certificate_chain must hold certificates only', { cause });
+  }
+}

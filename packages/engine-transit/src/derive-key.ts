@@ -1,0 +1,56 @@
+// Key agreement: both parties derive the same symmetric key from their own private key and the other's public key.
+import { diffieHellman } from 'node:crypto';
+import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import { type FieldsOf, textField } from '@lockstep/contract/fields';
+import { newSettings, requireKeyName, requireKeyType } from './create-key.ts';
+import type { TransitFact } from './facts.ts';
+import { importedVersion, privateMaterial, requirePublicKey } from './import-key.ts';
+import { keyVersionField, nameField } from './input-fields.ts';
+import { settingsKey } from './keys.ts';
+import { readSettings } from './records.ts';
+import { derive, privateKeyOf, requireUsableKey, versionForNew } from './usable-key.ts';
+
+export interface DeriveRequest {
+  readonly name: string;
+  readonly base_key_name: string;
+  readonly base_key_version: number;
+  readonly peer_public_key: string;
+  readonly derived_key_type: string;
+  readonly key_derivation_algorithm: string;
+}
+export const deriveFields: FieldsOf<DeriveRequest> = {
+  name: nameField,
+  base_key_name: { ...nameField, description: 'An ECDSA key of this mount' },
+  base_key_version: keyVersionField,
+  peer_public_key: textField({ description: "The other party's public key in PEM", required: true }),
+  derived_key_type: textField({ description: 'A symmetric key type', default: 'aes256-gcm96' }),
+  key_derivation_algorithm: textField({ description: 'Only ecdh', default: 'ecdh', oneOf: ['ecdh'] }),
+};
+
+function refuse(rule: string): never {
+  throw new LockstepError('invalid-input', rule);
+}
+
+/** ECDH, then HKDF-SHA256 without salt or info, as in OpenBao. The new key counts as imported. */
+export function deriveKey(call: Call, asked: DeriveRequest): Decision<TransitFact> {
+  const name = requireKeyName(asked.name);
+  if (readSettings(call.state, name) !== undefined) refuse(`key "${name}" already exists`);
+  const type = requireKeyType(asked.derived_key_type);
+  if (type.family !== 'aead') refuse(`a key of type ${type.name} cannot be derived`);
+  const base = requireUsableKey(call, asked.base_key_name, 'base key not found');
+  if (base.type.family !== 'ec') refuse(`base key type ${base.type.name} does not support key agreement`);
+  const { version } = versionForNew(base, asked.base_key_version);
+  const shared = diffieHellman({
+    privateKey: privateKeyOf(base.type, version) ?? refuse('this version of the base key has only a public key'),
+    publicKey: requirePublicKey(base.type, asked.peer_public_key, 'peer_public_key'),
+  });
+  const material = privateMaterial(type, derive(shared, Buffer.alloc(0), type.bytes));
+  const settings = { ...newSettings({ type, isDerived: false, isConvergent: false }), isImported: true };
+  const versions = [{ number: 1, ...importedVersion(call, type, material, false) }];
+  return {
+    facts: [{ type: 'keyCreated', name, ...settings, versions }],
+    expects: [{ kind: 'absent', key: settingsKey(name) }, unchanged(call.state, settingsKey(base.name))],
+    reply: {},
+  };
+}

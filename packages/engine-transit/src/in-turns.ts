@@ -1,0 +1,28 @@
+import { setImmediate } from 'node:timers/promises';
+import { LockstepError } from '@lockstep/contract/errors';
+import { batchMsMax, loopMicrosecondsMax } from './limits.ts';
+
+/** Maps batch items or key versions in order and yields to the event loop between them. Stops when the client has gone or time is up. */
+export async function mapInTurns<T, R>(
+  signal: AbortSignal,
+  items: readonly T[],
+  one: (item: T) => R | Promise<R>,
+): Promise<readonly R[]> {
+  const results: R[] = [];
+  const startedMs = performance.now();
+  let turnStartedMs = startedMs;
+  for (const item of items) {
+    const nowMs = performance.now();
+    if (signal.aborted || nowMs - startedMs > batchMsMax)
+      throw new LockstepError(
+        'deadline-exceeded',
+        `the request was given up after ${results.length} items: ask for fewer at once`,
+      );
+    if ((nowMs - turnStartedMs) * 1_000 > loopMicrosecondsMax) {
+      await setImmediate();
+      turnStartedMs = performance.now();
+    }
+    results.push(await one(item));
+  }
+  return results;
+}

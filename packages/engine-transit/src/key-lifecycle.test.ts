@@ -1,0 +1,67 @@
+import { randomBytes } from 'node:crypto';
+import { type TriedEngine, tryEngine } from '@lockstep/contract/try-engine';
+import { verifyCsr } from '@lockstep/x509/verify-csr';
+import { rootCertificates } from 'node:tls';
+import { expect, test } from 'vitest';
+import { transit } from './engine.ts';
+
+const mount = (): TriedEngine => tryEngine(transit, { random: randomBytes });
+const movable = { exportable: true, allow_plaintext_backup: true };
+const input = 'aGk=';
+const textOf = (member: unknown): string => (typeof member === 'string' ? member : '');
+
+async function publicKey(engine: TriedEngine, name: string): Promise<string> {
+  const { data } = await engine.request('read', `export/public-key/${name}/v1`, { format: 'pem' });
+  return textOf(Object.values(data?.['keys'] ?? {})[0]);
+}
+
+test.each(['mldsa-44', 'mldsa-65', 'mldsa-87'])(
+  'a %s key signs, and moves only to an upgraded cluster',
+  async (type) => {
+    const engine = mount();
+    await engine.request('write', 'keys/a', { type, ...movable });
+    const { data: signed } = await engine.request('write', 'sign/a', { input });
+    const { data: backup } = await engine.request('read', 'backup/a');
+    const older = tryEngine(transit, { random: randomBytes, factVersion: 2 });
+    await expect(older.request('write', 'keys/a', { type })).rejects.toThrow('finished upgrade');
+    const ways = [
+      ['b', 'restore/b', backup],
+      ['c', 'keys/c/import', { type, public_key: await publicKey(engine, 'a') }],
+    ] as const;
+    for (const [name, path, body] of ways) {
+      await engine.request('write', path, body);
+      expect((await engine.request('write', `verify/${name}`, { ...signed, input })).data).toEqual({ valid: true });
+      expect((await engine.request('write', `verify/${name}`, { ...signed, input: '' })).data).toEqual({
+        valid: false,
+      });
+      await expect(older.request('write', path, body)).rejects.toThrow('finished upgrade');
+    }
+  },
+);
+
+test('two parties derive the same key, and never replace one', async () => {
+  const engine = mount();
+  for (const name of ['a', 'b']) await engine.request('write', `keys/${name}`, { type: 'ecdsa-p256' });
+  await engine.request('write', 'keys/c', { type: 'ecdsa-p384' });
+  const derive = async (own: string, peer: string): Promise<unknown> =>
+    await engine.request('write', `derive-key/${own}${peer}`, {
+      base_key_name: own,
+      peer_public_key: await publicKey(engine, peer),
+    });
+  await derive('a', 'b');
+  await derive('b', 'a');
+  const { data } = await engine.request('write', 'encrypt/ab', { plaintext: input });
+  expect((await engine.request('write', 'decrypt/ba', data)).data).toEqual({ plaintext: input });
+  await expect(derive('a', 'b')).rejects.toThrow('already exists');
+  await expect(derive('a', 'c')).rejects.toThrow('none of type ecdsa-p256');
+});
+
+test("a key signs its certificate request, and refuses another key's certificate", async () => {
+  const engine = mount();
+  await engine.request('write', 'keys/a', { type: 'ecdsa-p384' });
+  const { data } = await engine.request('write', 'keys/a/csr');
+  expect(verifyCsr(textOf(data?.['csr'])).publicKey).toMatchObject({ type: 'ec', bits: 384 });
+  await expect(
+    engine.request('write', 'keys/a/set-certificate', { certificate_chain: rootCertificates[0] }),
+  ).rejects.toThrow('not for this version');
+});

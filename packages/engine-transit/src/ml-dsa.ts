@@ -1,0 +1,30 @@
+// An ML-DSA private key is stored as its seed, as in OpenBao.
+import { createPrivateKey, createPublicKey, type KeyObject } from 'node:crypto';
+import { encode, implicit, integer, octetString, oid, sequence } from '@lockstep/x509/der';
+import type { KeyVersion } from './facts.ts';
+import type { MlDsaType } from './key-types.ts';
+
+export const seedBytes = 32;
+
+/** The seed form of RFC 9881 §6. OpenSSL would add the expanded key, which Go refuses. */
+export function mlDsaPkcs8(type: MlDsaType, seed: Uint8Array): Buffer {
+  return encode(sequence(integer(0), sequence(oid(type.oid)), octetString(implicit(0, seed))));
+}
+
+export function mlDsaKeyOf(type: MlDsaType, seed: Uint8Array): KeyObject {
+  return createPrivateKey({ key: mlDsaPkcs8(type, seed), format: 'der', type: 'pkcs8' });
+}
+
+export function mlDsaMaterial(type: MlDsaType, seed: Uint8Array): Pick<KeyVersion, 'secret' | 'publicKey'> {
+  return { secret: seed, publicKey: createPublicKey(mlDsaKeyOf(type, seed)).export({ format: 'der', type: 'spki' }) };
+}
+
+/** Undefined for a key that was imported in expanded form only. */
+export function seedOf(key: KeyObject): Buffer | undefined {
+  try {
+    const { priv } = key.export({ format: 'jwk' });
+    return typeof priv === 'string' ? Buffer.from(priv, 'base64url') : undefined;
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,38 @@
+// OpenSSL parses a key without checking that its numbers belong together. Such a key would be stored, and fail only when it is used.
+import { createECDH, type KeyObject } from 'node:crypto';
+import { rsaExponentMax } from './limits.ts';
+
+/** Whether the parts of a client's key are consistent. An RSA key must have two factors; their primality is not tested. */
+export function isSoundKey(key: KeyObject): boolean {
+  try {
+    if (key.asymmetricKeyType === 'rsa') return isSoundRsaKey(key);
+    return key.asymmetricKeyType !== 'ec' || isSoundEcKey(key);
+  } catch {
+    // OpenSSL cannot encode it: a point at infinity, or a scalar outside the group.
+    return false;
+  }
+}
+
+const bytesOf = (text = ''): Buffer => Buffer.from(text, 'base64url');
+const numberOf = (text?: string): bigint => BigInt(`0x0${bytesOf(text).toString('hex')}`);
+
+function isSoundRsaKey(key: KeyObject): boolean {
+  const jwk = key.export({ format: 'jwk' });
+  const [n, e] = [numberOf(jwk.n), numberOf(jwk.e)];
+  if (e < 3n || e > rsaExponentMax || e % 2n === 0n || n % 2n === 0n) return false;
+  if (key.type === 'public') return true;
+  const [p, q] = [numberOf(jwk.p), numberOf(jwk.q)];
+  return p * q === n && (e * numberOf(jwk.dp)) % (p - 1n) === 1n && (e * numberOf(jwk.dq)) % (q - 1n) === 1n;
+}
+
+function isSoundEcKey(key: KeyObject): boolean {
+  key.export({ format: 'der', type: key.type === 'public' ? 'spki' : 'pkcs8' });
+  if (key.type === 'public') return true;
+  const { d, x, y } = key.export({ format: 'jwk' });
+  const pair = createECDH(key.asymmetricKeyDetails?.namedCurve ?? '');
+  pair.setPrivateKey(bytesOf(d));
+  return pair
+    .getPublicKey()
+    .subarray(1)
+    .equals(Buffer.concat([bytesOf(x), bytesOf(y)]));
+}
