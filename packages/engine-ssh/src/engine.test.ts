@@ -46,7 +46,7 @@ it.each<[Operation, string, Body, string]>([
   ['write', 'roles/new', { key_type: 'dynamic' }, 'no longer supported'],
   ['write', 'roles/new', { key_type: 'ca' }, "Either 'allow_user_certificates' or"],
   ['write', 'roles/new', { key_type: 'otp' }, 'missing default user'],
-  ['write', 'roles/new', { ...users, allowed_users_template: true }, 'allowed_users_template is not supported yet'],
+  ['write', 'roles/new', { ...users, allowed_users: '{{me}}', allowed_users_template: true }, 'which no identity has'],
   ['write', 'roles/new', { ...users, algorithm_signer: 'x' }, 'unknown algorithm signer "x"'],
   ['write', 'roles/new', { ...users, ttl: '2h', max_ttl: '1h' }, '"ttl" value must be less than "max_ttl"'],
   ['write', 'roles/new', { ...users, cidr_list: '10.0.0.0/33' }, 'invalid CIDR address: 10.0.0.0/33'],
@@ -121,11 +121,11 @@ test('roles are found by address, and may take any', async () => {
   const roles = async (ip: string): Promise<unknown> =>
     (await engine.request('write', 'lookup', { ip })).data?.['roles'];
   expect(await roles('10.1.1.1')).toEqual(['doors']);
-  expect(await roles('192.168.1.1')).toBeUndefined();
+  expect(await roles('192.168.1.1')).toBeNull();
   await engine.request('write', 'config/zeroaddress', { roles: 'doors' });
   expect(await roles('192.168.1.1')).toEqual(['doors']);
   await engine.request('delete', 'config/zeroaddress');
-  expect(await roles('192.168.1.1')).toBeUndefined();
+  expect(await roles('192.168.1.1')).toBeNull();
 });
 
 test('issuers have names, one is the default, and there are as many as the limit and no more', async () => {

@@ -2,6 +2,7 @@
 import { defineEngine, type Engine, type Reply, type Route, routesOf } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { listField, textField } from '@lockstep/contract/fields';
+import { listPageFields } from '@lockstep/contract/list-page';
 import { apply } from './apply.ts';
 import { type SshFact, sshFacts } from './facts.ts';
 import {
@@ -20,7 +21,7 @@ import { nameLengthMax, rolesListedMax } from './limits.ts';
 import { endPassword, findRoles, makePassword, roleNames, verifyPassword } from './one-time-passwords.ts';
 import { readIssuers, readRole, readZeroAddressRoles } from './records.ts';
 import { issueFields, issueKey, signFields, signKey } from './sign-key.ts';
-import { roleFields, roleName, roleReply, writeRole } from './write-role.ts';
+import { deleteRole, roleFields, roleName, roleReply, writeRole } from './write-role.ts';
 
 const route = routesOf<SshFact>();
 const reference = { issuer_ref: referenceField };
@@ -63,7 +64,13 @@ const authority: readonly Route<SshFact>[] = [
 ];
 
 const issuers: readonly Route<SshFact>[] = [
-  route({ operation: 'list', path: 'issuers', summary: 'List the issuers', fields: {}, handle: listIssuers }),
+  route({
+    operation: 'list',
+    path: 'issuers',
+    summary: 'List the issuers',
+    fields: listPageFields,
+    handle: listIssuers,
+  }),
   ...(['issuers/import', 'issuers/import/:issuer_name'] as const).map((path) =>
     route({
       operation: 'write',
@@ -130,9 +137,9 @@ const roles: readonly Route<SshFact>[] = [
     operation: 'list',
     path: 'roles',
     summary: 'List the roles',
-    fields: {},
-    handle: async (call) => {
-      const keys = await roleNames(call);
+    fields: listPageFields,
+    handle: async (call, page) => {
+      const keys = await roleNames(call, page);
       const about = keys.map((name) => {
         const { keyType, issuerRef } = readRole(call.state, name) ?? {};
         return [name, { key_type: keyType, ...(keyType === 'ca' ? { issuer_ref: issuerRef } : {}) }];
@@ -156,7 +163,7 @@ const roles: readonly Route<SshFact>[] = [
     path: 'roles/:role',
     summary: 'Delete a role',
     fields: { role: roleName },
-    handle: (_call, asked) => ({ facts: [{ type: 'roleDeleted', name: asked.role }], reply: {} }),
+    handle: deleteRole,
   }),
 ];
 

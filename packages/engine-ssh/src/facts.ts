@@ -62,6 +62,13 @@ export interface Role {
   readonly port: number;
   readonly cidrList: string;
   readonly excludeCidrList: string;
+  /** Identity templates, since fact version 3. */
+  readonly fillsDefaultUser: boolean;
+  readonly fillsAllowedUsers: boolean;
+  readonly fillsAllowedDomains: boolean;
+  readonly fillsDefaultExtensions: boolean;
+  readonly allowsTemplateCommas: boolean;
+  readonly allowsTemplateWildcards: boolean;
 }
 
 /** What a one-time password lets somebody do, once. */
@@ -127,6 +134,12 @@ const roleShape: { readonly [K in keyof Role]: Field<Role[K]> } = {
   port: uint(22),
   cidrList: text(23),
   excludeCidrList: text(24),
+  fillsDefaultUser: bool(26),
+  fillsAllowedUsers: bool(27),
+  fillsAllowedDomains: bool(28),
+  fillsDefaultExtensions: bool(29),
+  allowsTemplateCommas: bool(30),
+  allowsTemplateWildcards: bool(31),
 };
 export const role: MessageCodec<Role> = message(roleShape);
 

@@ -4,6 +4,7 @@ import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldsOf, type FieldSpec, integerField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
+import { type PageRequest, slicePage } from '@lockstep/contract/list-page';
 import { generateKey } from '@lockstep/x509/generate-key';
 import type { Issuer, SshFact } from './facts.ts';
 import { issuersKey } from './keys.ts';
@@ -51,6 +52,15 @@ export async function addIssuer(
     );
   requireIssuerName(before, asked.issuer_name);
   const pair = await keyPair(call, asked);
+  const known = before.issuers.find(({ pkcs8 }) => Buffer.compare(pkcs8, pair.pkcs8) === 0);
+  if (known !== undefined) {
+    const warnings = ['An issuer with the provided public key already exists, returning the existing issuer'];
+    return {
+      facts: isDefault ? [{ type: 'defaultIssuerChosen', id: known.id }] : [],
+      expects,
+      reply: { data: issuerReply(known), warnings },
+    };
+  }
   const id = uuidOf(call.random(16));
   const issuer: Issuer = { id, name: asked.issuer_name, ...pair };
   return {
@@ -69,6 +79,8 @@ async function keyPair(call: Call, asked: SubmitRequest): Promise<Pick<Issuer, '
     refuse(
       'only one of public_key and private_key set; both must be set to use, or both must be blank to auto-generate',
     );
+  // Servers trust every line of this text.
+  if (/[\r\n]/.test(publicKey.trim())) refuse('public_key must be one line');
   const generates = asked.generate_signing_key ?? privateKey === '';
   if (generates && privateKey !== '') refuse('public_key and private_key must not be set when generate_signing_key is');
   if (!generates && privateKey === '') refuse('missing public_key');
@@ -78,7 +90,7 @@ async function keyPair(call: Call, asked: SubmitRequest): Promise<Pick<Issuer, '
     refuse('public_key and private_key do not belong together');
   return {
     pkcs8: key.export({ format: 'der', type: 'pkcs8' }),
-    publicKey: generates ? publicKeyText(own) : `${publicKey.trim()}\n`,
+    publicKey: publicKey.trim().startsWith(own.algorithm) ? `${publicKey.trim()}\n` : publicKeyText(own),
   };
 }
 
@@ -91,8 +103,8 @@ const families: { readonly [name: string]: { readonly type: 'rsa' | 'ec' | 'ed25
   'ecdsa-sha2-nistp256': { type: 'ec', bits: 256 },
   'ecdsa-sha2-nistp384': { type: 'ec', bits: 384 },
   'ecdsa-sha2-nistp521': { type: 'ec', bits: 521 },
-  ed25519: { type: 'ed25519' },
-  'ssh-ed25519': { type: 'ed25519' },
+  ed25519: { type: 'ed25519', bits: 0 },
+  'ssh-ed25519': { type: 'ed25519', bits: 0 },
 };
 
 const rsaBitsDefault = 4096;
@@ -147,9 +159,12 @@ export function requireIssuer(call: Call, reference: string): Issuer {
   return found;
 }
 
-export function listIssuers(call: Call): Decision<SshFact> {
+export function listIssuers(call: Call, page: PageRequest): Decision<SshFact> {
   const { defaultId, issuers } = readIssuers(call.state);
-  const sorted = issuers.toSorted((a, b) => (a.id < b.id ? -1 : 1));
+  const sorted = slicePage(
+    issuers.toSorted((a, b) => (a.id < b.id ? -1 : 1)),
+    page,
+  );
   const about = sorted.map(({ id, name, publicKey }) => [
     id,
     { is_default: id === defaultId, issuer_name: name, public_key: publicKey },

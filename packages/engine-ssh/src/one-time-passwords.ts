@@ -1,9 +1,10 @@
 // Passwords that let somebody in once, for servers that ask here whether one is good.
 import { hash } from 'node:crypto';
-import { isIP } from 'node:net';
+import { isIP, SocketAddress } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
 import type { Call, Decision, Held } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
+import { listPage, type PageRequest } from '@lockstep/contract/list-page';
 import { isIn, networksOf } from './addresses.ts';
 import type { Role, SshFact } from './facts.ts';
 import { uuidOf } from './issuers.ts';
@@ -47,8 +48,8 @@ function hashOf(password: string): string {
 
 function requireAddress(ip: string): string {
   if (ip === '') throw new LockstepError('invalid-input', 'Missing ip');
-  if (isIP(ip) === 0) throw new LockstepError('invalid-input', `Invalid IP "${ip}"`);
-  return ip;
+  if (isIP(ip) === 0 || ip.includes('%')) throw new LockstepError('invalid-input', `Invalid IP "${ip}"`);
+  return new SocketAddress({ address: ip, family: isIP(ip) === 4 ? 'ipv4' : 'ipv6' }).address;
 }
 
 function takes(call: Call, name: string, role: Role, ip: string): boolean {
@@ -59,6 +60,8 @@ function takes(call: Call, name: string, role: Role, ip: string): boolean {
 
 /** Asked by the server that somebody wants to enter. What is good once is good no more. */
 export function verifyPassword(call: Call, asked: { readonly otp: string }): Decision<SshFact> {
+  // `vault-ssh-helper -verify-only` checks its configuration this way.
+  if (asked.otp === 'verify-echo-request') return { reply: { data: { message: 'verify-echo-response' } } };
   const found = hashOf(asked.otp);
   const use = readPassword(call.state, found);
   if (use === undefined) throw new LockstepError('invalid-input', 'OTP not found');
@@ -77,7 +80,7 @@ export function endPassword(held: Held): Decision<SshFact> {
 /** Which roles give passwords for an address. */
 export async function findRoles(call: Call, asked: { readonly ip: string }): Promise<Decision<SshFact>> {
   const ip = requireAddress(asked.ip);
-  const names = await roleNames(call);
+  const names = await roleNames(call, { after: '', limit: 0 });
   const roles: string[] = [];
   for (const name of names) {
     // Each has up to a thousand networks: others get their turn in between.
@@ -85,12 +88,9 @@ export async function findRoles(call: Call, asked: { readonly ip: string }): Pro
     const role = readRole(call.state, name);
     if (role !== undefined && takes(call, name, role, ip)) roles.push(name);
   }
-  return { reply: roles.length === 0 ? {} : { data: { roles } } };
+  return { reply: { data: { roles: roles.length === 0 ? null : roles } } };
 }
 
-export async function roleNames(call: Call): Promise<readonly string[]> {
-  const keys = await call.state.keys({ prefix: rolePrefix, limit: rolesListedMax + 1 });
-  if (keys.length > rolesListedMax)
-    throw new LockstepError('failed-precondition', `there are more than ${rolesListedMax} roles here`);
-  return keys.map((key) => key.slice(rolePrefix.length));
+export async function roleNames(call: Call, page: PageRequest): Promise<readonly string[]> {
+  return await listPage(call.state, rolePrefix, page, rolesListedMax);
 }

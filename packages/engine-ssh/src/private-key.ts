@@ -2,6 +2,7 @@
 import { createPrivateKey, type KeyObject } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import { pem } from '@lockstep/x509/pem';
+import { isSoundKey } from '@lockstep/x509/sound-key';
 import { SshReader, string, uint32 } from './ssh-wire.ts';
 
 const openSshLabel = 'OPENSSH PRIVATE KEY';
@@ -22,6 +23,8 @@ export function parsePrivateKey(text: string, field: string): KeyObject {
     if (cause instanceof LockstepError) throw cause;
     throw new LockstepError('invalid-input', `${field} must be a private key in PEM, without a passphrase`, { cause });
   }
+  if (!isSoundKey(key))
+    throw new LockstepError('invalid-input', `${field} is not a valid key: its numbers are inconsistent`);
   const { asymmetricKeyType: type, asymmetricKeyDetails: details } = key;
   const isCurve = type === 'ec' && ['prime256v1', 'secp384r1', 'secp521r1'].includes(details?.namedCurve ?? '');
   if (type !== 'rsa' && type !== 'ed25519' && !isCurve)

@@ -24,11 +24,13 @@ export function parsePublicKey(text: string, field: string): SshPublicKey {
   const refuse = (rule: string): never => {
     throw new LockstepError('invalid-input', `failed to parse ${field} as SSH key: ${rule}`);
   };
-  const [algorithm = '', base64 = ''] = text.trim().split(/\s+/);
+  // Vault also accepts the base64 alone.
+  const [first = '', base64 = first] = text.trim().split(/\s+/);
   if (!/^[A-Za-z0-9+/]+={0,2}$/.test(base64)) return refuse('it must be an algorithm, and the key in base64');
   const blob = Buffer.from(base64, 'base64');
   const reader = new SshReader(blob, field);
-  if (reader.text() !== algorithm) return refuse('it names another algorithm inside');
+  const algorithm = reader.text();
+  if (first !== base64 && first !== algorithm) return refuse('it names another algorithm inside');
   const kind = readKind(algorithm, reader) ?? refuse(`keys of type ${algorithm.slice(0, 64)} are not supported`);
   // A key on a hardware token is bound to an application.
   if (algorithm.startsWith('sk-')) reader.string();

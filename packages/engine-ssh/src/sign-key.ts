@@ -13,6 +13,7 @@ import { partsOf } from './parts-of.ts';
 import { privateKeyText } from './private-key.ts';
 import { parsePublicKey, publicKeyOf, type SshPublicKey } from './public-key.ts';
 import { readRole } from './records.ts';
+import { roleFor } from './templates.ts';
 import { roleName, textsOf } from './write-role.ts';
 
 type Texts = { readonly [name: string]: string };
@@ -79,7 +80,9 @@ export async function issueKey(call: Call, asked: IssueRequest): Promise<Decisio
 function requireRole(call: Call, name: string): Role {
   const role = readRole(call.state, name);
   if (role === undefined) throw new LockstepError('invalid-input', `Unknown role: ${name}`);
-  return role;
+  if (role.keyType !== 'ca')
+    throw new LockstepError('invalid-input', `certificates are not allowed by role ${name}: its key_type is otp`);
+  return roleFor(call, role);
 }
 
 type Asked = CertificateRequest & { readonly key: SshPublicKey };
@@ -117,7 +120,7 @@ function termsOf(
     type,
     keyId: keyIdOf(call, role, asked),
     principals: principalsOf(role, type, asked.valid_principals),
-    validAfter: now - role.notBeforeSeconds,
+    validAfter: Math.max(0, now - role.notBeforeSeconds),
     validBefore: now + ttlOf(call, role, asked.ttl),
     criticalOptions: optionsOf(asked.critical_options, role, 'critical'),
     extensions: optionsOf(asked.extensions, role, 'extensions'),
@@ -177,7 +180,7 @@ function optionsOf(asked: Texts, role: Role, which: 'critical' | 'extensions'): 
   if (names.length > optionsMax)
     throw new LockstepError('invalid-input', `there may be at most ${optionsMax} ${which}`);
   const list = isCritical ? role.allowedCriticalOptions : role.allowedExtensions;
-  // As in Vault: who lists nothing allows any option, since those only take away, and no extension.
+  // As in Vault: an empty list allows any critical option, and no extension.
   if (list.trim() === '*' || (isCritical && list.trim() === '')) return asked;
   const refused = names.filter((name) => !partsOf(list).includes(name));
   if (refused.length > 0)
@@ -187,7 +190,10 @@ function optionsOf(asked: Texts, role: Role, which: 'critical' | 'extensions'): 
         ? `critical options not on allowed list: [${refused.join(' ')}]`
         : `extensions [${refused.join(' ')}] are not on allowed list`,
     );
-  return asked;
+  if (!isCritical) return asked;
+  // Setting an allowed option must not remove a restriction that the client may not set, such as force-command.
+  const fixed = role.defaultCriticalOptions.filter(({ name }) => !partsOf(list).includes(name));
+  return { ...asked, ...textsOf(fixed) };
 }
 
 function ttlOf({ mount }: Call, role: Role, asked: number): number {

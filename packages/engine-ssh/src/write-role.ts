@@ -1,5 +1,6 @@
-import type { Call, Decision } from '@lockstep/contract/engine';
+import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
+import { requireFactVersion } from '@lockstep/contract/fact-version';
 import {
   booleanField,
   durationField,
@@ -13,7 +14,11 @@ import {
 import type { Json, JsonObject } from '@lockstep/contract/json';
 import { networksOf } from './addresses.ts';
 import type { KeyLengths, NamedText, Role, SshFact } from './facts.ts';
+import { zeroAddressKey } from './keys.ts';
 import { listTextLengthMax, nameLengthMax } from './limits.ts';
+import { partsOf } from './parts-of.ts';
+import { readZeroAddressRoles } from './records.ts';
+import { checkTemplates } from './templates.ts';
 
 type Texts = { readonly [name: string]: string };
 
@@ -51,6 +56,8 @@ export interface RoleRequest {
   readonly allow_wildcards_in_identity_templates: boolean;
 }
 
+const sshPort = 22;
+
 export const roleName: FieldSpec<string> = textField({
   description: 'Name of the role',
   required: true,
@@ -59,7 +66,6 @@ export const roleName: FieldSpec<string> = textField({
 const list = (description: string): FieldSpec<string> =>
   textField({ description: `${description}, separated by commas`, default: '', max: listTextLengthMax });
 const flag = (description: string): FieldSpec<boolean> => booleanField({ description, default: false });
-const template = flag('Not supported yet: what is said of an identity cannot be filled in');
 
 export const roleFields: FieldsOf<RoleRequest> = {
   role: roleName,
@@ -87,27 +93,29 @@ export const roleFields: FieldsOf<RoleRequest> = {
   max_ttl: durationField({ description: "The mount's largest unless given", default: 0 }),
   not_before_duration: durationField({ description: 'Certificates begin so much earlier', default: 30 }),
   issuer_ref: textField({ description: 'Who signs', default: 'default', max: nameLengthMax }),
-  port: integerField({ description: 'Of one-time passwords', default: 22, min: 1, max: 65_535 }),
+  port: integerField({ description: 'Of one-time passwords', default: sshPort, max: 65_535 }),
   cidr_list: list('Networks that one-time passwords are for'),
   exclude_cidr_list: list('Networks that they are not for'),
-  default_user_template: template,
-  allowed_users_template: template,
-  allowed_domains_template: template,
-  default_extensions_template: template,
-  allow_commas_in_identity_templates: template,
-  allow_wildcards_in_identity_templates: template,
+  default_user_template: flag('default_user may contain identity templates'),
+  allowed_users_template: flag('allowed_users may contain identity templates'),
+  allowed_domains_template: flag('allowed_domains may contain identity templates'),
+  default_extensions_template: flag('Values of default_extensions may contain identity templates'),
+  allow_commas_in_identity_templates: flag('An identity value may be a list of principals'),
+  allow_wildcards_in_identity_templates: flag('An identity value may contain wildcards'),
 };
 
 export const algorithmSigners: readonly string[] = ['default', 'ssh-rsa', 'rsa-sha2-256', 'rsa-sha2-512'];
 
 /** Replaces a role as a whole: what isn't given gets its default. */
-export function writeRole(_call: Call, asked: RoleRequest): Decision<SshFact> {
+export function writeRole(call: Call, given: RoleRequest): Decision<SshFact> {
+  const asked = { ...given, key_type: given.key_type.toLowerCase() };
   const refuse = (rule: string): never => {
     throw new LockstepError('invalid-input', rule);
   };
-  if (!/^\w([\w.-]*\w)?$/.test(asked.role)) refuse('role may hold letters, digits, "_", and between them "." and "-"');
+  if (!/^\w([\w.@-]*\w)?$/.test(asked.role))
+    refuse('role may hold letters, digits, "_", and between them ".", "@" and "-"');
   for (const [name, value] of Object.entries(asked))
-    if (value === true && /template/.test(name)) refuse(`${name} is not supported yet`);
+    if (value === true && /template/.test(name)) requireFactVersion(call, 3, name);
   if (asked.key_type === '') refuse('missing key type');
   if (asked.key_type === 'dynamic') refuse('dynamic key type roles are no longer supported');
   if (asked.key_type !== 'ca' && asked.key_type !== 'otp') refuse('invalid key type: it must be ca or otp');
@@ -120,7 +128,18 @@ export function writeRole(_call: Call, asked: RoleRequest): Decision<SshFact> {
     refuse('"ttl" value must be less than "max_ttl" when both are specified');
   networksOf(asked.cidr_list, 'cidr_list');
   networksOf(asked.exclude_cidr_list, 'exclude_cidr_list');
-  return { facts: [{ type: 'roleWritten', name: asked.role, ...roleOf(asked, signer) }], reply: {} };
+  const role = roleOf(asked, signer);
+  checkTemplates(role);
+  return { facts: [{ type: 'roleWritten', name: asked.role, ...role }], reply: {} };
+}
+
+/** Also removes it from `config/zeroaddress`. Otherwise a later role of the same name would accept any address. */
+export function deleteRole(call: Call, { role: name }: { readonly role: string }): Decision<SshFact> {
+  const chosen = readZeroAddressRoles(call.state) ?? [];
+  const facts: SshFact[] = [{ type: 'roleDeleted', name }];
+  if (chosen.includes(name))
+    facts.push({ type: 'zeroAddressRolesChosen', roles: chosen.filter((one) => one !== name) });
+  return { facts, expects: [unchanged(call.state, zeroAddressKey)], reply: {} };
 }
 
 function roleOf(asked: RoleRequest, algorithmSigner: string): Role {
@@ -146,9 +165,15 @@ function roleOf(asked: RoleRequest, algorithmSigner: string): Role {
     maxTtlSeconds: asked.max_ttl,
     notBeforeSeconds: asked.not_before_duration,
     issuerRef: asked.issuer_ref,
-    port: asked.port,
+    port: asked.port || sshPort,
     cidrList: asked.cidr_list,
     excludeCidrList: asked.exclude_cidr_list,
+    fillsDefaultUser: asked.default_user_template,
+    fillsAllowedUsers: asked.allowed_users_template,
+    fillsAllowedDomains: asked.allowed_domains_template,
+    fillsDefaultExtensions: asked.default_extensions_template,
+    allowsTemplateCommas: asked.allow_commas_in_identity_templates,
+    allowsTemplateWildcards: asked.allow_wildcards_in_identity_templates,
   };
 }
 
@@ -159,7 +184,7 @@ function namedTexts(texts: Texts): readonly NamedText[] {
 const bitsField = integerField({ description: 'Bits of a key', required: true, max: 16_384 });
 
 function keyLengths(type: string, given: Json | undefined): KeyLengths {
-  const all: readonly unknown[] = Array.isArray(given) ? given : [given];
+  const all: readonly unknown[] = Array.isArray(given) ? given : typeof given === 'string' ? partsOf(given) : [given];
   return { type, bits: all.map((bits) => bitsField.parse(`allowed_user_key_lengths.${type}`, bits)) };
 }
 
@@ -177,25 +202,25 @@ export function roleReply(role: Role): JsonObject {
   return {
     algorithm_signer: role.algorithmSigner,
     allow_bare_domains: role.allowsBareDomains,
-    allow_commas_in_identity_templates: false,
+    allow_commas_in_identity_templates: role.allowsTemplateCommas,
     allow_empty_principals: role.allowsEmptyPrincipals,
     allow_host_certificates: role.allowsHostCertificates,
     allow_subdomains: role.allowsSubdomains,
     allow_user_certificates: role.allowsUserCertificates,
     allow_user_key_ids: role.allowsUserKeyIds,
-    allow_wildcards_in_identity_templates: false,
+    allow_wildcards_in_identity_templates: role.allowsTemplateWildcards,
     allowed_critical_options: role.allowedCriticalOptions,
     allowed_domains: role.allowedDomains,
-    allowed_domains_template: false,
+    allowed_domains_template: role.fillsAllowedDomains,
     allowed_extensions: role.allowedExtensions,
     allowed_user_key_lengths: Object.fromEntries(role.allowedKeyLengths.map(({ type, bits }) => [type, bits])),
     allowed_users: role.allowedUsers,
-    allowed_users_template: false,
+    allowed_users_template: role.fillsAllowedUsers,
     default_critical_options: textsOf(role.defaultCriticalOptions),
     default_extensions: textsOf(role.defaultExtensions),
-    default_extensions_template: false,
+    default_extensions_template: role.fillsDefaultExtensions,
     default_user: role.defaultUser,
-    default_user_template: false,
+    default_user_template: role.fillsDefaultUser,
     issuer_ref: role.issuerRef,
     key_id_format: role.keyIdFormat,
     key_type: role.keyType,

@@ -1,0 +1,56 @@
+// Roles that depend on the client's identity: `allowed_users={{identity.entity.name}}`.
+import type { Call } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import { nobody, parseTemplate, type TemplateIdentity } from '@lockstep/contract/identity-template';
+import type { Role } from './facts.ts';
+import { partsOf } from './parts-of.ts';
+
+/** Refuses malformed templates. */
+export function checkTemplates(role: Role): void {
+  if (role.keyType === 'otp' && (role.fillsDefaultUser || role.fillsAllowedUsers))
+    throw new LockstepError('invalid-input', 'identity templates need key_type ca');
+  filledRole(role, nobody);
+}
+
+/** The role as it applies to this client. An entry whose template has no safe value is dropped. */
+export function roleFor({ caller }: Call, role: Role): Role {
+  return filledRole(role, caller?.identity ?? nobody);
+}
+
+function filledRole(role: Role, identity: TemplateIdentity): Role {
+  // Users can often influence their own name or metadata. `ada,root` and `*` must not widen the role.
+  const isSafe = (value: string): boolean =>
+    value === value.trim() &&
+    (role.allowsTemplateCommas || !value.includes(',')) &&
+    (role.allowsTemplateWildcards || !/[*?]/.test(value));
+  const list = (isTemplate: boolean, text: string): string =>
+    isTemplate
+      ? partsOf(text)
+          .map((part) => fill(part, identity, isSafe) ?? '')
+          .join(',')
+      : text;
+  return {
+    ...role,
+    defaultUser: list(role.fillsDefaultUser, role.defaultUser),
+    allowedUsers: list(role.fillsAllowedUsers, role.allowedUsers),
+    allowedDomains: list(role.fillsAllowedDomains, role.allowedDomains),
+    // A default user that was dropped must not turn into a certificate for every user.
+    allowsEmptyPrincipals: role.allowsEmptyPrincipals && !(role.fillsDefaultUser && role.defaultUser !== ''),
+    defaultExtensions: role.defaultExtensions.flatMap(({ name, value: text }) => {
+      const value = role.fillsDefaultExtensions ? fill(text, identity, () => true) : text;
+      return value === undefined ? [] : [{ name, value }];
+    }),
+  };
+}
+
+function fill(text: string, identity: TemplateIdentity, isSafe: (value: string) => boolean): string | undefined {
+  const template = parseTemplate(text, (rule) => {
+    throw new LockstepError('invalid-input', `template "${text}" ${rule}`);
+  });
+  const parts = (template ?? [text]).map((part) => {
+    if (typeof part === 'string') return part;
+    const value = part(identity) ?? '';
+    return value !== '' && isSafe(value) ? value : undefined;
+  });
+  return parts.includes(undefined) ? undefined : parts.join('');
+}
