@@ -25,6 +25,7 @@ test.for([
   ['kv.md', 'Success! Tuned the secrets engine at: team/'],
   ['transit.md', 'Success! Enabled the transit secrets engine at: other/'],
   ['events.md', 'verified kv-v2/data-write shop/data/web/db'],
+  ['totp.md', 'otpauth://totp/Example:ada'],
   ['quotas.md', 'block_interval    300'],
   ['ssh.md', 'Type: ssh-ed25519-cert-v01@openssh.com user certificate'],
 ])(

@@ -1,9 +1,9 @@
 import { createHmac, timingSafeEqual } from 'node:crypto';
-import type { Call, Decision } from '@lockstep/contract/engine';
+import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
 import { goDuration } from '@lockstep/contract/duration';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { TotpFact, TotpKey } from './facts.ts';
-import { usedKey } from './keys.ts';
+import { totpKeyKey, usedKey } from './keys.ts';
 import { readKey, readUsed } from './records.ts';
 
 /** The code of one period (RFC 6238, RFC 4226 §5.3). */
@@ -39,7 +39,7 @@ export function checkCode(call: Call, asked: { readonly name: string; readonly c
   const { name, code } = asked;
   const key = requireKey(call, name);
   if (code === '') throw new LockstepError('invalid-input', 'the code value is required');
-  if (!/^\d+$/.test(code) || code.length !== key.digits)
+  if (Buffer.byteLength(code) !== key.digits)
     throw new LockstepError('invalid-input', 'invalid number of digits for the code');
   const now = Math.floor(call.now / 1_000 / key.periodSeconds);
   const periods = Array.from({ length: 2 * key.skew + 1 }, (_, at) => now - key.skew + at);
@@ -49,7 +49,7 @@ export function checkCode(call: Call, asked: { readonly name: string; readonly c
     throw new LockstepError('invalid-input', 'code already used; wait until the next time period');
   return {
     facts: [{ type: 'codeUsed', name, counter }],
-    expects: [{ kind: 'unchanged', key: usedKey(name), version: call.state.version(usedKey(name)) }],
+    expects: [unchanged(call.state, usedKey(name)), unchanged(call.state, totpKeyKey(name))],
     reply: { data: { valid: true } },
   };
 }

@@ -128,3 +128,27 @@ test('base32 comes back as it went', () => {
   expect(encodeBase32(Buffer.from('foobar'))).toBe('MZXW6YTBOI');
   expect(decodeBase32('mzxw 6ytb oi======')).toEqual(Buffer.from('foobar'));
 });
+
+test('a used code stays used when the same key is written again', async () => {
+  const engine = mount();
+  const key = { key: 'JBSWY3DPEHPK3PXP' };
+  await engine.request('write', 'keys/ada@example.com', key);
+  const { data } = await engine.request('read', 'code/ada@example.com');
+  expect((await engine.request('write', 'code/ada@example.com', data)).data).toEqual({ valid: true });
+  await engine.request('write', 'keys/ada@example.com', key);
+  await expect(engine.request('write', 'code/ada@example.com', data)).rejects.toThrow('already used');
+});
+
+test('names that do not fit in a barcode are refused', async () => {
+  const long = '€'.repeat(128);
+  await expect(
+    mount().request('write', 'keys/a', { generate: true, issuer: long, account_name: long }),
+  ).rejects.toThrow('must fit');
+});
+
+test('keys are listed in pages', async () => {
+  const engine = mount();
+  for (const name of ['a', 'b', 'c']) await engine.request('write', `keys/${name}`, { key: 'JBSWY3DP' });
+  expect((await engine.request('list', 'keys', { after: 'a', limit: 1 })).data).toEqual({ keys: ['b'] });
+  expect((await engine.request('list', 'keys', { after: 'a', limit: -1 })).data).toEqual({ keys: ['b', 'c'] });
+});

@@ -1,7 +1,7 @@
 // START HERE: one row for each route. One-time passwords by the clock (Vault's totp): made for people's accounts elsewhere, or checked for ours.
 import { defineEngine, type Engine, routesOf } from '@lockstep/contract/engine';
-import { LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
+import { listPage, listPageFields } from '@lockstep/contract/list-page';
 import { apply } from './apply.ts';
 import { checkCode, readCode } from './codes.ts';
 import { type TotpFact, totpFacts } from './facts.ts';
@@ -22,13 +22,10 @@ export const totp: Engine = defineEngine<TotpFact>({
       operation: 'list',
       path: 'keys',
       summary: 'List the keys',
-      fields: {},
-      handle: async (call) => {
-        const keys = await call.state.keys({ prefix: keyPrefix, limit: listedMax + 1 });
-        if (keys.length > listedMax)
-          throw new LockstepError('failed-precondition', `there are more than ${listedMax} keys here`);
-        return { reply: { data: { keys: keys.map((key) => key.slice(keyPrefix.length)) } } };
-      },
+      fields: listPageFields,
+      handle: async (call, page) => ({
+        reply: { data: { keys: await listPage(call.state, keyPrefix, page, listedMax) } },
+      }),
     }),
     route({
       operation: 'read',

@@ -1,4 +1,4 @@
-import type { Call, Decision } from '@lockstep/contract/engine';
+import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import {
   booleanField,
@@ -11,7 +11,9 @@ import {
 import { barcode } from './barcode.ts';
 import { decodeBase32, encodeBase32 } from './base32.ts';
 import type { TotpFact, TotpKey } from './facts.ts';
+import { usedKey } from './keys.ts';
 import { barcodePixelsMax, keyBytesMax, nameLengthMax, periodSecondsMax, urlLengthMax } from './limits.ts';
+import { readKey, readUsed } from './records.ts';
 
 export interface KeyRequest {
   readonly name: string;
@@ -58,15 +60,27 @@ function refuse(rule: string): never {
 
 /** Replaces a key of that name. */
 export function writeKey(call: Call, asked: KeyRequest): Decision<TotpFact> {
-  if (!/^\w([\w.-]*\w)?$/.test(asked.name)) refuse('name may hold letters, digits, "_", and between them "." and "-"');
+  if (!/^\w([\w.@-]*\w)?$/.test(asked.name))
+    refuse('name may hold letters, digits, "_", and between them ".", "@" and "-"');
   const made = asked.generate ? generated(call, asked) : undefined;
   const parameters = asked.url === '' ? asked : ofUrl(asked);
   const key = { ...requireParameters(parameters, asked.skew), secret: made ?? secretOf(parameters.key) };
   const fact: TotpFact = { type: 'keyWritten', name: asked.name, ...key };
-  if (made === undefined || !asked.exported) return { facts: [fact], reply: {} };
+  if (made === undefined || !asked.exported) {
+    const expects = [unchanged(call.state, usedKey(asked.name))];
+    return { facts: [fact, ...stillUsed(call, asked.name, key)], expects, reply: {} };
+  }
   const url = urlOf(key);
+  if (url.length > urlLengthMax) refuse(`issuer and account_name must fit in a url of ${urlLengthMax} characters`);
   const picture = asked.qr_size === 0 ? {} : { barcode: barcode(url, asked.qr_size).toString('base64') };
   return { facts: [fact], reply: { data: { ...picture, url } }, isSecret: true };
+}
+
+/** Writing the same key again must not make its used codes valid again. */
+function stillUsed({ state }: Call, name: string, key: TotpKey): readonly TotpFact[] {
+  const before = readKey(state, name);
+  if (before?.periodSeconds !== key.periodSeconds || Buffer.compare(before.secret, key.secret) !== 0) return [];
+  return readUsed(state, name).map((counter) => ({ type: 'codeUsed', name, counter }));
 }
 
 function generated(call: Call, asked: KeyRequest): Buffer {
