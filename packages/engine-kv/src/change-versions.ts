@@ -7,11 +7,16 @@ import { versionsPerRequestMax } from './limits.ts';
 import { isGone, readMetadata } from './records.ts';
 import { requireSecretPath } from './secret-path.ts';
 
-export const versionsField: FieldSpec<readonly string[]> = listField({
+const versionList = listField({
   description: 'Numbers of versions',
   default: [],
   max: versionsPerRequestMax,
 });
+/** A list, or one number. */
+export const versionsField: FieldSpec<readonly string[]> = {
+  ...versionList,
+  parse: (name, raw) => versionList.parse(name, typeof raw === 'number' ? [raw] : raw),
+};
 
 /** Deletes the newest version; it can be brought back. Nothing to delete is no error, as in Vault. */
 export function deleteNewest(call: Call, request: { readonly path: string }): Decision<KvFact> {

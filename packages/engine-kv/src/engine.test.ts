@@ -155,3 +155,13 @@ test('two nodes that apply the same facts have the same state', async () => {
   }
   expect(one.state.entries()).toEqual(two.state.entries());
 });
+
+test('cas_required also applies to a patch', async () => {
+  const engine = tryEngine(kv, { random: (size) => Buffer.alloc(size) });
+  await engine.request('write', 'data/a', { data: { x: 1 } });
+  await engine.request('write', 'config', { cas_required: true });
+  await expect(engine.request('patch', 'data/a', { data: { x: 2 } })).rejects.toThrow('parameter required');
+  expect((await engine.request('patch', 'data/a', { data: { x: 2 }, options: { cas: 1 } })).data).toMatchObject({
+    version: 2,
+  });
+});

@@ -182,7 +182,7 @@ const settings: readonly Route<KvFact>[] = [
     operation: 'write',
     path: 'config',
     summary: "Change the mount's settings",
-    fields: settingFields,
+    fields: { ...settingFields, metadata_cas_required: metadataFields.metadata_cas_required },
     handle: telling(() => ({ type: 'kv-v2/config-write', path: 'config' }), writeMountSettings),
   }),
 ];

@@ -1,7 +1,8 @@
 import type { Call } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { type FieldSpec, integerField, textField } from '@lockstep/contract/fields';
+import { type FieldSpec, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
+import { limitField } from '@lockstep/contract/list-page';
 import { metadataPrefix } from './keys.ts';
 import { detailedMax, listedMax, listPageKeys, pathLengthMax, scannedBytesMax } from './limits.ts';
 import { readMetadata, readSettings } from './records.ts';
@@ -15,7 +16,7 @@ export const listFields: {
 } = {
   path: pathField,
   after: textField({ description: 'Begin behind this name', default: '', max: pathLengthMax }),
-  limit: integerField({ description: 'At most so many; 0 is all', default: 0, max: listedMax }),
+  limit: limitField(listedMax),
 };
 
 interface Listing {
@@ -89,6 +90,7 @@ function tooMany(most: string): LockstepError {
 export async function detailed(call: Call, asked: Listing, find: typeof listSecrets): Promise<JsonObject> {
   if (asked.limit > detailedMax) throw fieldError('limit', `must be at most ${detailedMax} here`);
   const names = await find(call, asked, detailedMax);
+  if (names.length === 0) return {};
   const folder = requireFolderPath(asked.path);
   const about = (name: string): JsonObject => {
     const metadata = readMetadata(call.state, `${folder}${name}`);

@@ -16,11 +16,11 @@ interface FoundVersion {
 
 /**
  * The newest version, or the one asked for (not 0). Throws `not-found`: plain where there is none; where it was deleted or destroyed, with
- * its metadata and null under the name of what was asked for.
+ * its metadata and null under the name of what was asked for, or (for a patch, which names nothing) with its metadata alone.
  */
 export function findVersion(
   call: Call,
-  asked: { readonly path: string; readonly version: number; readonly replyName: 'data' | 'subkeys' },
+  asked: { readonly path: string; readonly version: number; readonly replyName: 'data' | 'subkeys' | undefined },
 ): FoundVersion {
   const path = requireSecretPath(asked.path);
   const all = readMetadata(call.state, path);
@@ -28,7 +28,8 @@ export function findVersion(
   const version = all?.versions.find((one) => one.version === number);
   if (version === undefined) throw nothingThere();
   const metadata = versionReply(version, readSettings(call.state, path));
-  if (isGone(version, call.now)) throw versionGone({ [asked.replyName]: null, metadata });
+  if (isGone(version, call.now))
+    throw versionGone(asked.replyName === undefined ? metadata : { [asked.replyName]: null, metadata });
   const stored = call.state.get(versionKey(path, version.version));
   assert(stored !== undefined, 'a version that is not destroyed holds something');
   return { version: version.version, data: decodeSecret(stored), metadata };

@@ -67,7 +67,13 @@ describe('what is refused changes nothing', () => {
     ['patch', 'metadata/web', { max_versions: 1 }, 'not-found', ''],
     ['list', 'metadata', {}, 'not-found', ''],
     ['list', 'metadata/web', {}, 'not-found', ''],
-    ['write', 'metadata/web', { custom_metadata: { a: 1 } }, 'invalid-input', 'custom_metadata must hold strings only'],
+    [
+      'write',
+      'metadata/web',
+      { custom_metadata: { a: {} } },
+      'invalid-input',
+      'custom_metadata must hold strings only',
+    ],
     [
       'write',
       'metadata/web',
@@ -83,6 +89,7 @@ describe('what is refused changes nothing', () => {
       'delete_version_after must not be negative',
     ],
     ['write', 'config', { max_versions: -1 }, 'invalid-input', 'max_versions must be from 0 to 1000'],
+    ['write', 'config', { metadata_cas_required: true }, 'invalid-input', 'metadata_cas_required is not supported yet'],
     ['write', 'config', { cas_required: 'yes' }, 'invalid-input', 'cas_required must be true or false'],
     ['patch', 'config', {}, 'unsupported-operation', 'unsupported operation'],
   ])('%s %s %j', async (operation, path, body, code, message) => {
@@ -168,7 +175,7 @@ describe('check and set', () => {
         (await refusal(tried.request('write', 'data/web', { data: {}, options }))).message;
       expect(await write({})).toBe('check-and-set parameter required for this call');
       expect(await write({ cas: 0 })).toBe('no refusal');
-      expect((await refusal(tried.request('patch', 'data/web', { data: {} }))).code).toBe('none');
+      expect((await refusal(tried.request('patch', 'data/web', { data: {} }))).code).toBe('failed-precondition');
     }
   });
 

@@ -52,7 +52,7 @@ export function removeSecret(call: Call, request: { readonly path: string }): De
 
 function changed(path: string, request: MetadataRequest, customMetadata: readonly MetadataPair[] | undefined): KvFact {
   // They are a condition, which must not be passed over.
-  if (request.metadata_cas !== undefined || request.metadata_cas_required !== undefined)
+  if (request.metadata_cas !== undefined || request.metadata_cas_required === true)
     throw new LockstepError('invalid-input', 'metadata_cas and metadata_cas_required are not supported yet');
   return {
     type: 'metadataWritten',
@@ -74,7 +74,8 @@ function pairsOf(given: JsonObject): readonly MetadataPair[] {
   const refuse = (rule: string): never => {
     throw new LockstepError('invalid-input', `custom_metadata ${rule}`);
   };
-  return Object.entries(given).map(([key, value]): MetadataPair => {
+  return Object.entries(given).map(([key, member]): MetadataPair => {
+    const value = typeof member === 'number' ? String(member) : member;
     if (key === '' || Buffer.byteLength(key) > customMetadataKeyBytesMax)
       refuse(`must have keys of 1 to ${customMetadataKeyBytesMax} bytes`);
     if (typeof value !== 'string') return refuse('must hold strings only');

@@ -1,5 +1,6 @@
 import { goDuration } from '@lockstep/contract/duration';
 import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, durationField, type FieldSpec, integerField } from '@lockstep/contract/fields';
 import type { KvFact } from './facts.ts';
 import { configKey } from './keys.ts';
@@ -36,7 +37,12 @@ export function readMountSettings(call: Call): Decision<KvFact> {
   };
 }
 
-export function writeMountSettings(call: Call, given: GivenSettings): Decision<KvFact> {
+export function writeMountSettings(
+  call: Call,
+  given: GivenSettings & { readonly metadata_cas_required: boolean | undefined },
+): Decision<KvFact> {
+  if (given.metadata_cas_required === true)
+    throw new LockstepError('invalid-input', 'metadata_cas_required is not supported yet');
   const before = readKvConfig(call.state);
   return {
     facts: [

@@ -59,7 +59,7 @@ describe("replies in Vault's shape", () => {
     expect(await tried.request('delete', 'data/web')).toEqual({});
     const metadata = { ...first, deletion_time: '2026-01-01T00:00:05.000Z' };
     expect(await notFound(tried.request('read', 'data/web'))).toEqual({ data: null, metadata });
-    expect(await notFound(tried.request('patch', 'data/web', { data: {} }))).toEqual({ data: null, metadata });
+    expect(await notFound(tried.request('patch', 'data/web', { data: {} }))).toEqual(metadata);
     expect(await notFound(tried.request('read', 'subkeys/web'))).toEqual({ subkeys: null, metadata });
     tried.advance(5000);
     await tried.request('delete', 'data/web');

@@ -31,10 +31,11 @@ export function patchSecret(call: Call, request: WriteRequest): Decision<KvFact>
   const patch = requireData(request);
   // A patch has the limits of a secret itself, before anything walks through it.
   encodeSecret(patch);
-  const before = findVersion(call, { path, version: 0, replyName: 'data' });
+  const before = findVersion(call, { path, version: 0, replyName: undefined });
   const data = encodeSecret(mergePatch(before.data, patch));
-  // It is a check-and-set of the version that it was merged into.
-  return { ...written(path, data), expects: requireCas(call, path, casOf(request.options) ?? before.version) };
+  // With or without cas, the version that it was merged into must still be the newest.
+  const expects = [...requireCas(call, path, casOf(request.options)), unchanged(call.state, metadataKey(path))];
+  return { ...written(path, data), expects };
 }
 
 function written(path: string, data: Uint8Array): Decision<KvFact> {

@@ -58,10 +58,12 @@ function put(connect: Connect): Command {
 function patch(connect: Connect): Command {
   return kvSubcommand('patch', 'merge into the newest version', ['lockstep kv patch secret/app/db password=new'])
     .argument('<key=value...>', 'members to set')
-    .action(async (path: string, args: string[], options: MountOption, self: Command) => {
+    .option('--cas <version>', 'only if this is the newest version', wholeNumber)
+    .action(async (path: string, args: string[], options: MountOption & { readonly cas?: number }, self: Command) => {
       const session = connect(self);
       const data = await parseKeyValues(args, session.terminal.readStdin);
-      const answer = await session.api.call('patch', await kvPath(session, 'data', path, options), { data });
+      const body = options.cas === undefined ? { data } : { data, options: { cas: options.cas } };
+      const answer = await session.api.call('patch', await kvPath(session, 'data', path, options), body);
       printAnswer(session.terminal, answer, { format: session.format, done: '' });
     });
 }
