@@ -6,7 +6,7 @@ import { memoise } from '@lockstep/contract/state';
 import { changedTerms, restoredTerms, termsReply } from '@lockstep/contract/token-terms';
 import type { GivenConfig } from './config-fields.ts';
 import { type LdapConfig, ldapConfig, type LdapFact } from './facts.ts';
-import { requireFilter } from './filter.ts';
+import { defaultUserFilter, requireFilter } from './filter.ts';
 import { configKey } from './keys.ts';
 import { connectSecondsUsual, requestSecondsUsual, secondsMax } from './limits.ts';
 
@@ -15,7 +15,7 @@ const usual: LdapConfig = {
   ...ldapConfig.initial,
   urls: ['ldap://127.0.0.1'],
   userAttribute: 'cn',
-  userFilter: '({{.UserAttr}}={{.Username}})',
+  userFilter: defaultUserFilter,
   groupAttribute: 'cn',
   groupFilter: '(|(memberUid={{.Username}})(member={{.UserDN}})(uniqueMember={{.UserDN}}))',
   tlsMin: 'tls12',

@@ -57,6 +57,8 @@ describe('with a real directory', () => {
     ['ann)(uid=*', 'ann-password'],
     ['a*', 'ann-password'],
     ['ann,ou=people', 'ann-password'],
+    ['\\61nn', 'ann-password'],
+    ['"ann"', 'ann-password'],
   ])('"%s" with %s is nobody, whether people are looked up or not', async (name, password) => {
     const { tried } = await connected();
     const path = `login/${name}`;
@@ -132,6 +134,34 @@ describe('with a real directory', () => {
     expect(await tried.runDue()).toEqual(['failures/ann']);
     expect(tried.call().state.get('failures/ann')).toBeUndefined();
     expect((await tried.logIn('login/ann', { password: 'ann-password' })).displayName).toBe('ann');
+  });
+
+  it('userfilter also restricts users who bind directly', async () => {
+    const { tried } = await connected({ binddn: '', bindpass: '', userfilter: '(&(uid={{.Username}})(!(cn=bob)))' });
+    expect((await tried.logIn('login/ann', { password: 'ann-password' })).displayName).toBe('ann');
+    await expect(tried.logIn('login/bob', { password: 'bob-password' })).rejects.toMatchObject(refusal);
+  });
+
+  it('all names of one entry share its lockout', async () => {
+    const { tried, real } = await connected({ userfilter: '(|(uid={{.Username}})(mail={{.Username}}))' });
+    real.change('dn: uid=ann,ou=people,dc=example,dc=com\nchangetype: modify\nadd: mail\nmail: ann@example.com\n');
+    const names = ['ann', 'ann@example.com'];
+    for (let n = 0; n < usualLockout.threshold; n++)
+      await expect(tried.logIn(`login/${names[n % 2]}`, { password: 'wrong' })).rejects.toMatchObject(refusal);
+    for (const name of names)
+      await expect(tried.logIn(`login/${name}`, { password: 'ann-password' })).rejects.toMatchObject(refusal);
+  });
+
+  it('a user cannot get a second identity or a foreign group by spelling', async () => {
+    const { tried, real } = await connected({ binddn: '', bindpass: '' });
+    const dn = 'uid=tim,ou=people,dc=example,dc=com';
+    real.change(`dn: ${dn}\nchangetype: add\nobjectClass: inetOrgPerson\nuid: tim\ncn: tim\nsn: t\nuserPassword: p\n`);
+    real.change(
+      `dn: cn=own,ou=groups,dc=example,dc=com\nchangetype: add\nobjectClass: groupOfNames\ncn: own\ncn: O\\ps\ncn: cn=Ops\nmember: ${dn}\n`,
+    );
+    expect.soft((await tried.logIn('login/tim', { password: 'p' })).groups).toEqual(['O\\ps', 'cn=Ops', 'own']);
+    for (const name of ['t\u0130m', 'ti\u00adm', 'ti\u200bm'])
+      await expect(tried.logIn(`login/${name}`, { password: 'p' })).rejects.toThrow('spelled plainly');
   });
 
   it('without a password nobody is let in, though the directory would agree', async () => {

@@ -8,7 +8,7 @@ import { configFields } from './config-fields.ts';
 import { type LdapFact, ldapFacts } from './facts.ts';
 import { textMax } from './limits.ts';
 import { logIn, renewLogin } from './log-in.ts';
-import { personName, policyRoutes } from './policies.ts';
+import { loginName, policyRoutes } from './policies.ts';
 
 const route = routesOf<LdapFact>();
 
@@ -31,7 +31,7 @@ export const ldap: Engine = defineEngine<LdapFact>({
       operation: 'write',
       path: 'login/:username',
       summary: 'Log in',
-      fields: { username: personName, password: textField({ description: 'The password', default: '', max: textMax }) },
+      fields: { username: loginName, password: textField({ description: 'The password', default: '', max: textMax }) },
       isPublic: true,
       handle: logIn,
     }),

@@ -8,6 +8,8 @@ interface Named {
   readonly UserAttr: string;
 }
 
+export const defaultUserFilter = '({{.UserAttr}}={{.Username}})';
+
 const placeholder = /\{\{\s*\.(\w+)\s*\}\}/g;
 
 /** The filter with what it names put in, each escaped (RFC 4515 §3), so that no name says more than itself. */
@@ -39,9 +41,13 @@ export function dnOf({ attribute, name, base }: { attribute: string; name: strin
 
 /** The name in front of a group's address, or the value itself where it is none. */
 export function commonName(value: string): string {
-  const [, name = value] = /^\s*cn\s*=((?:\\.|[^\\,+])*)/i.exec(value) ?? [];
+  const [, name] = /^\s*cn\s*=((?:\\.|[^\\,+])*)/i.exec(value) ?? [];
+  if (name === undefined) return value;
+  // One pass: an escaped backslash must not start another escape.
   return name
-    .replaceAll(/(?:\\[0-9a-f]{2})+/gi, (hex) => Buffer.from(hex.replaceAll('\\', ''), 'hex').toString())
-    .replaceAll(/\\(.)/g, '$1')
-    .trim();
+    .trim()
+    .replaceAll(
+      /(?:\\[0-9a-f]{2})+|\\(.)/gi,
+      (hex, character: string | undefined) => character ?? Buffer.from(hex.replaceAll('\\', ''), 'hex').toString(),
+    );
 }

@@ -2,7 +2,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { Entry } from 'ldapts';
 import { type Directory, isPasswordOf, valuesOf } from './directory.ts';
 import type { LdapConfig } from './facts.ts';
-import { commonName, dnOf, renderFilter } from './filter.ts';
+import { commonName, defaultUserFilter, dnOf, renderFilter } from './filter.ts';
 import { groupsMax } from './limits.ts';
 
 /** Somebody whom the directory knows. */
@@ -18,16 +18,24 @@ export function looksPeopleUp({ discoversDn, bindDn, bindPassword }: LdapConfig)
   return discoversDn || (bindDn !== '' && bindPassword !== '');
 }
 
+interface Attempt {
+  readonly name: string;
+  readonly password: string;
+  /** Called with the directory's name for the entry that a search found, before the password is tried. */
+  readonly mayTry: (name: string) => boolean;
+}
+
 /** Who has this name and this password; undefined where there is nobody. */
 export async function provePerson(
   directory: Directory,
   config: LdapConfig,
-  { name, password }: { readonly name: string; readonly password: string },
+  { name, password, mayTry }: Attempt,
 ): Promise<Person | undefined> {
   if (looksPeopleUp(config)) {
     await bindForSearch(directory, config);
     const found = await lookUp(directory, config, name);
-    if (found === undefined || !(await isPasswordOf(directory, found.dn, password))) return undefined;
+    if (found === undefined || !mayTry(valuesOf(found, config.userAttribute)[0] ?? name)) return undefined;
+    if (!(await isPasswordOf(directory, found.dn, password))) return undefined;
     await bindForSearch(directory, config);
     return await personOf(directory, config, { name, entry: found });
   }
@@ -39,7 +47,24 @@ export async function provePerson(
   const entry = isByDomain
     ? await only(directory, config, `(userPrincipalName=${renderFilter('{{.Username}}', { Username: dn })})`)
     : { dn };
-  return entry === undefined ? undefined : await personOf(directory, config, { name, entry });
+  if (entry === undefined || !(await matchesUserFilter(directory, config, { name, dn: entry.dn }))) return undefined;
+  return await personOf(directory, config, { name, entry });
+}
+
+/** A direct bind needs no search, but a custom userfilter still says who may log in. */
+async function matchesUserFilter(
+  directory: Directory,
+  config: LdapConfig,
+  { name, dn }: { readonly name: string; readonly dn: string },
+): Promise<boolean> {
+  if (config.userFilter === defaultUserFilter) return true;
+  const named =
+    config.upnDomain === ''
+      ? { UserAttr: config.userAttribute, Username: name }
+      : { UserAttr: 'userPrincipalName', Username: `${name}@${config.upnDomain}` };
+  const filter = renderFilter(config.userFilter, named);
+  const { searchEntries } = await directory.search(dn, { scope: 'base', filter, attributes: [config.userAttribute] });
+  return searchEntries.length === 1;
 }
 
 /** The same without a password, for those who have shown theirs before. */
@@ -101,7 +126,9 @@ async function groupsOf(
   });
   const names = searchEntries.flatMap((entry) => {
     const values = valuesOf(entry, config.groupAttribute);
-    return (values.length === 0 ? [entry.dn] : values).map(commonName);
+    if (values.length === 0) return [commonName(entry.dn)];
+    // A cn is a name already: a group called `cn=admins` is not `admins`.
+    return config.groupAttribute.toLowerCase() === 'cn' ? values : values.map(commonName);
   });
   const groups = [...new Set(names)].sort();
   if (groups.length > groupsMax)

@@ -28,19 +28,23 @@ export async function logIn(
   // A directory takes a bind without a password for one as nobody, and agrees.
   if (password === '') throw new LockstepError('invalid-input', 'missing password');
   const { config, unchanged: sameConfig } = findConfig(call);
-  const name = spelled(call, username);
-  const failures = unchanged(call.state, failuresKey(name));
   const refusal = new LockstepError('invalid-input', 'invalid username or password');
+  // The typed name, until the directory says whose it is: a userfilter may give one entry many names.
+  let name = spelled(call, username);
   if (isLockedOut(call, name)) return { refusal, reply: {} };
-  const hadFailed = hasFailed(call.state, name);
+  const mayTry = (known: string): boolean => {
+    name = spelled(call, known);
+    return !isLockedOut(call, name);
+  };
   const person = await askDirectory(call, config, (directory) =>
-    provePerson(directory, config, { name: username, password }),
+    provePerson(directory, config, { name: username, password, mayTry }),
   );
+  if (isLockedOut(call, name)) return { refusal, reply: {} };
   if (person === undefined) return { facts: [{ type: 'loginFailed', ...failedNow(call, name) }], refusal, reply: {} };
   const { login, expects } = grantOf(call, config, { name: username, person });
   return {
-    facts: hadFailed ? [{ type: 'failuresForgiven', name }] : [],
-    expects: [sameConfig, failures, ...expects],
+    facts: hasFailed(call.state, name) ? [{ type: 'failuresForgiven', name }] : [],
+    expects: [sameConfig, unchanged(call.state, failuresKey(name)), ...expects],
     reply: {},
     login,
   };

@@ -15,10 +15,25 @@ export const personName: FieldSpec<string> = canonical(
   textField({ description: 'As the directory knows him', required: true, max: textMax }),
 );
 
+/** OpenLDAP lowercases U+0130 to "i" and JavaScript does not, so it would give a user a second identity and lockout counter. */
+export const loginName: FieldSpec<string> = {
+  ...personName,
+  parse: (field, raw) => {
+    const name = personName.parse(field, raw);
+    if (name.includes('\u0130')) throw fieldError(field, 'must be spelled plainly: use "i" for a dotted capital I');
+    return name;
+  },
+};
+
 function canonical(spec: FieldSpec<string>): FieldSpec<string> {
   const parse = (field: string, raw: unknown): string => {
     const name = spec.parse(field, raw);
-    if (name === '' || name !== name.normalize('NFKC').trim() || /\p{Cc}|\s\s/u.test(name))
+    // Directories ignore invisible characters (RFC 4518 §2.2).
+    if (
+      name === '' ||
+      name !== name.normalize('NFKC').trim() ||
+      /[\p{Cc}\p{Default_Ignorable_Code_Point}]|\s\s/u.test(name)
+    )
       throw fieldError(field, 'must be spelled plainly: no spaces around it or together, no variants of characters');
     return name;
   };
