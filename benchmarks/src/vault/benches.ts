@@ -20,7 +20,7 @@ const shapeOptions = ['seconds', 'connections', 'rate', 'door', 'nodes', 'rounds
 
 const usage = `  ${scenarios.join(' | ')}
               requests a second, and how long they take: from real processes on this machine with TLS and audit on, or from any
-              address that speaks Vault's API. pki-issue has the server make P-256 keys; mixed is half reads, and some of each
+              address that speaks Vault's API. pki-issue has the server make P-256 keys; mixed is half reads, and some of each but transit
     --seconds 20      how long to measure, after warming up
     --connections 64  clients at once, each with a connection of its own (over gRPC they share one to each node)
     --rate N          an open loop: N requests a second, sent when they are due; a latency counts from then.

@@ -7,6 +7,8 @@ export const scenarios = [
   'pki-sign',
   'kv-read',
   'kv-write',
+  'transit-encrypt',
+  'transit-sign',
   'approle-login',
   'kubernetes-login',
   'mixed',
@@ -26,11 +28,13 @@ const place = 'bench-load';
 const mounts = {
   pki: `sys/mounts/${place}-pki`,
   kv: `sys/mounts/${place}-kv`,
+  transit: `sys/mounts/${place}-transit`,
   approle: `sys/auth/${place}-approle`,
   kubernetes: `sys/auth/${place}-kubernetes`,
 } as const;
 
 const policy = `path "${place}-pki/*" { capabilities = ["create", "update"] }
+path "${place}-transit/*" { capabilities = ["update"] }
 path "${place}-kv/data/*" { capabilities = ["create", "read", "update"] }`;
 
 /** Makes all that the scenarios need, and answers what each of them sends. `reviews` is the Kubernetes whose pods log in. */
@@ -42,6 +46,7 @@ export async function setUp(admin: Administrator, reviews: ReviewServer): Promis
     'pki-sign': await setUpSigning(admin, token),
     'kv-read': await setUpKv(admin, token),
     'kv-write': (n: number) => writeSecret(`written-${n % secrets}`, n, token),
+    ...(await setUpTransit(admin, token)),
     'approle-login': await setUpAppRole(admin),
     'kubernetes-login': await setUpKubernetes(admin, reviews),
   };
@@ -92,6 +97,25 @@ async function setUpKv(admin: Administrator, token: string): Promise<Requests> {
 function writeSecret(name: string, n: number, token: string): VaultRequest {
   const secret = String(n).padStart(secretLength, 'x');
   return { method: 'POST', path: `${place}-kv/data/${name}`, data: { data: { secret } }, token };
+}
+
+/** AES-256-GCM and ECDSA P-256, one input in each request. */
+async function setUpTransit(
+  admin: Administrator,
+  token: string,
+): Promise<Record<'transit-encrypt' | 'transit-sign', Requests>> {
+  await admin.ask('POST', mounts.transit, { type: 'transit' });
+  await admin.ask('POST', `${place}-transit/keys/encrypt`, { type: 'aes256-gcm96' });
+  await admin.ask('POST', `${place}-transit/keys/sign`, { type: 'ecdsa-p256' });
+  const requests =
+    (operation: string, field: string): Requests =>
+    (n) => ({
+      method: 'POST',
+      path: `${place}-transit/${operation}/${operation}`,
+      data: { [field]: btoa(String(n).padStart(secretLength, 'x')) },
+      token,
+    });
+  return { 'transit-encrypt': requests('encrypt', 'plaintext'), 'transit-sign': requests('sign', 'input') };
 }
 
 const loginRole = { token_policies: [place], token_ttl: '10m' };
