@@ -14,62 +14,62 @@ import type { ReadableState, WritableState } from './state.ts';
 import type { TokenKind, TokenTerms } from './token-terms.ts';
 import type { Codec } from './wire.ts';
 
-/** Engines for secrets are mounted anywhere, those for logins below `auth/`. Both may have one of the same kind. */
+/** Secrets engines mount anywhere, auth methods under `auth/`. The same kind may exist in both classes. */
 export type EngineClass = 'secret' | 'auth';
 
-/** What a request does. HTTP's POST and PUT are both `write`; `write` needs `create` or `update` by the route's `exists`. `scan` lists all levels. */
+/** HTTP POST and PUT are both `write`, which needs `create` or `update` (see `exists`). `scan` lists recursively. */
 export type Operation = 'read' | 'write' | 'patch' | 'delete' | 'list' | 'scan';
 export type Capability = 'create' | 'read' | 'update' | 'patch' | 'delete' | 'list' | 'scan' | 'subscribe' | 'sudo';
 
-/** What must still hold when the transaction is applied. Otherwise nothing of it happens and the handler runs again. */
+/** A precondition checked at apply. If it fails, the transaction has no effect and the handler runs again. */
 export type Expect =
   | { readonly kind: 'unchanged'; readonly key: string; readonly version: number }
   | { readonly kind: 'absent'; readonly key: string }
   /** The counter at `key` (see counter.ts) is below `limit`. */
   | { readonly kind: 'below'; readonly key: string; readonly limit: number };
 
-/** What stands at `key`, with the expectation that it still does when the decision is applied. */
+/** The value at `key`, with the precondition that it is unchanged when the decision is applied. */
 export interface Observed {
   readonly value: Uint8Array | undefined;
   readonly unchanged: Expect;
 }
 
-/** Reads a value that a decision relies on. The expectation is of that very reading, whatever is awaited before the decision is made. */
+/** Reads a value that a decision depends on. The precondition refers to this read, even if the handler awaits later. */
 export function observe(state: Pick<ReadableState, 'get' | 'version'>, key: string): Observed {
   return { value: state.get(key), unchanged: { kind: 'unchanged', key, version: state.version(key) } };
 }
 
-/** The expectation alone. In a handler it is of the first reading of that key, whatever was awaited since: see `rememberReads`. */
+/** Returns only the precondition. In a handler it refers to the first read of the key: see `rememberReads`. */
 export function unchanged(state: Pick<ReadableState, 'version'>, key: string): Expect {
   return { kind: 'unchanged', key, version: state.version(key) };
 }
 
-/** What the caller gets. No `data`, `raw` or `auth` is an empty answer (HTTP 204). */
+/** The response. Without `data`, `raw` or `auth` it is empty (HTTP 204). */
 export interface Reply {
   readonly data?: JsonObject;
   /** A body that is not JSON (a CRL, a PEM file). */
   readonly raw?: { readonly contentType: string; readonly body: Uint8Array };
   readonly auth?: AuthReply;
   readonly warnings?: readonly string[];
-  /** The host says it of what a decision leased. */
+  /** Set by the host when the decision creates a lease. */
   readonly lease?: { readonly id: string; readonly ttlSeconds: number; readonly isRenewable: boolean };
-  /** Another HTTP status than 200 or 204, and headers: for protocols of their own, such as ACME. gRPC callers don't see it. */
+  /** A custom HTTP status and headers, for protocols such as ACME. gRPC callers don't see them. */
   readonly http?: { readonly status: number; readonly headers: { readonly [name: string]: string } };
-  /** The answer waits in the cubbyhole of this token, which can be used once. Then nothing else is told here. */
+  /** The single-use token whose cubbyhole holds the wrapped response. No other field is returned with it. */
   readonly wrapped?: {
     readonly token: string;
     readonly accessor: string;
     readonly ttlSeconds: number;
     readonly createdMs: number;
     readonly path: string;
-    /** Of the token that was wrapped, if it was one. */
+    /** The accessor of the wrapped token, if the response contains one. */
     readonly wrappedAccessor?: string;
   };
-  /** How long what was read may be taken as current, where there is no lease: `lease_duration` beside an empty `lease_id`. */
+  /** How long a client may cache an unleased value. Returned as `lease_duration` with an empty `lease_id`. */
   readonly refreshSeconds?: number;
 }
 
-/** A login's or a token's answer, in the shape of Vault's `auth` object. */
+/** The response to a login or token request, in the shape of Vault's `auth` object. */
 export interface AuthReply {
   readonly clientToken: string;
   readonly accessor: string;
@@ -81,64 +81,64 @@ export interface AuthReply {
   readonly tokenType: 'service' | 'batch';
   readonly numUses: number;
   readonly entityId?: string;
-  /** Of `policies`, those that came with the token; without it, all. */
+  /** The subset of `policies` attached to the token itself. Defaults to all of them. */
   readonly tokenPolicies?: readonly string[];
   readonly identityPolicies?: readonly string[];
 }
 
-/** A handler's answer: what happened, what it relies on, and what to tell the caller once that is applied. */
+/** A handler's result: the facts to record, their preconditions, and the reply to send once they are applied. */
 export interface Decision<Fact> {
   readonly facts?: readonly Fact[];
   readonly expects?: readonly Expect[];
-  /** What subscribers are told, once the facts are applied; see `telling`. */
+  /** Events sent to subscribers once the facts are applied; see `telling`. */
   readonly events?: readonly Happening[];
   /**
-   * Or a function of what apply returned for each fact. Then `data` must be the first fact's result and nothing else, since that
-   * is what a repeat with the same idempotency key gets.
+   * The reply, or a function that builds it from apply's result for each fact. With a function, `data` must be exactly
+   * the first fact's result, because a retry with the same idempotency key returns that.
    */
   readonly reply: Reply | ((results: readonly (JsonObject | undefined)[]) => Reply);
   /**
-   * May change another system. It runs once the facts and the lease are recorded, and never twice. What it decides is recorded in its
-   * turn, and its reply takes the place of this one. Where it throws, the lease ends at once. `call.lease` is that lease.
+   * Changes an external system. Runs at most once, after the facts and the lease (`call.lease`) are recorded. Its
+   * decision is recorded too, and its reply replaces this one. If it throws, the lease ends immediately.
    */
   readonly effect?: (call: Call) => Promise<Decision<Fact>>;
-  /** The request is refused so, after the facts were recorded: a failed login that counts. */
+  /** An error to return after the facts are recorded, such as a failed login that counts toward a lockout. */
   readonly refusal?: LockstepError;
-  /** For logins: who it was. The host issues the token, and answers with it. */
+  /** The authenticated identity. The host issues a token and returns it. */
   readonly login?: LoginGrant;
-  /** What is given out ends by itself. The host makes the lease, and tells of it in the reply. */
+  /** Requests a lease. The host creates it and adds it to the reply. */
   readonly lease?: LeaseGrant;
-  /** The reply tells a secret that the log doesn't keep: it is not stored for repeats with the same idempotency key, which are refused. */
+  /** The reply has a secret that the log omits. It is not stored, so retries with the idempotency key are refused. */
   readonly isSecret?: boolean;
-  /** What it issues is stored nowhere: a repeat could neither answer it again nor take it back, so an idempotency key is refused. */
+  /** The credential is not stored. A retry could neither return nor revoke it, so idempotency keys are refused. */
   readonly leavesNoTrace?: boolean;
 }
 
 export interface LeaseGrant {
   /** 0 is the mount's default. */
   readonly ttlSeconds: number;
-  /** From the first issue on, however often it is renewed; 0 is the mount's largest. */
+  /** The maximum lifetime, including renewals; 0 is the mount's maximum. */
   readonly maxTtlSeconds: number;
   readonly isRenewable: boolean;
-  /** All that `renew` and `revoke` need to find again what was given out. It is stored sealed. */
+  /** The data that `renew` and `revoke` need to identify the credential. Stored encrypted. */
   readonly payload: Uint8Array;
 }
 
-/** Somebody has proven who he is. */
+/** The result of a successful login. */
 export interface LoginGrant {
-  /** By which this method knows him, for life: identity finds the entity by it. Undefined where there is none. */
+  /** The client's permanent name in this auth method, used to find its entity. Undefined if it has none. */
   readonly alias: { readonly name: string; readonly metadata: { readonly [key: string]: string } } | undefined;
-  /** Names of the groups that this method says he is in. */
+  /** The client's group names, according to this auth method. */
   readonly groups: readonly string[];
   readonly displayName: string;
   /** Shown with the token and in the audit. */
   readonly metadata: { readonly [key: string]: string };
   readonly terms: TokenTerms;
-  /** Given back to `renew`: at least the role that he logged in to. */
+  /** Passed to `renew`. Includes at least the role used to log in. */
   readonly payload: Uint8Array;
 }
 
-/** A lease, or a login's token, as the engine that gave it is asked about it. */
+/** A lease or login token, as passed to the engine that issued it. */
 export interface Held {
   readonly payload: Uint8Array;
   readonly issuedMs: TimeMs;
@@ -146,40 +146,40 @@ export interface Held {
   readonly expiresMs: number;
 }
 
-/** Who asks, once the token was looked up. */
+/** The authenticated caller. */
 export interface Caller {
   /** The token's id in the state (never the token itself). */
   readonly tokenId: string;
   readonly accessor: string;
-  /** Not so for a batch token, which nothing can be kept with. */
+  /** False for a batch token, which has no stored record to attach data to. */
   readonly hasRecord: boolean;
   readonly displayName: string;
   readonly policies: readonly string[];
   readonly isRoot: boolean;
-  /** Whether his policies grant `sudo` on the path that he asks, where a route does more for such callers. */
+  /** Whether the caller has `sudo` on the requested path, for routes that allow such callers more. */
   readonly hasSudo: boolean;
-  /** Empty for tokens that belong to nobody. */
+  /** Empty if the token has no entity. */
   readonly entityId: string;
-  /** Who that is, for templates in roles. A change of it on the way has the request decided anew. */
+  /** The caller's identity, for templates in roles. If it changes during the request, the handler runs again. */
   readonly identity: TemplateIdentity;
-  /** Whether the caller's policies grant anything on a path that begins with `prefix`: then it may know what is mounted there. */
+  /** Whether the caller has any capability under `prefix`. If so, it may see what is mounted there. */
   readonly mayUseBelow: (prefix: string) => boolean;
 }
 
 /** Where a request comes from. */
 export interface CallOrigin {
   readonly address: string;
-  /** DER of the certificate that the client has proven to hold, in the TLS handshake. Whom it is from is for the engine to check. */
+  /** The TLS client certificate (DER). The client has proven it holds the key; the engine must verify the issuer. */
   readonly certificate: Uint8Array | undefined;
-  /** Those of authorities that the client has shown with it, from its issuer on. */
+  /** The CA certificates that the client presented, starting with its issuer. */
   readonly authorities?: readonly Uint8Array[];
-  /** As the audit and the answer name this request. */
+  /** The request's id in the audit log and the response. */
   readonly requestId?: string;
 }
 
-/** What a node keeps for a mount between calls: connections, keys that were fetched. Never the only copy of anything. */
+/** A node's cached resource for a mount, such as a connection or fetched keys. Never the only copy of any data. */
 export type Kept = object & {
-  /** When the mount goes, or the node is sealed or closed. */
+  /** Called when the mount is removed, or the node is sealed or closed. */
   readonly close?: () => void | Promise<void>;
 };
 
@@ -194,27 +194,27 @@ export interface Call {
   readonly caller: Caller | undefined;
   /** The caller's token as it was presented, for replies that repeat it. */
   readonly presentedToken: Secret | undefined;
-  /** The fact version in force in the cluster: a handler records no newer fact. */
+  /** The cluster's active fact version. A handler must not record newer facts. */
   readonly factVersion: number;
-  /** Set when this request repeats one with the same idempotency key whose reply held a secret: what apply returned for it. The handler must undo that one and do the request anew. */
+  /** On an idempotent retry of a secret reply: the first request's apply results. Undo that request, then redo it. */
   readonly supersedes: readonly (JsonObject | undefined)[] | undefined;
-  /** Undefined where the host itself calls: a lease that ended, a key that fell due. */
+  /** Undefined for calls from the host itself, such as lease expiry or scheduled work. */
   readonly from: CallOrigin | undefined;
-  /** The request's body as it came, for routes that take one that isn't JSON. */
+  /** The raw request body, for routes that accept non-JSON bodies. */
   readonly body: Uint8Array | undefined;
   /** The lease that this effect is for. */
   readonly lease: { readonly id: string; readonly expiresMs: TimeMs } | undefined;
-  /** Aborts at the request's deadline, or when its caller has gone. Every call to another system gets it. */
+  /** Aborts at the request's deadline or when the client disconnects. Pass it to every external call. */
   readonly signal: AbortSignal;
-  /** The way out over HTTP. Rejects with `unavailable` where there is no answer. */
+  /** Makes an outbound HTTP request. Rejects with `unavailable` if there is no response. */
   readonly fetch: (url: string, request?: OutsideRequest) => Promise<Response>;
-  /** What this node keeps for the mount under `name`; made by `make` where there is none. */
+  /** Returns this node's cached resource `name` for the mount, creating it with `make` if needed. */
   readonly keep: <T extends Kept>(name: string, make: () => T) => T;
-  /** What operators have written under `sys/policies/password`. Throws `not-found` where there is none of that name. */
+  /** Returns a policy from `sys/policies/password`. Throws `not-found` if it doesn't exist. */
   readonly passwordPolicy: (name: string) => PasswordPolicy;
-  /** Of the node's environment, what tells a pod where it runs (`KUBERNETES_SERVICE_HOST` and `_PORT`, `LOCKSTEP_POD_FILES`). */
+  /** The node's Kubernetes environment variables (`KUBERNETES_SERVICE_HOST` and `_PORT`, `LOCKSTEP_POD_FILES`). */
   readonly environment: { readonly [name: string]: string | undefined };
-  /** Databases that this node knows by plugins, from its configuration and the catalog: the same list until it changes. */
+  /** Database plugins from the node's configuration and the catalog. Returns the same array until they change. */
   readonly databasePlugins: () => readonly PluginFile[];
   /** Runs `exportName` of `module` with `argument` (structured-cloneable) in a worker thread, for work that would block the loop. */
   readonly offload: <R>(work: {
@@ -229,14 +229,14 @@ export interface MountView {
   readonly namespace: NamespaceId;
   /** With a trailing slash: `pki/`. */
   readonly path: string;
-  /** Names the mount to people and to identity: `kubernetes_1f2e3d4c`. */
+  /** Identifies the mount to users and in identity aliases: `kubernetes_1f2e3d4c`. */
   readonly accessor: string;
   readonly options: { readonly [key: string]: string };
   readonly defaultLeaseTtlSeconds: number;
   readonly maxLeaseTtlSeconds: number;
-  /** Of a mount for logins: Vault's default unless given. */
+  /** User lockout settings of an auth mount. The defaults are Vault's. */
   readonly lockout?: Lockout;
-  /** What its logins give where their role leaves that to it; `service` and `batch` go before every role. */
+  /** The token type for roles that specify none. `service` and `batch` override every role. */
   readonly tokenKind?: TokenKind;
 }
 
@@ -246,19 +246,19 @@ export interface Route<Fact> {
   readonly path: string;
   readonly summary: string;
   readonly fields: Fields;
-  /** For `write`: does it exist already (then `update` is needed, otherwise `create`)? Without it, `update`. */
+  /** For `write`: true requires the `update` capability, false `create`. If undefined, `update` is required. */
   readonly exists: ((call: Call, fields: never) => boolean) | undefined;
-  /** Needs the capability `sudo` besides. */
+  /** Also requires the `sudo` capability. */
   readonly needsSudo: boolean;
-  /** Answers without a token. */
+  /** Requires no token. */
   readonly isPublic: boolean;
-  /** What a repeat with the same idempotency key gets: the first reply again, or, where that held a secret, a new one that supersedes it. */
+  /** Whether an idempotent retry replays the first reply, or issues a new secret that supersedes the first. */
   readonly onRepeat: 'replay' | 'supersede';
-  /** Takes the body as it comes (`call.body`), where its content type is none of JSON's. */
+  /** Receives the raw body (`call.body`) if the content type is not JSON. */
   readonly takesBody: boolean;
-  /** Takes away more than it adds, or must hold at once: taken though the disks are almost full. */
+  /** Allowed when disks are almost full, because it frees space or must take effect immediately. */
   readonly allowedWhenDiskFull: boolean;
-  /** Only says what to ask instead: no description of the API has it. */
+  /** Only points the caller to another path. Omitted from the API documentation. */
   readonly isSignpost: boolean;
   readonly handle: (call: Call, fields: never) => Decision<Fact> | Promise<Decision<Fact>>;
 }
@@ -273,7 +273,7 @@ export interface RouteRow<Fact, S extends Fields> {
   readonly isPublic?: boolean;
   readonly onRepeat?: 'replay' | 'supersede';
   readonly takesBody?: boolean;
-  /** For what revokes; what deletes is such by itself. */
+  /** Set this for revocations. It defaults to true for deletes. */
   readonly allowedWhenDiskFull?: boolean;
   readonly isSignpost?: boolean;
   readonly handle: (call: Call, fields: FieldValues<S>) => Decision<Fact> | Promise<Decision<Fact>>;
@@ -297,7 +297,7 @@ export function routesOf<Fact>(): <S extends Fields>(row: RouteRow<Fact, S>) => 
   });
 }
 
-/** Where and when a fact was ordered. */
+/** The log position and time of a fact. */
 export interface AppliedAt {
   readonly index: LogIndex;
   /** The entry's time: never goes back. */
@@ -306,14 +306,14 @@ export interface AppliedAt {
   readonly factVersion: number;
 }
 
-/** A number that a node tells when it is scraped, added up over all mounts of an engine. */
+/** A metric computed at scrape time and summed over all mounts of an engine. */
 export interface EngineGauge {
   /** Begins with `lockstep_`. */
   readonly name: string;
   readonly help: string;
   /** Its values are a closed set: never a path, a name or anything that a caller chose. */
   readonly label: string;
-  /** By the label's values. Reads a bounded part of the state. */
+  /** Returns a number for each label value. Must read only a bounded part of the state. */
   readonly read: (state: ReadableState, nowMs: number) => Promise<{ readonly [value: string]: number }>;
 }
 
@@ -322,43 +322,43 @@ export interface EngineSpec<Fact> {
   /** `kv`, `pki`: what `sys/mounts` calls `type`. */
   readonly kind: string;
   /**
-   * The version of facts that came with this kind; 1 where nothing is said. Older builds would stop at it, so it is mounted only once that is
-   * in force (`lockstep upgrade finish`).
+   * The fact version that introduced this engine (default 1). Older builds can't apply its facts, so it can be mounted
+   * only once that version is active (`lockstep upgrade finish`).
    */
   readonly since?: number;
   readonly description: string;
   readonly facts: Codec<Fact>;
   readonly routes: readonly Route<Fact>[];
-  /** What its facts do is right under the mount's present options only: a write is decided anew when the mounts change on its way. */
+  /** Its facts depend on the mount's options, so the handler runs again if the mounts change during a write. */
   readonly dependsOnOptions?: boolean;
   /**
-   * Must depend on nothing but its arguments: every node runs it, and all must end with the same state. What it returns reaches
-   * the decision's `reply` on the node that asked, and is remembered for idempotent repeats.
+   * Must depend only on its arguments, because every node runs it and must reach the same state. The result is passed
+   * to the decision's `reply` on the requesting node, and is stored for idempotent retries.
    */
   readonly apply: (state: WritableState, fact: Fact, at: AppliedAt) => JsonObject | undefined;
   /**
-   * Gives a lease or a login a longer time: the decision's `lease` or `login` says what is granted now, and a refusal ends nothing. It may
-   * tell the other system, for at least as long, before the host records it: so it must be repeatable.
+   * Renews a lease or login; the decision's `lease` or `login` has the new terms. A refusal revokes nothing. Must be
+   * idempotent: it may extend the external credential, by at least as long, before the host records the renewal.
    */
   readonly renew?: (call: Call, held: Held & { readonly incrementSeconds: number }) => Promise<Decision<Fact>>;
   /**
-   * Takes back what a lease gave out. Repeated until it succeeds, by any node, so what is gone already is a success. An engine that has
-   * it changes other systems: it does so only where the cluster may (see `lockstep lease resume`).
+   * Revokes a leased credential. Any node may retry it until it succeeds, so a missing credential is a success. An
+   * engine with `revoke` changes external systems, which is paused after a restore (see `lockstep lease resume`).
    */
   readonly revoke?: (call: Call, held: Held) => Promise<Decision<Fact>>;
   readonly gauges?: readonly EngineGauge[];
-  /** Though it has `revoke` it changes nothing but its own state: its effects and due work go on after a restore. */
+  /** The engine has `revoke` but changes only its own state, so effects and due work continue after a restore. */
   readonly isSelfContained?: boolean;
-  /** Of a self-contained engine: does what is due under this key wait for others all the same? It may hang, and then holds up its like alone. */
+  /** For a self-contained engine: whether this key's work waits on other systems. A hang delays only similar work. */
   readonly waitsForOthers?: (key: string) => boolean;
   /**
-   * The time that `state.wake(key, atMs)` named has come. Runs on the leader, at least once; the key is due no more once the decision is
-   * applied, unless its facts wake it again. Where it throws it is tried again, ever later.
+   * Runs work scheduled by `state.wake(key, atMs)`, on the leader, at least once. Applying the decision clears the
+   * schedule, unless its facts set it again. If it throws, it is retried with backoff.
    */
   readonly due?: (call: Call, key: string) => Promise<Decision<Fact>>;
 }
 
-/** An engine as the host sees it: its fact type is sealed inside, so engines with different facts fit in one list. */
+/** An engine as the host sees it. Facts are encoded as bytes, so that different engines fit in one list. */
 export type Engine = EngineSpec<Uint8Array>;
 
 export function defineEngine<Fact>(spec: Omit<EngineSpec<Fact>, 'class'> & { readonly class?: EngineClass }): Engine {

@@ -1,4 +1,4 @@
-/** Every way in which Lockstep says no. The doors map each to gRPC, HTTP and exit codes through `errorTable`. */
+/** All error codes. `errorTable` maps each to a gRPC status, an HTTP status and an exit code. */
 export type ErrorCode = keyof typeof errorTable;
 
 /**
@@ -12,13 +12,13 @@ export const errorTable = {
   'not-found': { grpc: 'NOT_FOUND', http: 404, exit: 2, refused: true },
   'unsupported-operation': { grpc: 'UNIMPLEMENTED', http: 405, exit: 2, refused: true },
   'outcome-unknown': { grpc: 'UNKNOWN', http: 409, exit: 2, refused: false },
-  /** The caller knows of a later state than this cluster has. */
+  /** The caller has seen a newer state than this cluster has. */
   'state-behind': { grpc: 'FAILED_PRECONDITION', http: 412, exit: 2, refused: true },
   'too-large': { grpc: 'RESOURCE_EXHAUSTED', http: 413, exit: 2, refused: true },
   'unsupported-media-type': { grpc: 'INVALID_ARGUMENT', http: 415, exit: 2, refused: true },
   'rate-limited': { grpc: 'RESOURCE_EXHAUSTED', http: 429, exit: 2, refused: true },
   internal: { grpc: 'INTERNAL', http: 500, exit: 2, refused: false },
-  /** What is on a disk is not what was written there. */
+  /** Data on disk is corrupt. */
   damaged: { grpc: 'DATA_LOSS', http: 500, exit: 2, refused: true },
   'not-initialized': { grpc: 'FAILED_PRECONDITION', http: 503, exit: 2, refused: true },
   sealed: { grpc: 'UNAVAILABLE', http: 503, exit: 2, refused: true },
@@ -30,15 +30,15 @@ export const errorTable = {
 } as const;
 
 /**
- * A refusal that a caller may read. The message names the thing and the rule, in lower case, and holds no secret.
- * `replyBody` lets a 404 still carry data (a soft-deleted secret's metadata), as Vault's clients expect. `field` is the name of the
- * request's field that broke the rule, where one did.
+ * An error that is safe to return to the caller. The message is in lower case, names the object and the rule, and
+ * contains no secret. `replyBody` lets a 404 carry data (a soft-deleted secret's metadata), as Vault's clients expect.
+ * `field` names the invalid request field, if any.
  */
 export class LockstepError extends Error {
   readonly code: ErrorCode;
   readonly replyBody: { readonly [key: string]: unknown } | undefined;
   readonly field: string | undefined;
-  /** A second sentence for the caller, apart from the message that clients match on. */
+  /** Extra advice for the caller, kept separate because clients match on the message. */
   readonly hint: string | undefined;
 
   constructor(
@@ -55,15 +55,15 @@ export class LockstepError extends Error {
   }
 }
 
-/** The refusal of one field of a request: `rule` goes on where the name ends, as in `must be at least 1`. */
+/** An error for one request field. The message is the field's name followed by `rule`: `must be at least 1`. */
 export function fieldError(field: string, rule: string, options: { readonly cause?: unknown } = {}): LockstepError {
   return new LockstepError('invalid-input', `${field} ${rule}`, { ...options, field });
 }
 
-/** How the message of a failed `assert` begins. What follows names states and numbers, never what a client gave. */
+/** The prefix of a failed `assert` message. The rest may contain states and numbers, but never client input. */
 export const brokenInvariant = 'invariant broken: ';
 
-/** For states that only a wrong program reaches. The node stops; nothing is written after it. */
+/** Checks for a programming error. On failure the node stops and writes nothing more. */
 export function assert(claim: unknown, message: string): asserts claim {
   if (!claim) throw new Error(`${brokenInvariant}${message}`);
 }

@@ -4,14 +4,14 @@ import type { Json, JsonObject } from './json.ts';
 
 export type FieldType = 'string' | 'integer' | 'boolean' | 'duration' | 'list' | 'map' | 'object' | 'bytes' | 'body';
 
-/** One field of a route: from it come validation and its messages, the HTTP and gRPC forms, and the reference pages. */
+/** One field of a route. Validation, error messages, the HTTP and gRPC forms and the reference derive from it. */
 export interface FieldSpec<T> {
   readonly type: FieldType;
   readonly description: string;
   readonly isRequired: boolean;
   /** What the handler sees when the caller sent nothing. */
   readonly initial: T;
-  /** Empty text can be meant: to clear a description, or a list. Elsewhere it is what clients send for a value that nobody gave. */
+  /** Treats an empty string as a value, for example to clear a list. Otherwise it means that the field is unset. */
   readonly takesEmpty?: boolean;
   /** Throws `invalid-input`, naming the field and the rule. */
   readonly parse: (name: string, raw: unknown) => T;
@@ -53,7 +53,7 @@ function field<T>(
   };
 }
 
-/** The default bound on a text field, in UTF-16 code units: longer than any name, path or template in use. */
+/** The default length limit for text, in UTF-16 code units: longer than any name, path or template in use. */
 export const textLengthMax = 4096;
 
 interface TextOptions {
@@ -109,7 +109,7 @@ export function integerField(options: IntegerOptions & Described): FieldSpec<num
   return field('integer', options, parseInteger(options));
 }
 
-/** What Go's strconv.ParseBool takes, since clients send `True`, `1` and `t`. */
+/** Accepts the same values as Go's strconv.ParseBool, because clients send `True`, `1` and `t`. */
 export function parseBoolean(name: string, raw: unknown): boolean {
   if (typeof raw === 'boolean') return raw;
   const spelled = typeof raw === 'number' ? String(raw) : raw;
@@ -125,18 +125,18 @@ export function booleanField(options: Described): FieldSpec<boolean | undefined>
   return field('boolean', options, parseBoolean);
 }
 
-/** Seconds. */
+/** A duration, parsed to seconds. */
 export function durationField(options: WithDefault<number> | (Required & Described)): FieldSpec<number>;
 export function durationField(options: Described): FieldSpec<number | undefined>;
 export function durationField(options: Described): FieldSpec<number | undefined> {
   return field('duration', options, parseDuration);
 }
 
-/** The default bound on the elements of a list field. */
+/** The default maximum number of elements in a list field. */
 export const listLengthMax = 1000;
 interface ListOptions {
   readonly max?: number;
-  /** Characters of one element. */
+  /** The maximum length of one element, in characters. */
   readonly elementMax?: number;
 }
 function parseList(options: ListOptions): (name: string, raw: unknown) => readonly string[] {
@@ -178,12 +178,12 @@ export function objectField(options: Described): FieldSpec<JsonObject | undefine
   return field('object', options, parseObject);
 }
 
-/** The request's whole body, whatever its members are called; a path's parameters are no part of it. */
+/** The whole request body, with any keys. Path parameters are not included. */
 export function bodyField(options: Described): FieldSpec<JsonObject> {
   return { type: 'body', description: options.description, isRequired: false, initial: {}, parse: parseObject };
 }
 
-/** Text values by text keys; an object, or "key=value" once or in a list. */
+/** A map of strings. Accepts an object, one "key=value" string, or a list of them. */
 export function mapField(
   options: WithDefault<{ readonly [key: string]: string }>,
 ): FieldSpec<{ readonly [key: string]: string }>;
@@ -210,8 +210,8 @@ export function mapField(options: Described): FieldSpec<{ readonly [key: string]
 type RawFields = { readonly [name: string]: unknown };
 
 /**
- * Reads a request's fields by their specs: its path's parameters, and the members of its body. Unknown names are not an error (Vault's
- * clients send some); they come back for a warning in the reply.
+ * Parses a request's path parameters and body against the specs. Unknown fields are not an error, because Vault's
+ * clients send some. Their names are returned, so that the reply can include a warning.
  */
 export function parseFields<S extends Fields>(
   specs: S,

@@ -12,14 +12,14 @@ import { type OpenNode, openNode } from './node/open-node.ts';
 import { startFailure } from './node/start-failure.ts';
 import { exitHurried, onStopSignals } from './node/stop-signals.ts';
 
-/** Longest wait for requests under way when asked to stop. */
+/** How long shutdown waits for requests in flight. */
 const drainMs = 5_000;
 
-/** Runs a node until it is asked to stop (SIGTERM, SIGINT), its disk fails (exit 74), or its cluster goes by what it does not know (exit 78). */
+/** Runs a node until SIGTERM or SIGINT, a disk failure (exit 74), or data that needs a newer build (exit 78). */
 export async function runServer(source: ConfigSource, options: ServerOptions = {}): Promise<void> {
-  // LevelDB makes its files by the mask: none of a node's files is for anyone else.
+  // LevelDB's file modes come from the umask. All of a node's files must be private.
   process.umask(0o077);
-  // A report of Node, where one is asked for, tells the environment as well: credentials of clouds may be in it.
+  // Node's diagnostic reports include the environment by default, and it may contain cloud credentials.
   process.report.excludeEnv = true;
   const start = readStart(source, options);
   const log = openLog({
@@ -51,9 +51,9 @@ export async function runServer(source: ConfigSource, options: ServerOptions = {
     waiting.abort();
     if (node !== undefined) void node.close().then(() => process.exit(0));
   };
-  // Node would open a debugger on loopback, to anybody on this machine; and other programs take this signal to open their logs anew.
+  // By default SIGUSR1 opens a debugger to every local user. Other programs use this signal to reopen their logs.
   process.on('SIGUSR1', () => log.info('signal-ignored', { signal: 'SIGUSR1' }));
-  // A node that waits for a join token has no audit yet, and must not end by this.
+  // Register this early, so that SIGHUP doesn't kill a node that is still waiting for a join token.
   process.on('SIGHUP', () => {
     node?.reopenAudit().then(
       () => log.info('audit-reopened'),
@@ -66,7 +66,7 @@ export async function runServer(source: ConfigSource, options: ServerOptions = {
   const config = await enterCluster(start, { log, wallMs: () => Date.now(), signal: waiting.signal });
   if (config === 'stopping') process.exit(0);
   node = await openNode(config, log, onFatal);
-  // Asked to while it was opened.
+  // A stop signal arrived during startup.
   if (waiting.signal.aborted) void node.close().then(() => process.exit(0));
   else if (options.firstStart !== undefined) await begin(node, config, { log, firstStart: options.firstStart });
 }
@@ -74,19 +74,19 @@ export async function runServer(source: ConfigSource, options: ServerOptions = {
 export interface ServerOptions {
   readonly stopsWithStdin?: boolean;
   readonly joinTokenFile?: string | undefined;
-  /** Makes a new cluster what it shall be, on the node that founded it; again after each start, until the root token is revoked. */
+  /** Configures a new cluster on its founding node. Runs after every start until the root token is revoked. */
   readonly firstStart?: ((cluster: NewCluster) => Promise<void>) | undefined;
 }
 
-/** A cluster that begins by itself. */
+/** A cluster that initializes automatically. */
 export interface NewCluster {
-  /** URL of this process's own HTTP door. */
+  /** The URL of this process's HTTP listener. */
   readonly address: string;
   readonly rootToken: Secret;
   readonly log: Log;
 }
 
-/** The node serves, whatever comes of it. */
+/** Runs the first-start setup. The node keeps serving even if it fails. */
 async function begin(
   node: OpenNode,
   { gathering, isJoining, clusterId, http: { host, tls } }: NodeConfig,

@@ -22,8 +22,8 @@ import type { RequestTrace } from '../tracing/request-trace.ts';
 import { deadlineOf } from './wait.ts';
 
 /**
- * The life of every request that needs the state: readIndex → token → policy → audit → handle → record → audit → reply. It
- * never throws: every refusal is a reply, audited where there is an audit.
+ * Handles a request that needs the state: readIndex → token → policy → audit → handle → record → audit → reply. Never
+ * throws: errors are returned as replies, and are audited when auditing is available.
  */
 export async function handleRequest(host: Host, request: DoorRequest, trace?: RequestTrace): Promise<DoorReply> {
   const deadline = deadlineOf(request, performance.now());
@@ -55,7 +55,7 @@ export async function handleRequest(host: Host, request: DoorRequest, trace?: Re
     );
   } catch (error) {
     const refusal = host.refusalOf(error, request);
-    // Fail closed: a refusal that can't be audited tells the caller nothing but that.
+    // Fail closed: if the error can't be audited, return only the audit failure.
     return await audited.refusal(refusal).then(
       () => refusal,
       (cause: unknown) => host.refusalOf(cause, request),
@@ -71,7 +71,7 @@ interface Attempt {
   readonly request: DoorRequest;
   readonly admitted: Admitted;
   readonly deadline: number;
-  /** From 1. */
+  /** Starts at 1. */
   readonly number: number;
   readonly trace: RequestTrace | undefined;
 }
@@ -91,11 +91,11 @@ async function decideAndRecord(host: Host, attempt: Attempt): Promise<Outcome> {
     : decide());
   trace?.did('handle');
   if (once !== undefined) requireRepeatable(decision);
-  // What is sent too late would be of unknown outcome, and done for nobody.
+  // A write proposed after the deadline would have an unknown outcome, and no client would be waiting for it.
   if (performance.now() > deadline)
     throw new LockstepError('deadline-exceeded', 'the node was too busy to decide this in time; nothing was changed');
   const grants = grantsOf(host, { request, admitted, decision });
-  // A route that answers everybody spends nobody's use.
+  // Public routes don't count against a token's use limit.
   const use = host.tokenUse(route.isPublic ? undefined : admitted.token);
   const superseded = route.onRepeat === 'replay' ? supersededFacts(host, repeats?.results) : [];
   const own = {
@@ -122,7 +122,7 @@ async function decideAndRecord(host: Host, attempt: Attempt): Promise<Outcome> {
   return { kind: 'answered', reply: withGrants(reply, grants), leased: grants.lease };
 }
 
-/** Nothing is to be recorded, so nobody else checks whether what the decision relied on still holds. */
+/** Checks the preconditions of a decision that records nothing, since it never reaches apply. */
 function unrecorded(host: Host, admitted: Admitted, decision: Decision<Uint8Array>): Outcome {
   const expects = [...admitted.expects, ...expectsOf(admitted, decision)];
   if (admitted.restoredIndex !== host.restoredIndex || !host.holds(expects, admitted.call.now))
@@ -131,8 +131,9 @@ function unrecorded(host: Host, admitted: Admitted, decision: Decision<Uint8Arra
 }
 
 /**
- * A repeat takes the place of what was issued before. That is for a caller who is still there and who began after that was done:
- * a try that its client has given up must not take back what a later try was given, however late it gets here.
+ * A retry revokes and replaces the credential issued earlier. Allow that only if the client is still connected and the
+ * retry started after the credential was issued. Otherwise a delayed, abandoned attempt could revoke the credential
+ * that a later attempt returned.
  */
 async function requireRepeater({ request, number }: Attempt): Promise<void> {
   if (number > 1)
@@ -140,13 +141,13 @@ async function requireRepeater({ request, number }: Attempt): Promise<void> {
       'contended',
       'a request with this idempotency key was applied while this one was under way; nothing was changed by this one, repeat it to take its place',
     );
-  // A node that was busy or paused finds the request in its sockets first, and only then that its sender has hung up.
+  // A busy or paused node reads the request before it notices that the client has disconnected.
   await setTimeout(repeaterLeavesMs);
   if (request.signal.aborted)
     throw new LockstepError('deadline-exceeded', 'the caller has gone; nothing was changed by this request');
 }
 
-/** One key, one live credential: a credential that leaves no trace can't be taken back when its request is repeated. */
+/** An idempotency key allows one live credential. A retry can't revoke a credential that is not stored. */
 function requireRepeatable(decision: Decision<Uint8Array>): void {
   if (decision.leavesNoTrace === true)
     throw new LockstepError(
@@ -201,7 +202,7 @@ function onceOf(host: Host, request: DoorRequest, admitted: Admitted): Once | un
   return { key, ...recallOutcome(host.state(hostMount), key, admitted.call.now) };
 }
 
-// The handler doesn't run again: the state that it would decide by has moved on since the first time.
+// Don't run the handler again: the state has changed since the first request.
 function replayed(outcome: RememberedOutcome): Reply {
   if (outcome.reply !== undefined) return JSON.parse(outcome.reply);
   const first = outcome.results[0];
@@ -216,11 +217,11 @@ interface Decided {
   readonly admitted: Admitted;
   readonly decision: Decision<Uint8Array>;
   readonly once: Once | undefined;
-  /** What the host records with it. */
+  /** What the host adds to the transaction. */
   readonly own: {
     readonly facts: readonly FactRecord[];
     readonly expects: readonly HostExpect[];
-    /** More than the use of a token. */
+    /** Whether the host changes anything besides the token's use count. */
     readonly changesMore: boolean;
   };
 }
@@ -240,7 +241,7 @@ function transactionOf({ admitted, decision, once, own }: Decided): Buffer {
     expects,
     restoredIndex: admitted.restoredIndex,
     facts: [...facts, ...told, ...own.facts],
-    // Where the handler changes nothing there is nothing to be done twice, and its reply may hold what no fact may (a token).
+    // A request that changes nothing is safe to repeat, and its reply may contain a token, which must not be stored.
     remembered:
       once === undefined || (!own.changesMore && facts.length === 0)
         ? undefined
@@ -248,7 +249,7 @@ function transactionOf({ admitted, decision, once, own }: Decided): Buffer {
   });
 }
 
-/** A reply is stored only where it is no secret and doesn't depend on what apply returns. */
+/** Stores the reply only if it has no secret and doesn't depend on apply's results. */
 function rememberedOf(
   once: Once,
   made: { readonly admitted: Admitted; readonly decision: Decision<Uint8Array> },
