@@ -70,12 +70,12 @@ test('every command of docs/membership.md and docs/upgrade.md works', { timeout:
     })
     .finally(control.close);
   expect(stdout).toContain('Nothing was made: this is what would be, under other ids.');
-  expect(stdout).toContain('It would be done. Nothing was.');
+  expect(stdout).toContain('The change would succeed. Nothing was changed.');
   // By the page's word, or by autopilot before it.
   expect(stdout).toMatch(/node-2 +voter/);
   expect(stdout).toContain('Success! node-3 is a learner.');
   expect(stdout).toContain('Success! The node has left: it can be stopped.');
-  expect(stdout).toContain('Success! node-3 is no member any more.');
+  expect(stdout).toContain('Success! node-3 is no longer a member.');
   expect(stdout).toMatch(/node-2, rack 2\n/);
   expect(stdout).toMatch(/The cluster is (not )?healthy: \d healthy voters may be lost\./);
   expect(stdout).toMatch(/dead_server_last_contact_threshold +12h0m0s/);

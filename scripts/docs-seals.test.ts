@@ -57,7 +57,7 @@ test(
   async () => {
     const printed = await run('seals.md');
     expect(printed).toMatch(/^azure +azurekeyvault .*true$/m);
-    expect(printed).toContain('Success! static opens the cluster no more.');
+    expect(printed).toContain('Success! static can no longer unseal the cluster.');
     expect(printed).toMatch(/^Sealed +false$/m);
   },
   withinMs,

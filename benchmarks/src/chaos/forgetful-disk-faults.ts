@@ -44,7 +44,7 @@ async function wiped(arena: Arena): Promise<Injected> {
   empty(data);
   return recognised(arena, {
     node,
-    sign: /came back with another disk[^"]*|another incarnation[^"]*|data directory \S+ is not whole[^"\n]*/,
+    sign: /came back with another disk[^"]*|another incarnation[^"]*|data directory \S+ is incomplete[^"\n]*/,
     by: arena.nodes,
   });
 }

@@ -127,7 +127,7 @@ async function nameOf(files: readonly string[], { file, end }: Place): Promise<s
 
 async function placeOf(files: readonly string[], after: string): Promise<Place> {
   const [, beginning, end = ''] = /^([\w-]{1,64}\.\d{1,16})\.(\d{0,16})$/.exec(after) ?? [];
-  if (beginning === undefined) throw fieldError('after', 'must be what an earlier page named as next');
+  if (beginning === undefined) throw fieldError('after', 'must be the value of next from an earlier page');
   for (const [file, name] of files.entries()) {
     const { run, sequence } = await beginningOf((await fileNow(name)).name);
     if (`${run}.${sequence}` === beginning) return { file, end: end === '' ? Infinity : Number(end) };

@@ -95,7 +95,7 @@ export class QueuedSink implements AuditSink {
   #fail(lines: readonly Line[], cause: unknown): void {
     this.#restsUntilMs = this.#nowMs() + deviceRestMs;
     const why = cause instanceof Error ? cause.message : 'no reason given';
-    const error = new LockstepError('unavailable', `${this.#options.what} takes no lines: ${why}`, { cause });
+    const error = new LockstepError('unavailable', `cannot write to ${this.#options.what}: ${why}`, { cause });
     for (const { text, reject } of lines) {
       this.#waitingChars -= text.length;
       reject(error);

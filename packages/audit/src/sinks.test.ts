@@ -110,7 +110,7 @@ describe('a socket', () => {
     const first = sink.write(long);
     const second = sink.write(long);
     const failed = await Promise.allSettled([first, second, sink.write(long)]);
-    expect(failed.at(-1)).toMatchObject({ reason: { message: expect.stringMatching(/not taken within 1000 ms/) } });
+    expect(failed.at(-1)).toMatchObject({ reason: { message: expect.stringMatching(/not accepted within 1000 ms/) } });
     await expect(sink.write(long)).rejects.toThrow(/failed just now/);
     await sink.reopen();
     await sink.write('{"n":1}\n');
@@ -118,7 +118,9 @@ describe('a socket', () => {
 
   it('that is not there refuses, naming why', async () => {
     const sink = await open(socketDevice, { address: '127.0.0.1:1' });
-    await expect(sink.write('x\n')).rejects.toThrow(/audit socket 127\.0\.0\.1:1 takes no lines: connect ECONNREFUSED/);
+    await expect(sink.write('x\n')).rejects.toThrow(
+      /cannot write to audit socket 127\.0\.0\.1:1: connect ECONNREFUSED/,
+    );
   });
 
   it('takes no more than its queue holds', async () => {

@@ -84,7 +84,7 @@ function clientCertificate({ certFile, keyFile }: Settings): { readonly cert?: s
   if (certFile === undefined && keyFile === undefined) return {};
   if (certFile === undefined || keyFile === undefined)
     throw localFailure(
-      'a client certificate needs both its file and that of its key',
+      'a client certificate needs both a certificate file and a key file',
       'Set --client-cert and --client-key.',
     );
   return { cert: readFile(certFile), key: readFile(keyFile) };
@@ -141,7 +141,7 @@ async function downloadFrom(
   const got = await download(node, request, take);
   if (got.kind === 'streamed') return got.bytes;
   answerOf({ request: `GET ${spelledUrl(settings, target)}`, settings }, answered(got, { settings, takesBody: false }));
-  throw new Failure(exitRemote, `${spelledUrl(settings, target)} is no file`);
+  throw new Failure(exitRemote, `${spelledUrl(settings, target)} did not return a file`);
 }
 
 async function uploadTo(
@@ -180,7 +180,7 @@ type Answered = Extract<HttpExchange, { kind: 'answered' }>;
 function answered(got: HttpExchange, { settings, takesBody }: { settings: Settings; takesBody: boolean }): Answered {
   if (got.kind === 'answered') return got;
   if (got.kind === 'not-sent') throw new Failure(exitRemote, got.message, connectionHint(got.message, settings));
-  const hint = takesBody ? 'It may have been done or not: read before you try again.' : undefined;
+  const hint = takesBody ? 'The request may or may not have been applied: read before you try again.' : undefined;
   throw new Failure(exitRemote, got.message, hint);
 }
 
@@ -280,7 +280,7 @@ function loginHint(request: string, status: number): string | undefined {
   const [, mount] = /\/v1\/auth\/(.+?)\/login(?:\/|$)/.exec(request) ?? [];
   return mount === undefined || status !== 403
     ? undefined
-    : `Is the method mounted at auth/${mount}/? Another place is named by -path.`;
+    : `Is the method mounted at auth/${mount}/? Use -path for another mount path.`;
 }
 
 function refusalHint(status: number, code: string, settings: Settings): string | undefined {
@@ -290,7 +290,7 @@ function refusalHint(status: number, code: string, settings: Settings): string |
   if (code === 'not-initialized') return 'Initialize the cluster once: lockstep init.';
   if (code === 'no-leader') return 'No majority of the nodes is up: lockstep status on each shows which.';
   if (code === 'disk-full') return 'The docs/disk.md page says what to do: reads, deletes and revocations still work.';
-  if (code === 'outcome-unknown') return 'It may have been done or not: read before you try again.';
+  if (code === 'outcome-unknown') return 'The request may or may not have been applied: read before you try again.';
   if (status === 404) return 'lockstep list shows what is there.';
   return undefined;
 }

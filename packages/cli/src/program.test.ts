@@ -109,14 +109,14 @@ describe('exit code 1: wrong use, nothing is sent', () => {
     ['login -method=approle secret_id=a', 'role_id is missing'],
     ['login -method=oidc port=x', 'port must be a port, not "x"'],
     ['login a b', 'give one token'],
-    ['status -client-cert=/nowhere', 'a client certificate needs both its file and that of its key'],
+    ['status -client-cert=/nowhere', 'a client certificate needs both a certificate file and a key file'],
     ['status -format=xml', 'format must be table or json, not "xml"'],
     ['status -address=ftp://a', 'address must be like'],
     ['status -address=http://a/b', 'address must be like'],
     ['status -ca-cert=/nowhere', 'cannot read the CA file /nowhere'],
     ['dev --nodes 0', 'nodes must be from 1 to 9'],
     ['dev --nodes 10', 'nodes must be from 1 to 9'],
-    ['server', "required option '--config <file>' not specified"],
+    ['server', 'specify a node configuration with --config'],
     ['server --config /nowhere', "the node did not start: /nowhere can't be read as JSON: ENOENT"],
     ['dev --dir /dev/null/x', 'the cluster did not start: ENOTDIR'],
   ])(
@@ -232,8 +232,8 @@ test('what was leased is shown with its lease', async () => {
 });
 
 test.each([
-  [true, 0, /ok      create\n          CREATE ROLE x\n\nDynamic credentials fit/],
-  [false, 2, /FAILED  create\n          CREATE ROLE x\n        → permission denied\n\nDynamic credentials do not fit/],
+  [true, 0, /ok      create\n          CREATE ROLE x\n\nDynamic credentials work/],
+  [false, 2, /FAILED  create\n          CREATE ROLE x\n        → permission denied\n\nDynamic credentials do not work/],
 ])('a trial of a database that fits: %s', async (fits, code, out) => {
   const step = { step: 'create', error: fits ? '' : 'permission denied', statements: ['CREATE ROLE x\n;\n'] };
   answer = () => reply({ fits, steps: [step] });

@@ -59,23 +59,24 @@ function buildProgram(terminal: Terminal, exitWith: (code: number) => void): Com
   const connect = connector(terminal, exitWith);
   const program = new Command('lockstep')
     .description('A secrets cluster: secrets, certificates and short-lived credentials.')
-    .addOption(new Option('--address <url>', 'the node to ask (LOCKSTEP_ADDR, VAULT_ADDR)'))
+    .addOption(new Option('--address <url>', "the node's address (LOCKSTEP_ADDR, VAULT_ADDR)"))
     .addOption(
-      new Option(
-        '--ca-cert <file>',
-        "the authority that signed the node's certificate (LOCKSTEP_CACERT, VAULT_CACERT)",
-      ),
+      new Option('--ca-cert <file>', 'the CA certificate that verifies the node (LOCKSTEP_CACERT, VAULT_CACERT)'),
     )
-    .addOption(new Option('--client-cert <file>', 'shown to the node (LOCKSTEP_CLIENT_CERT, VAULT_CLIENT_CERT)'))
+    .addOption(
+      new Option('--client-cert <file>', 'the TLS client certificate (LOCKSTEP_CLIENT_CERT, VAULT_CLIENT_CERT)'),
+    )
     .addOption(new Option('--client-key <file>', 'its private key (LOCKSTEP_CLIENT_KEY, VAULT_CLIENT_KEY)'))
-    .addOption(new Option('--namespace <name>', 'only root so far (LOCKSTEP_NAMESPACE, VAULT_NAMESPACE)'))
+    .addOption(
+      new Option('--namespace <name>', 'only the root namespace is supported (LOCKSTEP_NAMESPACE, VAULT_NAMESPACE)'),
+    )
     .addOption(
       new Option('--tls-skip-verify', "don't check the node's certificate (LOCKSTEP_SKIP_VERIFY, VAULT_SKIP_VERIFY)"),
     )
     .addOption(
-      new Option('--wrap-ttl <duration>', 'have the answer wait for so long under a wrapping token (see unwrap)'),
+      new Option('--wrap-ttl <duration>', 'wrap the response in a single-use token with this TTL (see unwrap)'),
     )
-    .addOption(new Option('--format <table|json>', 'how to print (LOCKSTEP_FORMAT, VAULT_FORMAT)'))
+    .addOption(new Option('--format <table|json>', 'the output format (LOCKSTEP_FORMAT, VAULT_FORMAT)'))
     .addHelpText('after', environmentHelp);
   for (const made of commandsOf(terminal, { connect, exitWith })) program.addCommand(made);
   prepare(program, terminal);
@@ -133,11 +134,7 @@ Examples:
 
 /** Where Vault's users look for them. */
 function operatorCommand(commands: readonly Command[]): Command {
-  const operator = command(
-    'operator',
-    'init, unseal, seal, snapshots and autopilot under the names that Vault gives them',
-    [],
-  );
+  const operator = command('operator', 'Vault-compatible names for init, unseal, seal, snapshots and autopilot', []);
   for (const made of commands) if (made.name() !== 'status') operator.addCommand(made);
   return operator;
 }

@@ -51,7 +51,7 @@ export function requireMatchable(
 ): void {
   const characters = characterCount(patterns) * texts.length + characterCount(texts) * patterns.length;
   if (characters > matchedCharactersMax)
-    throw fieldError(field, 'are too many or too long to be held against the patterns that allow them');
+    throw fieldError(field, 'are too many or too long to match against the allowed patterns');
 }
 
 function characterCount(texts: readonly string[]): number {

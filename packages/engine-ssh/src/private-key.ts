@@ -34,7 +34,7 @@ export function parsePrivateKey(text: string, field: string): KeyObject {
 
 function openSshKey(bytes: Buffer, field: string): KeyObject {
   const outer = new SshReader(bytes.subarray(magic.length), field);
-  if (!bytes.subarray(0, magic.length).equals(magic)) outer.refuse('is no key of OpenSSH');
+  if (!bytes.subarray(0, magic.length).equals(magic)) outer.refuse('is not an OpenSSH key');
   if (outer.text() !== 'none' || outer.text() !== 'none') outer.refuse('must have no passphrase');
   outer.string();
   if (outer.uint32() !== 1) outer.refuse('must hold one key');

@@ -35,7 +35,7 @@ export function requireFreePath(table: MountTable, path: string): void {
   const mount = table.all.find((one) => overlaps(one.path));
   const taken = mount?.path ?? (path.startsWith('auth/') ? reservedLogins : reserved).find(overlaps);
   if (taken === undefined) return;
-  const hint = 'what was there is closing: it goes once all that it gave out is taken back';
+  const hint = 'the previous mount is closing: it is removed once all its leases are revoked';
   // Vault's words: scripts match on them.
   const words = `path is already in use at ${taken.replace(/^auth\/(?=.)/, '')}`;
   throw new LockstepError('invalid-input', words, mount?.isClosing === true ? { hint } : {});

@@ -206,7 +206,7 @@ function numberOf(value: unknown): number {
   if (value === undefined || value === null) return 0;
   return typeof value === 'number' && Number.isSafeInteger(value) && value >= 0
     ? value
-    : refuse('has a number that is none');
+    : refuse('has an invalid number');
 }
 
 /** Go's durations are 63 bits of nanoseconds. Above 104 days they are parsed as a bigint. */

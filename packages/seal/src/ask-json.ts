@@ -25,7 +25,7 @@ export async function askJson(question: Question): Promise<{ readonly [name: str
   });
   if (status < 200 || status > 299) throw kmsError(faultOfStatus(status), { name, error: `status ${status}: ${text}` });
   const answer = parsed(text);
-  if (answer === undefined) throw new SealError('nonsense', `seal "${name}" answered what is no JSON object`);
+  if (answer === undefined) throw new SealError('nonsense', `seal "${name}" did not return a JSON object`);
   return answer;
 }
 

@@ -11,7 +11,7 @@ const mode: FieldSpec<number | undefined> = {
   parse: (name, raw) => {
     const value = typeof raw === 'string' && /^0?[0-7]{3}$/.test(raw) ? Number.parseInt(raw, 8) : 0;
     if ((value & 0o600) === 0o600 && (value & 0o133) === 0) return value;
-    throw fieldError(name, 'must be 0600, 0640, 0604 or 0644: its owner writes it, and nobody runs it');
+    throw fieldError(name, 'must be 0600, 0640, 0604 or 0644: writable only by its owner, and not executable');
   },
 };
 

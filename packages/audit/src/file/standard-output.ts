@@ -6,7 +6,7 @@ import { queuedCharsMax } from '../limits.ts';
 /** Lines for whoever started the node, and collects what it says. Its log goes to standard error. */
 export function standardOutput(output: Writable): AuditSink {
   const refusal = (why: string): LockstepError =>
-    new LockstepError('unavailable', `standard output takes no lines: ${why}`);
+    new LockstepError('unavailable', `cannot write to standard output: ${why}`);
   // Without a listener a closed pipe would end the process.
   const onError = (): void => undefined;
   output.on('error', onError);

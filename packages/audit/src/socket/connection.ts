@@ -93,7 +93,7 @@ export function datagramConnection({ host, port }: HostAndPort, timeoutMs: numbe
 /** Node's errors name the address and what happened, as `connect ECONNREFUSED 127.0.0.1:1`. */
 function within(timeoutMs: number, run: (done: (error?: Error) => void) => void): Promise<void> {
   return new Promise((resolve, reject) => {
-    const timer = setTimeout(() => reject(new Error(`not taken within ${timeoutMs} ms`)), timeoutMs);
+    const timer = setTimeout(() => reject(new Error(`not accepted within ${timeoutMs} ms`)), timeoutMs);
     run((error) => {
       clearTimeout(timer);
       if (error === undefined) resolve();

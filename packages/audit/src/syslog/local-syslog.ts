@@ -76,7 +76,7 @@ export function localSyslog(
 
 function written(logger: Logger, text: string, timeoutMs: number): Promise<void> {
   return new Promise((resolve, reject) => {
-    const timer = setTimeout(() => reject(new Error(`not taken within ${timeoutMs} ms`)), timeoutMs);
+    const timer = setTimeout(() => reject(new Error(`not accepted within ${timeoutMs} ms`)), timeoutMs);
     logger.stdin.write(text, (error) => {
       clearTimeout(timer);
       if (error === null || error === undefined) resolve();

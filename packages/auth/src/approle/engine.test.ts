@@ -213,7 +213,7 @@ describe('a secret id', () => {
     [{ num_uses: 0 }, "num_uses cannot be higher than the role's secret_id_num_uses"],
     [{ cidr_list: '127.0.0.0/7' }, "cidr_list has 127.0.0.0/7, which is not within the role's networks"],
     [{ cidr_list: 'web' }, 'cidr_list has "web", which is no address or network'],
-    [{ metadata: '{"a":1}' }, 'metadata must hold texts only'],
+    [{ metadata: '{"a":1}' }, 'metadata must contain only strings'],
     [{ metadata: 'a' }, 'metadata must be a JSON object'],
     [{ metadata: '{' }, 'metadata must be a JSON object'],
     [{ metadata: { a: 'x'.repeat(513) } }, 'metadata must have keys of 1 to 128 characters'],

@@ -46,7 +46,7 @@ export const accessorField: FieldSpec<string> = textField({
 /** Vault's clients send JSON in a text; an object is clear enough as well. */
 function parseMetadata(field: string, raw: unknown): readonly MetadataPair[] {
   const pairs = Object.entries(isObject(raw) ? raw : objectOf(field, raw)).map(([key, value]) => {
-    if (typeof value !== 'string') throw fieldError(field, `must hold texts only; "${key}" is none`);
+    if (typeof value !== 'string') throw fieldError(field, `must contain only strings; "${key}" is not a string`);
     return { key, value };
   });
   if (pairs.length > metadataPairsMax) throw fieldError(field, `must have at most ${metadataPairsMax} keys`);

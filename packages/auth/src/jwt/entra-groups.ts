@@ -32,5 +32,5 @@ export async function entraGroups(call: Call, claims: JsonObject, accessToken: u
 }
 
 function unanswered(why: string): LockstepError {
-  return new LockstepError('unavailable', `Entra ID does not tell the user's groups: ${why}`);
+  return new LockstepError('unavailable', `Entra ID did not return the user's groups: ${why}`);
 }

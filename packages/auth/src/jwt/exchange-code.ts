@@ -54,7 +54,7 @@ async function claimsFor(call: Call, config: JwtConfig, spent: Spent): Promise<J
 }
 
 function refusedBy(why: string): LockstepError {
-  return new LockstepError('invalid-input', `login failed: the provider does not take the code: ${why}`);
+  return new LockstepError('invalid-input', `login failed: the provider rejected the authorization code: ${why}`);
 }
 
 /** What the provider calls the error (RFC 6749 §4.1.2.1), and nothing that somebody else may have written into the address. */

@@ -68,7 +68,7 @@ describe('a login by browser', () => {
     [
       'by a code that the provider did not give',
       { code: 'guess' },
-      'the provider does not take the code: invalid_grant',
+      'the provider rejected the authorization code: invalid_grant',
     ],
     ['without a code', { code: '' }, 'no code came from the provider'],
     ['by a refusal of the provider', { error: 'access_denied' }, 'the provider refused: access_denied'],
@@ -188,7 +188,7 @@ describe('a configuration', () => {
     expect(JSON.stringify((await mount.request('read', 'config')).data)).not.toContain(client.secret);
     const elsewhere = { ...config(), oidc_discovery_url: `${provider.url}/other` };
     expect(await refusal(mount.request('write', 'config', elsewhere))).toContain(
-      'does not tell what it should: status 404',
+      'did not return the expected document: status 404',
     );
     const byName = { ...config(), oidc_discovery_url: provider.url.replace('127.0.0.1', 'localhost') };
     expect(await refusal(mount.request('write', 'config', byName))).toContain('calls itself https://127.0.0.1');

@@ -77,7 +77,7 @@ export async function writeConfig(
   const pod = await readPod(call, config);
   if (config.host === '' && pod.host === undefined) throw new LockstepError('invalid-input', 'no host provided');
   if (config.caCertificate === '' && pod.ca === undefined)
-    throw fieldError('kubernetes_ca_cert', 'must be given: there is no pod whose own would do');
+    throw fieldError('kubernetes_ca_cert', 'must be given: no CA certificate from a local pod is available');
   return { facts: [{ type: 'configWritten', ...config }], reply: {} };
 }
 

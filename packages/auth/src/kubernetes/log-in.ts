@@ -89,7 +89,7 @@ async function labelsOf(call: Call, { url, ca, ownToken }: Cluster, namespace: s
   if (!isObject(told) || !isObject(told['metadata']))
     throw new LockstepError(
       'unavailable',
-      `the API server does not tell the namespace's labels: status ${answer.status}`,
+      `the API server did not return the namespace's labels: status ${answer.status}`,
     );
   const { labels } = told['metadata'];
   return isObject(labels) ? labels : {};

@@ -77,7 +77,7 @@ export class RemoteDocument<T> {
     });
     const content = answer.ok ? this.#read(await answer.json().catch(() => undefined)) : undefined;
     if (content === undefined)
-      throw new LockstepError('unavailable', `${url} does not tell what it should: status ${answer.status}`);
+      throw new LockstepError('unavailable', `${url} did not return the expected document: status ${answer.status}`);
     return { content, atMs: call.now };
   }
 }

@@ -15,7 +15,7 @@ export function anyPathCommands(connect: Connect): readonly Command[] {
   ])
     .argument('<path>')
     .argument('[key=value...]', 'parameters')
-    .option('--field <name>', 'print this field alone')
+    .option('--field <name>', 'print only this field')
     .action(async (path: string, args: string[], options: FieldOption, self: Command) => {
       const { api, format, terminal } = connect(self);
       const answer = await api.call('read', path, await parseKeyValues(args, terminal.readStdin));
@@ -29,7 +29,7 @@ export function anyPathCommands(connect: Connect): readonly Command[] {
     .argument('<path>')
     .argument('[key=value...]', 'fields; key=@file, key=- (stdin), @file.json')
     .option('-f, --force', 'write without any fields')
-    .option('--field <name>', 'print this field alone')
+    .option('--field <name>', 'print only this field')
     .action(
       async (path: string, args: string[], options: FieldOption & { readonly force?: boolean }, self: Command) => {
         const { api, format, terminal } = connect(self);
@@ -60,12 +60,12 @@ function listings(connect: Connect): readonly Command[] {
         printKeys(terminal, await api.call(operation, path, await parseKeyValues(args, terminal.readStdin)), format);
       });
   return [
-    listing('list', 'list what is below a path', [
+    listing('list', 'list the keys under a path', [
       'lockstep list pki/roles',
       'lockstep list secret/metadata/app',
       'lockstep list pki/certs/detailed name=.example.com expires_before=72h',
     ]),
-    listing('scan', 'list all that is below a path, on every level', [
+    listing('scan', 'list the keys under a path recursively', [
       'lockstep scan secret/metadata/app',
       'lockstep scan secret/metadata limit=1000 after=app/db',
     ]),
@@ -76,7 +76,7 @@ function patch(connect: Connect): Command {
   return command('patch', 'change some fields of any path', ['lockstep patch pki/roles/web ttl=1h'])
     .argument('<path>')
     .argument('<key=value...>', 'fields; key=@file, key=- (stdin), @file.json')
-    .option('--field <name>', 'print this field alone')
+    .option('--field <name>', 'print only this field')
     .action(async (path: string, args: string[], options: FieldOption, self: Command) => {
       const { api, format, terminal } = connect(self);
       const answer = await api.call('patch', path, await parseKeyValues(args, terminal.readStdin));

@@ -16,15 +16,15 @@ interface EnableOptions {
 }
 
 function enableCommand(connect: Connect): Command {
-  return command('enable', 'have every node write to one more device, where the configuration of the nodes allows it', [
+  return command('enable', 'enable an audit device on every node, if their configuration allows it', [
     'lockstep audit enable file file_path=/var/log/lockstep/devices/second.log',
     'lockstep audit enable -path=siem socket address=siem.example.com:514',
   ])
     .argument('<type>', 'file, http, socket, syslog')
     .argument('[key=value...]', "the device's options")
-    .option('--path <name>', 'its name; the type unless given')
+    .option('--path <name>', 'the device name (default: the type)')
     .option('--description <text>')
-    .option('--local', 'as in Vault')
+    .option('--local', 'accepted for compatibility with Vault')
     .action(async (type: string, pairs: readonly string[], options: EnableOptions, self: Command) => {
       const { api, format, terminal } = connect(self);
       const path = (options.path ?? type).replace(/\/+$/, '');
@@ -39,7 +39,7 @@ function enableCommand(connect: Connect): Command {
 }
 
 function disableCommand(connect: Connect): Command {
-  return command('disable', 'have no node write to a device any more', ['lockstep audit disable siem'])
+  return command('disable', 'disable an audit device on every node', ['lockstep audit disable siem'])
     .argument('<path>')
     .action(async (given: string, _options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
@@ -51,7 +51,7 @@ function disableCommand(connect: Connect): Command {
 }
 
 function listCommand(connect: Connect): Command {
-  return command('list', 'where requests are audited', ['lockstep audit list']).action(
+  return command('list', 'list audit devices', ['lockstep audit list']).action(
     async (_options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
       const { data = {} } = await api.call('read', 'sys/audit');

@@ -9,7 +9,7 @@ import type { Terminal } from '../terminal.ts';
 
 /** What the cluster remembers of its nodes' audits, to be kept elsewhere. */
 export function headsCommand(connect: Connect): Command {
-  return command('heads', 'show the newest audit line of each node and device, to be kept for audit verify --heads', [
+  return command('heads', 'show the latest audit line of each node and device, for use with audit verify --heads', [
     'lockstep audit heads > heads.json',
   ]).action(async (_options: object, self: Command) => {
     const { api, terminal } = connect(self);
@@ -35,7 +35,7 @@ export async function knownHeads(
   } catch (error) {
     if (!(error instanceof Failure)) throw error;
     of.terminal.printError(
-      `WARNING! The cluster was not asked for its heads: lines that were cut off at the end can't be seen.\n${error.message}\nGive --heads FILE, or --offline to do without.\n`,
+      `WARNING! Could not get the audit heads from the cluster, so a truncated log can't be detected.\n${error.message}\nPass --heads FILE, or --offline to skip this check.\n`,
     );
     return undefined;
   }
@@ -53,7 +53,7 @@ function readHeadsFile(file: string): unknown {
 function headsIn(given: unknown, from: string): readonly KnownHead[] {
   const members = isObject(given) && isObject(given['data']) ? given['data'] : given;
   const heads: unknown = isObject(members) ? members['heads'] : undefined;
-  if (!Array.isArray(heads) || !heads.every(isHead)) throw localFailure(`${from} holds no heads of an audit`);
+  if (!Array.isArray(heads) || !heads.every(isHead)) throw localFailure(`${from} contains no audit heads`);
   return heads;
 }
 

@@ -8,7 +8,7 @@ import { type GlobalOptions, readFormat } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 import { spelled } from '../output.ts';
 
-export const filesHelp = 'audit files of one node, in any order, compressed by gzip or not';
+export const filesHelp = 'audit files from one node, in any order, optionally gzipped';
 
 interface QueryOptions extends GlobalOptions {
   readonly path?: string;
@@ -22,22 +22,22 @@ interface QueryOptions extends GlobalOptions {
 }
 
 export function queryCommand(connect: Connect, terminal: Terminal): Command {
-  return command('query', 'find who did what, and when: in files, or by asking a node about its own', [
+  return command('query', 'search audit files, or the audit log of a running node', [
     "lockstep audit query --path 'secret/data/web/*' --operation read --since 24h",
     'lockstep audit query --since 2026-03-01 --until 2026-03-02T12:00:00Z -format=json /var/log/lockstep/audit.log*',
   ])
-    .argument('[file...]', `${filesHelp}; without any, the node is asked`)
-    .option('--path <path>', 'as in a policy: + stands for one segment, * at the end for anything')
+    .argument('[file...]', `${filesHelp}; omit them to query the node`)
+    .option('--path <path>', 'a pattern as in a policy: + matches one segment, a trailing * any suffix')
     .option('--operation <name>', 'create, read, update, patch, delete or list')
     .option(
       '--accessor <fingerprint>',
-      "a token's accessor as the files have it: hmac-sha256:…; a node takes it plain too",
+      "a token's hashed accessor (hmac-sha256:…); a node also accepts the plain accessor",
     )
-    .option('--entity <id>', 'whom the token belongs to')
-    .option('--display-name <name>', 'the name that the token shows')
+    .option('--entity <id>', "the token's entity id")
+    .option('--display-name <name>', "the token's display name")
     .option('--since <time>', 'a date, a time with its zone, or how long ago: 2026-03-01, 2026-03-01T12:00:00Z, 24h')
-    .option('--until <time>', 'the same; that moment is not in it')
-    .option('--limit <number>', 'where a node is asked: so many of the newest', '50')
+    .option('--until <time>', 'the end time (exclusive), in the same formats as --since')
+    .option('--limit <number>', 'the number of recent requests to return when querying a node', '50')
     .action(async (files: readonly string[], _options: object, self: Command) => {
       const options: QueryOptions = self.optsWithGlobals();
       const asJson = readFormat(options, terminal) === 'json';
@@ -65,7 +65,7 @@ async function searchFiles(
       print(actionFields(action));
   });
   if (unreadable > 0)
-    terminal.printError(`WARNING! ${unreadable} lines are no audit lines: lockstep audit verify names them\n`);
+    terminal.printError(`WARNING! ${unreadable} lines are not valid audit lines: lockstep audit verify lists them\n`);
 }
 
 /** The newest that fit, oldest first, as files tell them. */

@@ -11,7 +11,7 @@ import { filesHelp, queryCommand, reading } from './audit-query.ts';
 
 /** Where a cluster writes its audit, and what is found in the files. */
 export function auditCommand(connect: Connect, terminal: Terminal, exitWith: (code: number) => void): Command {
-  const made = command('audit', 'prove that audit files are whole, and find who did what', []);
+  const made = command('audit', 'manage audit devices, and verify and search audit logs', []);
   for (const device of auditDeviceCommands(connect)) made.addCommand(device);
   return made
     .addCommand(headsCommand(connect))
@@ -20,17 +20,13 @@ export function auditCommand(connect: Connect, terminal: Terminal, exitWith: (co
 }
 
 function verifyCommand(connect: Connect, terminal: Terminal, exitWith: (code: number) => void): Command {
-  return command(
-    'verify',
-    'find lines that were removed, changed, moved, torn or cut off; ends with status 2 if there are any',
-    [
-      'lockstep audit verify /var/log/lockstep/audit.log*',
-      'lockstep audit verify --heads heads.json /var/log/lockstep/audit.log*',
-    ],
-  )
+  return command('verify', 'detect removed, modified, reordered or truncated lines; exits with 2 if there are any', [
+    'lockstep audit verify /var/log/lockstep/audit.log*',
+    'lockstep audit verify --heads heads.json /var/log/lockstep/audit.log*',
+  ])
     .argument('<file...>', filesHelp)
-    .option('--heads <file>', 'what lockstep audit heads has shown, instead of asking the cluster')
-    .option('--offline', 'do without: what was cut off at the end is not found')
+    .option('--heads <file>', 'use saved output of lockstep audit heads instead of querying the cluster')
+    .option('--offline', 'verify without heads; a truncated log is not detected')
     .action(async (files: readonly string[], options: HeadsOptions, self: Command) => {
       const format = readFormat(self.optsWithGlobals<GlobalOptions>(), terminal);
       // Before the files are read: they must have come at least that far.

@@ -9,7 +9,7 @@ const configuration = 'sys/storage/raft/autopilot/configuration';
 
 /** `cluster autopilot`: what the leader does about members by itself, and how it finds them. */
 export function autopilotCommand(connect: Connect): Command {
-  const made = command('autopilot', 'how the members are, and what is done about them without an operator', [
+  const made = command('autopilot', 'show member health, and configure automatic promotion and removal', [
     'lockstep cluster autopilot state',
     'lockstep cluster autopilot config',
     'lockstep cluster autopilot config cleanup_dead_servers=true min_quorum=3',
@@ -19,7 +19,7 @@ export function autopilotCommand(connect: Connect): Command {
 
 /** `operator raft autopilot`: the same under Vault's names. */
 export function raftAutopilotCommand(connect: Connect): Command {
-  const made = command('autopilot', 'autopilot, under the names that Vault gives its commands', [
+  const made = command('autopilot', 'Vault-compatible autopilot commands', [
     'lockstep operator raft autopilot state',
     'lockstep operator raft autopilot get-config',
     'lockstep operator raft autopilot set-config -min-quorum=3 -cleanup-dead-servers=true',
@@ -47,22 +47,22 @@ const settings: { readonly [option: string]: string } = {
 };
 
 function setConfig(connect: Connect): Command {
-  const made = command('set-config', 'change the settings that are given', [
+  const made = command('set-config', 'change the given settings', [
     'lockstep operator raft autopilot set-config -server-stabilization-time=30s',
   ]);
   for (const name of Object.values(settings))
-    made.option(`--${name.replaceAll('_', '-')} <value>`, 'as lockstep cluster autopilot config shows it');
+    made.option(`--${name.replaceAll('_', '-')} <value>`, 'see lockstep cluster autopilot config');
   return made.action(async (options: { readonly [option: string]: string }, self: Command) => {
     const { api, format, terminal } = connect(self);
     if (Object.keys(options).length === 0) self.error('error: give at least one setting');
     const given = Object.entries(options).map(([option, value]) => [settings[option] ?? option, value]);
     const answer = await api.call('write', configuration, Object.fromEntries(given));
-    printAnswer(terminal, answer, { format, done: 'Success! Autopilot goes by these settings now.' });
+    printAnswer(terminal, answer, { format, done: 'Success! Updated the autopilot configuration.' });
   });
 }
 
 function state(connect: Connect): Command {
-  return command('state', 'how the members are, as the leader sees them', [
+  return command('state', 'show member health as the leader sees it', [
     'lockstep cluster autopilot state',
     'lockstep cluster autopilot state -format=json',
   ]).action(async (_options: object, self: Command) => {
@@ -89,12 +89,12 @@ ${heldBy}`;
 }
 
 function config(connect: Connect): Command {
-  return command('config', 'show the settings, or change those that are given', [
+  return command('config', 'show or change the settings', [
     'lockstep cluster autopilot config',
     'lockstep cluster autopilot config server_stabilization_time=30s',
     'lockstep cluster autopilot config cleanup_dead_servers=true min_quorum=3',
   ])
-    .argument('[key=value...]', 'settings under the names that are shown')
+    .argument('[key=value...]', 'the settings to change, named as in the output')
     .action(async (args: string[], _options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
       if (args.length > 0) await api.call('write', configuration, await parseKeyValues(args, terminal.readStdin));

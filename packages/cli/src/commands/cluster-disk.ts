@@ -14,12 +14,16 @@ interface DiskOptions extends GlobalOptions {
 
 /** `cluster found`. */
 export function foundCommand(terminal: Terminal): Command {
-  return command('found', 'make the first node of a new cluster, on its own disk; then start it', [
-    'lockstep cluster found --config /etc/lockstep/node.json',
-    'lockstep cluster found --config /etc/lockstep/node.json -dry-run',
-  ])
+  return command(
+    'found',
+    "create a new cluster in the first node's data directory; run this before starting the node",
+    [
+      'lockstep cluster found --config /etc/lockstep/node.json',
+      'lockstep cluster found --config /etc/lockstep/node.json -dry-run',
+    ],
+  )
     .requiredOption('--config <file>', "the node's configuration")
-    .option('--dry-run', 'only tell whether that could be done')
+    .option('--dry-run', 'only check whether the cluster can be created')
     .action(async (_options: object, self: Command) => {
       const options: DiskOptions = self.optsWithGlobals();
       const { foundCluster } = await import('@lockstep/server/members/found-cluster');

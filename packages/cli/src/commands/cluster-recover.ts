@@ -19,19 +19,15 @@ interface RecoverCommandOptions extends GlobalOptions {
 
 /** `cluster recover`: on the disk of a node that is down; no node is asked. */
 export function recoverCommand(terminal: Terminal): Command {
-  return command('recover', 'go on with one node when the quorum is lost for good: on its own disk, while it is down', [
+  return command('recover', 'recover from a permanent loss of quorum by making this stopped node the only member', [
     'lockstep cluster recover --config /etc/lockstep/node.json -dry-run',
     'lockstep cluster recover --config /etc/lockstep/node.json -yes-lose-unreplicated-writes',
   ])
     .option('--config <file>', "the node's configuration")
-    .option('--dir <directory>', 'or its data directory, where there is no configuration')
-    .option(
-      '--surviving <node>',
-      'another node that is still there, by id or name; may be given several times',
-      several,
-    )
-    .option('--dry-run', 'only tell what is on this disk and what would be')
-    .option('--yes-lose-unreplicated-writes', 'do it: what only the lost nodes had is lost')
+    .option('--dir <directory>', "the node's data directory, if you have no configuration file")
+    .option('--surviving <node>', 'another surviving node, by id or name; can be repeated', several)
+    .option('--dry-run', 'only show what is on this disk and what would change')
+    .option('--yes-lose-unreplicated-writes', 'confirm that writes held only by the lost nodes are discarded')
     .action(async (_options: object, self: Command) => {
       const options: RecoverCommandOptions = self.optsWithGlobals();
       const isConfirmed = options.dryRun !== true && options.yesLoseUnreplicatedWrites === true;
@@ -43,7 +39,7 @@ export function recoverCommand(terminal: Terminal): Command {
       if (options.dryRun !== true)
         throw localFailure(
           'nothing was changed: it needs --yes-lose-unreplicated-writes',
-          'First make sure that the nodes above that are left behind never start again, and that no other survivor has more of the log.',
+          'First make sure that the other nodes listed above never start again, and that no other survivor has a newer log.',
         );
     });
 }
@@ -134,11 +130,11 @@ function meaning({ forced, unconfirmed }: RecoveredNode): string {
   const kept =
     unconfirmed === 0
       ? 'Everything in this log is known to be committed.'
-      : `The last ${unconfirmed} of its entries are not known to be committed. They are kept, and count from then on.`;
+      : `The last ${unconfirmed} of its entries are not known to be committed. Recovery keeps and commits them.`;
   return `${kept}
-Lost is what the others acknowledged and this log does not hold: entries after ${lastIndex}, if there were any.
+Acknowledged writes that are missing from this log will be lost: entries after ${lastIndex}, if there were any.
 Compare the survivors first, by the same command with -dry-run on each: recover the one with the highest last_term, and of those the
-highest last_index. The others join anew, with empty directories. Nothing was changed.
+highest last_index. The others rejoin, with empty directories. Nothing was changed.
 `;
 }
 

@@ -12,7 +12,7 @@ import { recoverCommand } from './cluster-recover.ts';
 
 /** `cluster`: who is in it. */
 export function clusterCommand(connect: Connect, terminal: Terminal): Command {
-  const made = command('cluster', 'who is in the cluster: nodes come, vote, and leave', [
+  const made = command('cluster', 'manage cluster members', [
     'lockstep cluster members',
     'lockstep cluster invite -field=token > token',
     'lockstep cluster remove node-3 -dry-run',
@@ -24,9 +24,9 @@ export function clusterCommand(connect: Connect, terminal: Terminal): Command {
     invites(connect),
     revoke(connect),
     join(connect),
-    change(connect, { name: 'promote', summary: 'make a voter of a learner', done: 'is a voter' }),
-    change(connect, { name: 'demote', summary: 'make a learner of a voter', done: 'is a learner' }),
-    change(connect, { name: 'remove', summary: 'remove a node for good', done: 'is no member any more' }),
+    change(connect, { name: 'promote', summary: 'promote a learner to voter', done: 'is a voter' }),
+    change(connect, { name: 'demote', summary: 'demote a voter to learner', done: 'is a learner' }),
+    change(connect, { name: 'remove', summary: 'remove a node permanently', done: 'is no longer a member' }),
     transfer(connect),
     leave(connect),
     autopilotCommand(connect),
@@ -36,10 +36,10 @@ export function clusterCommand(connect: Connect, terminal: Terminal): Command {
   return made;
 }
 
-const dryRun = ['--dry-run', 'only tell what would happen to the quorum, and what would be refused'] as const;
+const dryRun = ['--dry-run', 'only show the effect on quorum, and whether the change would be refused'] as const;
 
 function members(connect: Connect): Command {
-  return command('members', 'the members, how they are, and what the quorum is', [
+  return command('members', 'list the members, their status and the quorum', [
     'lockstep cluster members',
     'lockstep cluster members -format=json',
   ]).action(async (_options: object, self: Command) => {
@@ -83,15 +83,15 @@ interface InviteOptions {
 }
 
 function invite(connect: Connect): Command {
-  return command('invite', 'make a token that one node may join with: it is shown once', [
+  return command('invite', 'create a join token for one node; it is shown only once', [
     'lockstep cluster invite -field=token > token',
     'lockstep cluster invite -ttl=15m -note="node-4, rack 2"',
     'lockstep cluster invite -dry-run',
   ])
-    .option('--ttl <duration>', 'how long it holds; an hour if not said, at most a week')
-    .option('--note <text>', 'for people to read')
+    .option('--ttl <duration>', 'how long the token is valid (default: an hour; maximum: a week)')
+    .option('--note <text>', 'a human-readable description')
     .option('--non-voter', 'the node stays a learner')
-    .option('--field <name>', 'print this field alone (token, …)')
+    .option('--field <name>', 'print only this field (token, …)')
     .option(...dryRun)
     .action(async (options: InviteOptions, self: Command) => {
       const session = connect(self);
@@ -106,7 +106,7 @@ function invite(connect: Connect): Command {
 }
 
 function invites(connect: Connect): Command {
-  return command('invites', 'the invitations, used or not', [
+  return command('invites', 'list invitations, including used ones', [
     'lockstep cluster invites',
     'lockstep cluster invites -format=json',
   ]).action(async (_options: object, self: Command) => {
@@ -127,27 +127,22 @@ function invites(connect: Connect): Command {
 }
 
 function revoke(connect: Connect): Command {
-  return command('revoke-invite', 'forget an invitation: nobody joins with it any more', [
-    'lockstep cluster revoke-invite 0123456789abcdef',
-  ])
-    .argument('<id>', 'as lockstep cluster invites shows it')
+  return command('revoke-invite', 'revoke an invitation', ['lockstep cluster revoke-invite 0123456789abcdef'])
+    .argument('<id>', 'the id from lockstep cluster invites')
     .action(async (id: string, _options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
       const answer = await api.call('delete', `sys/cluster/invites/${encodeURIComponent(id)}`);
-      printAnswer(terminal, answer, { format, done: `Success! Nobody joins with ${id} any more.` });
+      printAnswer(terminal, answer, { format, done: `Success! Revoked invitation ${id}.` });
     });
 }
 
 function join(connect: Connect): Command {
-  return command('join', 'hand a join token to a node that is in no cluster yet', [
+  return command('join', 'send a join token to a node that has not joined a cluster yet', [
     'lockstep cluster join token -address=https://node-4.example.com:8200 -tls-skip-verify',
     'lockstep cluster join - < token',
   ])
-    .argument('<file>', 'holds the token; - reads stdin')
-    .option(
-      '--dry-run',
-      'only tell whether the members that the token names can be reached, and are those of the cluster',
-    )
+    .argument('<file>', 'the file with the token; - reads stdin')
+    .option('--dry-run', 'only check that the members in the token are reachable and belong to the cluster')
     .action(async (file: string, options: { readonly dryRun?: boolean }, self: Command) => {
       const { api, format, terminal } = connect(self);
       const token = (await readSource(file, () => terminal.readStdin())).trim();
@@ -164,7 +159,7 @@ interface ChangeOptions {
 
 function changeOptions(made: Command): Command {
   return made
-    .option('--if-membership-index <index>', 'refuse unless the membership is this one', wholeNumber)
+    .option('--if-membership-index <index>', 'fail unless this is the current membership index', wholeNumber)
     .option(...dryRun);
 }
 
@@ -184,7 +179,7 @@ export function change(
   return changeOptions(
     command(of.name, of.summary, [`lockstep cluster ${route} node-3`, `lockstep cluster ${route} node-3 -dry-run`]),
   )
-    .argument('<node>', 'its id or its name')
+    .argument('<node>', "the node's id or name")
     .action(async (node: string, options: ChangeOptions, self: Command) => {
       const session = connect(self);
       const answer = await session.api.call('write', `sys/cluster/${route}`, { node, ...changeFields(options) });
@@ -194,7 +189,7 @@ export function change(
 
 function leave(connect: Connect): Command {
   return changeOptions(
-    command('leave', 'drain the node that is asked: it hands leadership over and leaves the cluster for good', [
+    command('leave', 'have the addressed node transfer leadership and leave the cluster permanently', [
       'lockstep cluster leave -address=https://node-3.example.com:8200',
       'lockstep cluster leave -dry-run',
     ]),
@@ -206,12 +201,12 @@ function leave(connect: Connect): Command {
 }
 
 function transfer(connect: Connect): Command {
-  return command('transfer', 'move leadership to a voter, or to the one that has most of the log', [
+  return command('transfer', 'transfer leadership to a voter (default: the most up-to-date one)', [
     'lockstep cluster transfer',
     'lockstep cluster transfer node-2',
   ])
-    .argument('[node]', 'its id or its name')
-    .option('--dry-run', 'only tell to whom it could go')
+    .argument('[node]', "the node's id or name")
+    .option('--dry-run', 'only show which voters could take over')
     .action(async (node: string | undefined, options: { readonly dryRun?: boolean }, self: Command) => {
       const { api, format, terminal, exitWith } = connect(self);
       const answer = await api.call('write', 'sys/cluster/transfer', {
@@ -245,7 +240,9 @@ function printPlan({ terminal, format, exitWith }: Session, answer: Answer, done
   if (!isDryRun) return;
   const refusals = objectsIn(data, 'refusals').map((refusal) => `  ${spelled(refusal['text'])}\n`);
   terminal.print(
-    refusals.length === 0 ? '\nIt would be done. Nothing was.\n' : `\nIt would be refused:\n${refusals.join('')}`,
+    refusals.length === 0
+      ? '\nThe change would succeed. Nothing was changed.\n'
+      : `\nIt would be refused:\n${refusals.join('')}`,
   );
 }
 

@@ -7,9 +7,9 @@ const exitUnfit = 2;
 
 /** `database`: what databases need besides the paths that `read` and `write` reach. */
 export function databaseCommand(connect: Connect, exitWith: (code: number) => void): Command {
-  const database = command('database', 'logins to databases', ['lockstep database try postgresql app']);
+  const database = command('database', 'test database credentials', ['lockstep database try postgresql app']);
   database.addCommand(
-    command('try', 'make an account on the real database, log in, renew and drop it, and show what came of it', [
+    command('try', 'test a role on the real database: create an account, log in, renew it and drop it', [
       'lockstep database try postgresql app',
       'lockstep database try -mount=db postgresql app',
     ])
@@ -36,8 +36,8 @@ function report(data: JsonObject): string {
   ]);
   const verdict =
     data['fits'] === true
-      ? 'Dynamic credentials fit this database: the account was made, logged in, lived longer, and is gone.'
-      : 'Dynamic credentials do not fit yet: see what failed. Nothing stays on the database once the lease of this trial ends.';
+      ? 'Dynamic credentials work with this database: creation, login, renewal and revocation succeeded.'
+      : 'Dynamic credentials do not work yet: see the failed step. The test account is removed when its lease ends.';
   return `${[...lines, '', verdict].join('\n')}\n`;
 }
 

@@ -23,19 +23,19 @@ const nodesMax = 9;
 
 /** `dev`. The nodes' code is loaded only here and in `server`: all other commands start faster. */
 export function devCommand(terminal: Terminal): Command {
-  return command('dev', 'run a whole cluster here, for development', [
+  return command('dev', 'run a local development cluster', [
     'lockstep dev',
     'lockstep dev --nodes 3 --dir ./data --base-port 8200',
     'lockstep dev --json cluster.json',
     'lockstep dev -f cluster.yaml',
   ])
-    .option('--nodes <number>', 'how many', wholeNumber, 3)
-    .option('--dir <folder>', 'where the data stays; removed at the end unless given')
-    .option('--base-port <port>', 'the first port; others are taken where it is in use', wholeNumber, 8200)
+    .option('--nodes <number>', 'the number of nodes', wholeNumber, 3)
+    .option('--dir <folder>', 'the data directory (default: a temporary one, deleted on exit)')
+    .option('--base-port <port>', 'the first port; other ports are chosen if it is in use', wholeNumber, 8200)
     .option('--plain-http', 'without TLS, on loopback only')
-    .option('--no-postgresql', 'without a PostgreSQL to try database/ with')
-    .option('-f, --file <file>', 'make it what this file says, as apply does')
-    .option('--json <file>', 'write addresses and root token for programs')
+    .option('--no-postgresql', 'do not start PostgreSQL for the database/ mount')
+    .option('-f, --file <file>', 'apply this cluster file')
+    .option('--json <file>', 'write the addresses and root token to a file, for scripts')
     .action(async (options: DevOptions) => {
       if (options.nodes < 1 || options.nodes > nodesMax) throw localFailure(`nodes must be from 1 to ${nodesMax}`);
       if (options.basePort < 1 || options.basePort > 65_000) throw localFailure('base-port must be from 1 to 65000');

@@ -12,11 +12,11 @@ const exitProblem = 2;
 
 /** `doctor`: what is wrong, or soon will be, with the command that mends it. */
 export function doctorCommand(connect: Connect): Command {
-  return command('doctor', 'look for what is wrong or soon will be; exits with 2 where there is a problem', [
+  return command('doctor', 'check the cluster for current and upcoming problems; exits with 2 if it finds a problem', [
     'lockstep doctor',
     'lockstep doctor --config /etc/lockstep/node.json',
   ])
-    .option('--config <file>', "a node's configuration on this machine: its files are looked at too")
+    .option('--config <file>', 'also check the files named in this local node configuration')
     .action(async ({ config }: { readonly config?: string }, self: Command) => {
       const { api, format, terminal, exitWith } = connect(self);
       const found = [...(await clusterWide(api)), ...(config === undefined ? [] : machineFindings(config))];

@@ -32,29 +32,36 @@ interface RekeyOptions extends StepOptions {
 
 const keyArgument = [
   '[key]',
-  'a share in hexadecimal or base64; - reads stdin; asked for when not given (an argument stays in the shell history)',
+  'a key share in hex or base64; - reads stdin; omit it to be prompted (arguments stay in the shell history)',
 ] as const;
 
 function rekey(connect: Connect): Command {
-  return command('rekey', 'replace the key shares, once enough of their holders agree', [
+  return command('rekey', 'generate new key shares; requires a threshold of the current shares', [
     'lockstep rekey -init -key-shares=5 -key-threshold=3 -verify',
     'lockstep rekey -nonce=$NONCE',
     'lockstep rekey -verify -nonce=$VERIFICATION_NONCE',
     'lockstep rekey -status',
   ])
     .argument(...keyArgument)
-    .option('--init', 'begin, and print the nonce that each holder needs')
-    .option('--key-shares <number>', 'shares to make', wholeNumber, 5)
-    .option('--key-threshold <number>', 'of those, how many unseal', wholeNumber, 3)
-    .option('--verify', 'with -init: wait until the new shares were given once; otherwise: give a new share')
-    .option('--nonce <nonce>', 'what the share is given for; the one that is under way unless given')
-    .option('--status', 'how far it is')
-    .option('--cancel', 'give it up')
-    .option('--pgp-keys <files>', 'with -init: public keys, one for each new share, which is then shown encrypted')
-    .option('--backup', 'with -init and -pgp-keys: keep the encrypted shares as well')
-    .option('--backup-retrieve', 'show what was kept')
-    .option('--backup-delete', 'forget it')
-    .option('--target <barrier|recovery>', 'as Vault has it; there is one set of shares', 'barrier')
+    .option('--init', 'start a rekey, and print the nonce that each share holder needs')
+    .option('--key-shares <number>', 'the number of key shares to generate', wholeNumber, 5)
+    .option('--key-threshold <number>', 'the number of shares required to unseal', wholeNumber, 3)
+    .option(
+      '--verify',
+      'with -init: require verification of the new shares; otherwise: submit a new share to verify it',
+    )
+    .option('--nonce <nonce>', 'the nonce of the operation (default: the one in progress)')
+    .option('--status', 'show the progress')
+    .option('--cancel', 'cancel the operation')
+    .option('--pgp-keys <files>', 'with -init: PGP public keys to encrypt the new shares, one per share')
+    .option('--backup', 'with -init and -pgp-keys: store a backup of the encrypted shares')
+    .option('--backup-retrieve', 'show the backup of the encrypted shares')
+    .option('--backup-delete', 'delete the backup of the encrypted shares')
+    .option(
+      '--target <barrier|recovery>',
+      'accepted for compatibility with Vault; there is only one set of shares',
+      'barrier',
+    )
     .action(async (key: string | undefined, options: RekeyOptions, self: Command) => {
       const session = connect(self);
       const { api } = session;
@@ -87,22 +94,19 @@ interface GenerateRootOptions extends StepOptions {
 
 function generateRoot(connect: Connect): Command {
   const at = 'sys/generate-root';
-  return command('generate-root', 'make a new root token, once enough holders of key shares agree', [
+  return command('generate-root', 'generate a new root token; requires a threshold of key shares', [
     'lockstep generate-root -init',
     'lockstep generate-root -nonce=$NONCE',
     'lockstep generate-root -decode=$ENCODED_TOKEN -otp=$OTP',
   ])
     .argument(...keyArgument)
-    .option(
-      '--init',
-      'begin, and print the nonce that each holder needs, and the password that makes the token readable',
-    )
-    .option('--nonce <nonce>', 'what the share is given for; the one that is under way unless given')
-    .option('--status', 'how far it is')
-    .option('--cancel', 'give it up')
-    .option('--decode <text>', 'the encoded token, to be made readable; needs -otp')
-    .option('--otp <password>', 'what -init printed')
-    .option('--pgp-key <file>', 'with -init: a public key, for which the token is encrypted, instead of a password')
+    .option('--init', 'start, and print the nonce for share holders and the one-time password that decodes the token')
+    .option('--nonce <nonce>', 'the nonce of the operation (default: the one in progress)')
+    .option('--status', 'show the progress')
+    .option('--cancel', 'cancel the operation')
+    .option('--decode <text>', 'decode this encoded token; requires -otp')
+    .option('--otp <password>', 'the one-time password that -init printed')
+    .option('--pgp-key <file>', 'with -init: encrypt the token with this PGP public key instead of a one-time password')
     .action(async (key: string | undefined, options: GenerateRootOptions, self: Command) => {
       const session = connect(self);
       const { api, terminal } = session;
@@ -127,12 +131,14 @@ function decoded(encoded: string, otp: string): string {
 
 async function nonceUnderWay({ api }: Session, path: string): Promise<string> {
   const nonce = (await api.call('read', path)).data?.['nonce'];
-  if (typeof nonce !== 'string' || nonce === '') throw localFailure('nothing is under way', 'Begin it with -init.');
+  if (typeof nonce !== 'string' || nonce === '')
+    throw localFailure('no operation is in progress', 'Start one with -init.');
   return nonce;
 }
 
 function printStep({ terminal, format }: Session, answer: Awaited<ReturnType<Session['api']['call']>>): void {
-  if (answer.data === undefined) return printAnswer(terminal, answer, { format, done: 'Success! It is over.' });
+  if (answer.data === undefined)
+    return printAnswer(terminal, answer, { format, done: 'Success! Canceled the operation.' });
   if (format === 'json') return terminal.print(json(answer.data));
   const keys = textsIn(answer.data, 'keys_base64').map((key, at) => `Key ${at + 1}: ${key}\n`);
   const hidden = ['keys', 'keys_base64', 'pgp_fingerprints', 'pgp_fingerprint', 'backup'];

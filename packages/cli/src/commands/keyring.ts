@@ -9,7 +9,7 @@ export function keyringCommands(connect: Connect): readonly Command[] {
 }
 
 function rotate(connect: Connect): Command {
-  const made = command('rotate', 'seal what is written from now on by a new key; what was written before still opens', [
+  const made = command('rotate', 'rotate the encryption key; existing data stays readable', [
     'lockstep rotate',
     'lockstep rotate config',
     'lockstep rotate config interval=2160h',
@@ -22,7 +22,7 @@ function rotate(connect: Connect): Command {
 }
 
 function rotateConfig(connect: Connect): Command {
-  return command('config', 'when the keyring gets a new key by itself: shown, or changed', [
+  return command('config', 'show or change the automatic key rotation settings', [
     'lockstep rotate config',
     'lockstep rotate config interval=2160h max_operations=1000000000 enabled=true',
   ])
@@ -33,12 +33,12 @@ function rotateConfig(connect: Connect): Command {
         settings.length === 0
           ? await api.call('read', 'sys/rotate/config')
           : await api.call('write', 'sys/rotate/config', await parseKeyValues(settings, terminal.readStdin));
-      printAnswer(terminal, answer, { format, done: 'Success! The keyring is rotated by these settings now.' });
+      printAnswer(terminal, answer, { format, done: 'Success! Updated the key rotation settings.' });
     });
 }
 
 function keyStatus(connect: Connect): Command {
-  return command('key-status', 'the newest key of the keyring', ['lockstep key-status']).action(
+  return command('key-status', 'show the status of the active encryption key', ['lockstep key-status']).action(
     async (_options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
       printAnswer(terminal, await api.call('read', 'sys/key-status'), { format, done: '' });
@@ -47,12 +47,12 @@ function keyStatus(connect: Connect): Command {
 }
 
 function stepDown(connect: Connect): Command {
-  return command('step-down', 'have the node hand leadership over, where it leads', ['lockstep step-down']).action(
+  return command('step-down', 'have the node give up leadership, if it is the leader', ['lockstep step-down']).action(
     async (_options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
       printAnswer(terminal, await api.call('write', 'sys/step-down'), {
         format,
-        done: 'Success! The node does not lead.',
+        done: 'Success! The node is not the leader.',
       });
     },
   );

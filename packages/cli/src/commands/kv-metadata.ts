@@ -15,7 +15,7 @@ interface PutOptions extends MountOption {
 
 /** `kv metadata`: what is known of a secret beside its content. */
 export function kvMetadataCommand(connect: Connect): Command {
-  return command('metadata', "a secret's versions and settings", [])
+  return command('metadata', "manage a secret's versions and settings", [])
     .addCommand(get(connect))
     .addCommand(put(connect))
     .addCommand(remove(connect));
@@ -43,9 +43,9 @@ function put(connect: Connect): Command {
     'lockstep kv metadata put -max-versions=5 -custom-metadata=owner=ops secret/app/db',
   ])
     .option('--max-versions <number>', 'versions to keep', wholeNumber)
-    .option('--cas-required <true|false>', 'whether each write must say the version before it')
-    .option('--delete-version-after <duration>', 'delete each version after this')
-    .option('--custom-metadata <key=value>', 'may be given several times', several)
+    .option('--cas-required <true|false>', 'require check-and-set on every write')
+    .option('--delete-version-after <duration>', 'delete each version after this duration')
+    .option('--custom-metadata <key=value>', 'can be repeated', several)
     .action(async (path: string, options: PutOptions, self: Command) => {
       const session = connect(self);
       const answer = await session.api.call(
@@ -67,7 +67,7 @@ function fieldsOf(options: PutOptions): { [name: string]: Json } {
 }
 
 function remove(connect: Connect): Command {
-  return kvSubcommand('delete', 'remove a secret with all its versions for good', [
+  return kvSubcommand('delete', 'permanently delete a secret and all its versions', [
     'lockstep kv metadata delete secret/app/db',
   ]).action(async (path: string, options: MountOption, self: Command) => {
     const session = connect(self);

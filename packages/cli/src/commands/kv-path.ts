@@ -9,7 +9,7 @@ export interface MountOption {
 
 export function kvSubcommand(name: string, summary: string, examples: readonly string[]): Command {
   return command(name, summary, examples)
-    .argument('<path>', 'with the mount in front, unless --mount is given')
+    .argument('<path>', 'includes the mount path, unless --mount is set')
     .option('--mount <path>', 'where the engine is mounted');
 }
 

@@ -11,7 +11,7 @@ import { kvPath, kvPlace, kvSubcommand, type MountOption, requireVersions } from
 
 /** `kv`: secrets, with versions or without. */
 export function kvCommand(connect: Connect): Command {
-  return command('kv', 'secrets, with versions or without', [
+  return command('kv', 'read and write key/value secrets', [
     'lockstep kv put secret/app/db user=app password=@password.txt',
     'lockstep kv get -field=password secret/app/db',
     'lockstep kv get -mount=secret app/db',
@@ -21,8 +21,8 @@ export function kvCommand(connect: Connect): Command {
     .addCommand(get(connect))
     .addCommand(list(connect))
     .addCommand(remove(connect))
-    .addCommand(onVersions(connect, 'undelete', 'bring deleted versions back'))
-    .addCommand(onVersions(connect, 'destroy', 'remove the content of versions for good'))
+    .addCommand(onVersions(connect, 'undelete', 'restore deleted versions'))
+    .addCommand(onVersions(connect, 'destroy', 'permanently remove the data of versions'))
     .addCommand(kvMetadataCommand(connect))
     .addCommand(enableVersioning(connect));
 }
@@ -33,8 +33,8 @@ function put(connect: Connect): Command {
     'lockstep kv put -cas=0 secret/new @value.json',
   ])
     .argument('<key=value...>', 'the secret; key=@file, key=- (stdin), @file.json')
-    .option('--cas <version>', 'only if this is the newest version (0: there is none)', wholeNumber)
-    .option('--field <name>', 'print this field of the result alone')
+    .option('--cas <version>', 'write only if this is the current version (0: only if there is none)', wholeNumber)
+    .option('--field <name>', 'print only this field of the result')
     .action(
       async (
         path: string,
@@ -57,7 +57,7 @@ function put(connect: Connect): Command {
 
 function patch(connect: Connect): Command {
   return kvSubcommand('patch', 'merge into the newest version', ['lockstep kv patch secret/app/db password=new'])
-    .argument('<key=value...>', 'members to set')
+    .argument('<key=value...>', 'fields to set')
     .option('--cas <version>', 'only if this is the newest version', wholeNumber)
     .action(async (path: string, args: string[], options: MountOption & { readonly cas?: number }, self: Command) => {
       const session = connect(self);
@@ -73,8 +73,8 @@ function get(connect: Connect): Command {
     'lockstep kv get secret/app/db',
     'lockstep kv get -version=2 -field=password secret/app/db',
   ])
-    .option('--version <number>', 'instead of the newest', wholeNumber)
-    .option('--field <name>', 'print this field of the secret alone')
+    .option('--version <number>', 'the version to read (default: the latest)', wholeNumber)
+    .option('--field <name>', 'print only this field of the secret')
     .action(
       async (
         path: string,
@@ -109,7 +109,7 @@ function section(title: string, data: JsonObject): string {
 
 function list(connect: Connect): Command {
   return kvSubcommand('list', 'list names below a path', ['lockstep kv list secret/app', 'lockstep kv list -r secret'])
-    .option('-r, --recursive', 'the secrets of all levels below (needs the capability scan)')
+    .option('-r, --recursive', 'list recursively (requires the scan capability)')
     .action(async (path: string, options: MountOption & { readonly recursive?: boolean }, self: Command) => {
       const session = connect(self);
       const place = await kvPlace(session, path, options);
@@ -119,7 +119,7 @@ function list(connect: Connect): Command {
 }
 
 function remove(connect: Connect): Command {
-  return kvSubcommand('delete', 'mark versions as deleted (the newest unless given)', [
+  return kvSubcommand('delete', 'mark versions as deleted (default: the latest)', [
     'lockstep kv delete secret/app/db',
     'lockstep kv delete -versions=1,2 secret/app/db',
   ])
@@ -150,7 +150,7 @@ function onVersions(connect: Connect, name: 'undelete' | 'destroy', summary: str
 }
 
 function enableVersioning(connect: Connect): Command {
-  return command('enable-versioning', 'begin to keep versions (kv version 2); what is there becomes version 1', [
+  return command('enable-versioning', 'enable versioning (kv version 2); existing values become version 1', [
     'lockstep kv enable-versioning team/kv',
   ])
     .argument('<mount>')

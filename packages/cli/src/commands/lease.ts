@@ -11,7 +11,7 @@ interface RevokeOptions {
 
 /** `lease`: what was given out and ends by itself. */
 export function leaseCommand(connect: Connect): Command {
-  return command('lease', 'leases: what was given out and ends by itself', [
+  return command('lease', 'manage leases', [
     'lockstep lease lookup database/creds/web/4pSj…',
     'lockstep lease renew -increment=1h database/creds/web/4pSj…',
     'lockstep lease revoke -prefix database/creds/web',
@@ -44,9 +44,9 @@ function list(connect: Connect): Command {
 }
 
 function renew(connect: Connect): Command {
-  return command('renew', 'give a lease a longer time', ['lockstep lease renew -increment=1h database/creds/web/4pSj…'])
+  return command('renew', 'renew a lease', ['lockstep lease renew -increment=1h database/creds/web/4pSj…'])
     .argument('<lease-id>')
-    .option('--increment <duration>', 'the time to live asked for')
+    .option('--increment <duration>', 'the requested time to live')
     .action(async (id: string, options: { readonly increment?: string }, self: Command) => {
       const { api, format, terminal } = connect(self);
       const answer = await api.call('write', 'sys/leases/renew', {
@@ -60,18 +60,18 @@ function renew(connect: Connect): Command {
 }
 
 function revoke(connect: Connect): Command {
-  return command('revoke', 'take back what a lease gave out', [
+  return command('revoke', 'revoke a lease', [
     'lockstep lease revoke database/creds/web/4pSj…',
     'lockstep lease revoke -prefix database/creds/web',
     'lockstep lease revoke -force -prefix database/creds/gone',
   ])
-    .argument('<lease-id>', 'or, with --prefix, the path that gave the leases out')
+    .argument('<lease-id>', 'the lease id, or a path with --prefix')
     .option('--prefix', 'all leases below a path')
-    .option('--force', 'forget them, whether what they gave out is taken back or not; with --prefix')
-    .option('--sync', 'answer only once it is taken back')
+    .option('--force', 'with --prefix: delete the leases even if revocation fails')
+    .option('--sync', 'wait until revocation completes')
     .action(async (id: string, options: RevokeOptions, self: Command) => {
       if (options.force === true && options.prefix !== true)
-        throw localFailure('--force is for --prefix: it forgets all leases below a path');
+        throw localFailure('--force requires --prefix: it deletes all leases below a path');
       const { api, format, terminal } = connect(self);
       const sync = { sync: options.sync === true };
       const kind = options.force === true ? 'force' : 'prefix';
@@ -85,7 +85,7 @@ function revoke(connect: Connect): Command {
 }
 
 function stuck(connect: Connect): Command {
-  return command('stuck', 'list leases that could not be taken back yet, with what stands in the way', [
+  return command('stuck', 'list leases whose revocation is failing, with the errors', [
     'lockstep lease stuck -format=json',
   ]).action(async (_options: object, self: Command) => {
     const { api, format, terminal } = connect(self);
@@ -94,11 +94,11 @@ function stuck(connect: Connect): Command {
 }
 
 function resume(connect: Connect): Command {
-  return command('resume', 'after a restore: let this cluster change other systems again', [
+  return command('resume', 'after a restore: allow this cluster to change external systems again', [
     'lockstep lease resume -dry-run',
     'lockstep lease resume',
   ])
-    .option('--dry-run', 'only show which leases would be taken back')
+    .option('--dry-run', 'only show which leases would be revoked')
     .action(async (options: { readonly dryRun?: boolean }, self: Command) => {
       const { api, format, terminal } = connect(self);
       const asked = options.dryRun === true ? { dry_run: true } : {};

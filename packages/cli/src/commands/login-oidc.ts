@@ -67,7 +67,7 @@ async function begin(
   const { data = {} } = await post(input, 'oidc/auth_url', asked);
   const { auth_url: url, user_code: code } = data;
   if (typeof url !== 'string' || url === '')
-    throw localFailure('the node gives no address to log in at', 'Is the role allowed to log in from this machine?');
+    throw localFailure('the node returned no authorization URL', 'Is the role allowed to log in from this machine?');
   await show(input, url, typeof code === 'string' ? code : undefined);
   return data;
 }

@@ -21,7 +21,7 @@ interface LoginOptions {
 
 /** `login`: gets or tries a token, and keeps it in the file that every later command reads. */
 export function loginCommand(connect: Connect): Command {
-  return command('login', 'log in, and keep the token in ~/.vault-token for later commands', [
+  return command('login', 'log in, and store the token in ~/.vault-token for later commands', [
     'lockstep login',
     'lockstep login - < token.txt',
     'lockstep login -method=oidc role=people',
@@ -30,23 +30,20 @@ export function loginCommand(connect: Connect): Command {
     'lockstep login -method=kubernetes role=web',
     'lockstep login -method=cert -client-cert=web.pem -client-key=web-key.pem name=web',
   ])
-    .argument(
-      '[input...]',
-      'a token (- reads stdin; asked for when not given), or the fields of another method as key=value',
-    )
+    .argument('[input...]', 'a token (- reads stdin; omit it to be prompted), or key=value fields for another method')
     .option('--method <name>', `token, ${Object.keys(loginMethods).join(', ')}`, 'token')
-    .option('--path <mount>', 'where the method is mounted, if not at its own name')
-    .option('--no-store', 'keep nothing')
+    .option('--path <mount>', "the auth method's mount path (default: its name)")
+    .option('--no-store', 'do not store the token')
     .option('--no-print', 'print nothing')
-    .option('--token-only', 'print the token alone, and keep nothing')
-    .option('--field <name>', 'print this field alone (token, token_policies, …)')
+    .option('--token-only', 'print only the token, and do not store it')
+    .option('--field <name>', 'print only this field (token, token_policies, …)')
     .action(async (input: readonly string[], options: LoginOptions, self: Command) => {
       const session = connect(self);
       const { token, show } =
         options.method === 'token' ? await tryToken(session, input) : await logIn(session, input, options);
       if (options.store && options.tokenOnly !== true) keepToken(session, token);
       if (options.print && options.tokenOnly !== true && options.field === undefined && session.format === 'table')
-        session.terminal.printError(options.store ? loggedIn : 'Success! The token below is kept nowhere.\n\n');
+        session.terminal.printError(options.store ? loggedIn : 'Success! The token below was not stored.\n\n');
       if (options.tokenOnly === true) session.terminal.print(token);
       else if (options.print) show(options);
     });
@@ -107,7 +104,7 @@ function keepToken({ terminal }: Session, token: string): void {
   }
   const stronger = ['LOCKSTEP_TOKEN', 'VAULT_TOKEN'].find((name) => (terminal.environment[name] ?? '') !== '');
   if (stronger !== undefined)
-    terminal.printError(`WARNING! ${stronger} is set: later commands take that token, not the one kept now.\n`);
+    terminal.printError(`WARNING! ${stronger} is set: later commands use it instead of the stored token.\n`);
 }
 
 function printLogin({ terminal, format }: Session, answer: Answer, { field }: LoginOptions): void {

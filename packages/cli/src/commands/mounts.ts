@@ -40,12 +40,12 @@ const auth: Mounts = {
 
 /** `secrets`: engines and where they are mounted. */
 export function secretsCommand(connect: Connect): Command {
-  return mountsCommand(connect, secrets, 'engines and where they are mounted');
+  return mountsCommand(connect, secrets, 'manage secrets engines');
 }
 
 /** `auth`: ways to log in, and where they are mounted. */
 export function authCommand(connect: Connect): Command {
-  return mountsCommand(connect, auth, 'ways to log in, and where they are mounted');
+  return mountsCommand(connect, auth, 'manage auth methods');
 }
 
 function mountsCommand(connect: Connect, of: Mounts, summary: string): Command {
@@ -62,7 +62,7 @@ function enable(connect: Connect, of: Mounts): Command {
   const examples = of.examples.enable.map((one) => `lockstep ${of.command} enable ${one}`);
   return versioned(of, command('enable', `mount ${of.called === 'auth method' ? 'an' : 'a'} ${of.called}`, examples))
     .argument('<type>', of.types)
-    .option('--path <path>', 'where; the type unless given')
+    .option('--path <path>', 'the mount path (default: the type)')
     .option('--description <text>')
     .addOption(defaultLease())
     .addOption(maxLease())
@@ -85,7 +85,7 @@ function enable(connect: Connect, of: Mounts): Command {
 
 function tune(connect: Connect, of: Mounts): Command {
   const example = `lockstep ${of.command} tune -max-lease-ttl=87600h ${of.examples.at}`;
-  return versioned(of, command('tune', "change a mount's settings; what is not given stays", [example]))
+  return versioned(of, command('tune', "change a mount's settings; omitted settings keep their values", [example]))
     .argument('<path>')
     .option('--description <text>')
     .addOption(defaultLease())
@@ -104,15 +104,15 @@ function tune(connect: Connect, of: Mounts): Command {
 
 function versioned({ command: name }: Mounts, made: Command): Command {
   if (name === 'auth') return made;
-  return made.option('--version <1|2>', 'of kv: 2 keeps versions of each secret, 1 (unless given) does not');
+  return made.option('--version <1|2>', 'the kv version: 2 keeps versions of each secret, 1 (default) does not');
 }
 
 function defaultLease(): Option {
-  return new Option('--default-lease-ttl <duration>', 'of what is asked for without a ttl (768h unless set)');
+  return new Option('--default-lease-ttl <duration>', 'the TTL for requests that specify none (default: 768h)');
 }
 
 function maxLease(): Option {
-  return new Option('--max-lease-ttl <duration>', 'nothing lives longer, certificates included (768h unless set)');
+  return new Option('--max-lease-ttl <duration>', 'the maximum TTL, also for certificates (default: 768h)');
 }
 
 function leases(options: EnableOptions): { readonly [name: string]: string } {
@@ -124,7 +124,7 @@ function leases(options: EnableOptions): { readonly [name: string]: string } {
 
 function disable(connect: Connect, of: Mounts): Command {
   const example = `lockstep ${of.command} disable ${of.examples.at}`;
-  return command('disable', 'remove a mount with all that it holds', [example])
+  return command('disable', 'disable a mount and delete all its data', [example])
     .argument('<path>')
     .action(async (path: string, _options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
@@ -137,8 +137,8 @@ function disable(connect: Connect, of: Mounts): Command {
 }
 
 function list(connect: Connect, of: Mounts): Command {
-  return command('list', 'list what is mounted', [`lockstep ${of.command} list -detailed`])
-    .option('--detailed', 'with times, options and versions')
+  return command('list', 'list mounts', [`lockstep ${of.command} list -detailed`])
+    .option('--detailed', 'include TTLs, options and versions')
     .action(async ({ detailed }: { readonly detailed?: boolean }, self: Command) => {
       const { api, format, terminal } = connect(self);
       const { data = {} } = await api.call('read', of.api);
@@ -179,7 +179,7 @@ function leaseTime(config: Json | undefined, name: string): string {
 
 function move(connect: Connect, of: Mounts): Command {
   const example = `lockstep ${of.command} move ${of.examples.at}/ other/`;
-  return command('move', 'mount at another path; what was given out by the former one is taken back', [example])
+  return command('move', 'move a mount to another path, and revoke the leases from the old path', [example])
     .argument('<from>')
     .argument('<to>')
     .action(async (from: string, to: string, _options: object, self: Command) => {

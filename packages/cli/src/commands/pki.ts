@@ -11,7 +11,7 @@ interface PkiOptions {
 
 /** `pki`: certificates. Fields beyond those named are the API's, as key=value. */
 export function pkiCommand(connect: Connect): Command {
-  return command('pki', 'certificates', [
+  return command('pki', 'issue and manage certificates', [
     'lockstep secrets enable -max-lease-ttl=87600h pki',
     'lockstep pki generate-root "Example CA" key_type=ec ttl=87600h',
     'lockstep pki role put web allowed_domains=example.com allow_subdomains=true key_type=ec',
@@ -33,7 +33,7 @@ export function pkiCommand(connect: Connect): Command {
     .addCommand(listing(connect, { name: 'list', summary: 'list serial numbers', path: 'certs' }))
     .addCommand(revoke(connect))
     .addCommand(document(connect, { name: 'crl', summary: 'print the revocation list (PEM)', path: 'crl/pem' }))
-    .addCommand(document(connect, { name: 'ca', summary: "print the authority's certificate (PEM)", path: 'ca/pem' }));
+    .addCommand(document(connect, { name: 'ca', summary: 'print the CA certificate (PEM)', path: 'ca/pem' }));
 }
 
 function pkiSubcommand(name: string, summary: string, examples: readonly string[] = []): Command {
@@ -41,13 +41,13 @@ function pkiSubcommand(name: string, summary: string, examples: readonly string[
 }
 
 function generateRoot(connect: Connect): Command {
-  return pkiSubcommand('generate-root', 'make an authority that signs itself', [
+  return pkiSubcommand('generate-root', 'generate a self-signed root CA', [
     'lockstep secrets tune -max-lease-ttl=87600h pki',
     'lockstep pki generate-root "Example CA" key_type=ec ttl=87600h',
   ])
     .argument('<common-name>')
     .argument('[key=value...]', 'further fields')
-    .option('--field <name>', 'print this field alone')
+    .option('--field <name>', 'print only this field')
     .action(async (name: string, args: string[], options: PkiOptions, self: Command) => {
       const { api, format, terminal } = connect(self);
       const fields = { common_name: name, ...(await parseKeyValues(args, terminal.readStdin)) };
@@ -72,7 +72,7 @@ function role(connect: Connect): Command {
       if (format === 'table') terminal.print(`Success! Role written: ${name}\n`);
       printAnswer(terminal, { ...answer, ...(format === 'table' ? { data: undefined } : {}) }, { format, done: '' });
     });
-  return command('role', 'what may be asked for', [])
+  return command('role', 'manage roles, which restrict the certificates that can be issued', [])
     .addCommand(put)
     .addCommand(
       simple(connect, {
@@ -96,13 +96,13 @@ function role(connect: Connect): Command {
 }
 
 function issue(connect: Connect): Command {
-  return pkiSubcommand('issue', 'make a key and a certificate for it', [
+  return pkiSubcommand('issue', 'issue a certificate with a new private key', [
     'lockstep pki issue web common_name=a.example.com ttl=24h',
     'lockstep pki issue -format=json web common_name=a.example.com > a.json',
   ])
     .argument('<role>')
     .argument('<key=value...>', 'common_name, alt_names, ip_sans, uri_sans, ttl, …')
-    .option('--field <name>', 'print this field alone')
+    .option('--field <name>', 'print only this field')
     .action(async (name: string, args: string[], options: PkiOptions, self: Command) => {
       const { api, format, terminal } = connect(self);
       const answer = await api.call(
@@ -115,12 +115,12 @@ function issue(connect: Connect): Command {
 }
 
 function sign(connect: Connect): Command {
-  return pkiSubcommand('sign', 'sign a request made elsewhere', [
+  return pkiSubcommand('sign', 'sign a certificate signing request (CSR)', [
     'lockstep pki sign web csr=@a.csr common_name=a.example.com',
   ])
     .argument('<role>')
-    .argument('<key=value...>', 'csr=@file, and what issue takes')
-    .option('--field <name>', 'print this field alone')
+    .argument('<key=value...>', 'csr=@file, and the same fields as issue')
+    .option('--field <name>', 'print only this field')
     .action(async (name: string, args: string[], options: PkiOptions, self: Command) => {
       const { api, format, terminal } = connect(self);
       const answer = await api.call(
@@ -156,7 +156,7 @@ interface Simple {
 function simple(connect: Connect, { name, summary, argument, operation, path }: Simple): Command {
   return pkiSubcommand(name, summary)
     .argument(`<${argument}>`)
-    .option('--field <name>', 'print this field alone')
+    .option('--field <name>', 'print only this field')
     .action(async (given: string, options: PkiOptions, self: Command) => {
       const { api, format, terminal } = connect(self);
       const answer = await api.call(operation, `${options.mount}/${path(given)}`);

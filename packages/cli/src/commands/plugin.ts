@@ -17,17 +17,17 @@ import type { Terminal } from '../terminal.ts';
 
 /** `plugin`: for who writes one; no node is asked. */
 export function pluginCommand(terminal: Terminal, exitWith: (code: number) => void): Command {
-  const plugin = command('plugin', 'write a plugin that connects a system to the database engine', [
+  const plugin = command('plugin', 'create and test database plugins', [
     'lockstep plugin new ledger',
     'lockstep plugin check ledger',
   ]);
   plugin.addCommand(
-    command('new', 'write a folder with a plugin that works, to be changed for your system', [])
+    command('new', 'create a directory with a working plugin to adapt to your system', [])
       .argument('<folder>')
       .action((folder: string) => terminal.print(writeStart(folder))),
   );
   plugin.addCommand(
-    command('check', 'hold a plugin to what every database must do, on the system that check.json names', [])
+    command('check', 'run the database conformance tests on a plugin, against the system in check.json', [])
       .argument('<folder>')
       .action(async (folder: string) => {
         const passes = await check(folder, terminal);

@@ -14,7 +14,7 @@ interface Tested extends Outcome {
 
 /** `policy test`: holds policies in files to what is expected of them; no node is asked. */
 export function policyTestCommand(terminal: Terminal, exitWith: (code: number) => void): Command {
-  return command('test', 'hold policies in files to what they may and may not allow; no node is asked', [
+  return command('test', 'test policy files against expectations, without a server', [
     'lockstep policy test web.test.hcl',
     'lockstep policy test -format=json policies/*.test.hcl',
   ])

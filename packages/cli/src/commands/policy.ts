@@ -38,16 +38,18 @@ export function policyCommand(connect: Connect, test: Command): Command {
       const answer = await api.call('delete', `sys/policies/acl/${name}`);
       printAnswer(terminal, answer, { format, done: `Success! Deleted policy: ${name}` });
     });
-  const explain = command('explain', 'why a request was refused, and the smallest rule that would allow it', [
-    'lockstep policy explain AQAAAAEo…',
-  ])
-    .argument('<id>', 'from the refusal, or from its line in the audit')
+  const explain = command(
+    'explain',
+    'explain why a request was denied, and suggest the narrowest rule that would allow it',
+    ['lockstep policy explain AQAAAAEo…'],
+  )
+    .argument('<id>', 'the id from the permission error or its audit line')
     .action(async (id: string, _options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
       const answer = await api.call('write', 'sys/policies/explain', { id });
       terminal.print(format === 'json' ? json(answer.data) : explained(answer.data ?? {}));
     });
-  return command('policy', 'policies: who may do what', [
+  return command('policy', 'manage access policies', [
     'lockstep policy write web web.hcl',
     'lockstep policy test web.test.hcl',
     'lockstep token create -policy=web',

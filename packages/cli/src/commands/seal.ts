@@ -13,7 +13,7 @@ export function sealCommands(connect: Connect): readonly Command[] {
 }
 
 function status(connect: Connect): Command {
-  return command('status', "the node's seal and leader; exits with 2 when it is sealed", [
+  return command('status', "show the node's seal status and leader; exits with 2 if it is sealed", [
     'lockstep status',
     'lockstep status -format=json',
   ]).action(async (_options: object, self: Command) => {
@@ -80,23 +80,23 @@ interface InitOptions {
 }
 
 function init(connect: Connect): Command {
-  return command('init', 'make the root key and its shares, once in the life of a cluster', [
+  return command('init', 'initialize a new cluster: generate the root key and its shares', [
     'lockstep init',
     'lockstep init -key-shares=1 -key-threshold=1 -format=json > keys.json',
   ])
-    .option('--key-shares <number>', 'shares to make', wholeNumber, 5)
-    .option('--key-threshold <number>', 'shares that unseal', wholeNumber, 3)
+    .option('--key-shares <number>', 'the number of key shares to generate', wholeNumber, 5)
+    .option('--key-threshold <number>', 'the number of shares required to unseal', wholeNumber, 3)
     .option(
       '--recovery-shares <number>',
-      'the same where nodes unseal themselves: for when their seals are gone',
+      'with auto-unseal: the number of recovery shares, for use if the seals are lost',
       wholeNumber,
       5,
     )
-    .option('--recovery-threshold <number>', 'recovery shares that unseal', wholeNumber, 3)
-    .option('--pgp-keys <files>', 'public keys, one for each share, which is then shown encrypted')
-    .option('--recovery-pgp-keys <files>', 'the same for recovery shares')
-    .option('--root-token-pgp-key <file>', 'a public key, for which the root token is encrypted')
-    .option('--status', 'only tell whether it was done: exits with 0 if so, with 2 if not')
+    .option('--recovery-threshold <number>', 'the number of recovery shares required to unseal', wholeNumber, 3)
+    .option('--pgp-keys <files>', 'PGP public keys to encrypt the shares, one per share')
+    .option('--recovery-pgp-keys <files>', 'PGP public keys to encrypt the recovery shares')
+    .option('--root-token-pgp-key <file>', 'a PGP public key to encrypt the root token')
+    .option('--status', 'only check whether the cluster is initialized: exits with 0 if so, with 2 if not')
     .action(async (options: InitOptions, self: Command) => {
       const { api, format, terminal, exitWith } = connect(self);
       if (options.status === true) {
@@ -173,16 +173,16 @@ Next: lockstep unseal, ${keyThreshold} times on each node.
 }
 
 function unseal(connect: Connect): Command {
-  return command('unseal', 'give one share of the key to the node', [
+  return command('unseal', 'submit one key share to unseal the node', [
     'lockstep unseal',
     'lockstep unseal - < share.txt',
     'lockstep unseal -reset',
   ])
     .argument(
       '[key]',
-      'a share in hexadecimal or base64; - reads stdin; asked for when not given (an argument stays in the shell history)',
+      'a key share in hex or base64; - reads stdin; omit it to be prompted (arguments stay in the shell history)',
     )
-    .option('--reset', 'forget the shares given so far')
+    .option('--reset', 'discard the shares submitted so far')
     .action(async (given: string | undefined, options: { readonly reset?: boolean }, self: Command) => {
       const { api, format, terminal } = connect(self);
       const answer =
@@ -206,12 +206,11 @@ export async function shareOf(given: string | undefined, terminal: Session['term
 }
 
 function seal(connect: Connect): Command {
-  const made = command('seal', 'seal the node: it forgets its keys; or say which seals open the cluster', [
-    'lockstep seal',
-    'lockstep seal list',
-    'lockstep seal add awskms',
-    'lockstep seal remove awskms',
-  ]).action(async (_options: object, self: Command) => {
+  const made = command(
+    'seal',
+    "seal the node, discarding its keys from memory; subcommands manage the cluster's seals",
+    ['lockstep seal', 'lockstep seal list', 'lockstep seal add awskms', 'lockstep seal remove awskms'],
+  ).action(async (_options: object, self: Command) => {
     const { api, format, terminal } = connect(self);
     printAnswer(terminal, await api.call('write', 'sys/seal'), { format, done: 'Success! The node is sealed.' });
   });
@@ -219,7 +218,7 @@ function seal(connect: Connect): Command {
 }
 
 function sealList(connect: Connect): Command {
-  return command('list', 'the seals, any of which opens the cluster', ['lockstep seal list']).action(
+  return command('list', 'list the seals; any one of them can unseal the cluster', ['lockstep seal list']).action(
     async (_options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
       const { data = {}, body } = await api.call('read', 'sys/seals');
@@ -233,30 +232,29 @@ function sealList(connect: Connect): Command {
 }
 
 function sealAdd(connect: Connect): Command {
-  return command(
-    'add',
-    'have one more seal open the cluster, as the node is configured with it; or the same by a new key',
-    ['lockstep seal add awskms', 'lockstep seal add shamir -key-shares=5 -key-threshold=3'],
-  )
+  return command('add', "add a seal from the node's configuration, or switch an existing seal to a new key", [
+    'lockstep seal add awskms',
+    'lockstep seal add shamir -key-shares=5 -key-threshold=3',
+  ])
     .argument('<name>', "the seal's name in the node's configuration; shamir for key shares")
-    .option('--key-shares <number>', 'shares to make', wholeNumber, 5)
-    .option('--key-threshold <number>', 'shares that unseal', wholeNumber, 3)
+    .option('--key-shares <number>', 'the number of key shares to generate', wholeNumber, 5)
+    .option('--key-threshold <number>', 'the number of shares required to unseal', wholeNumber, 3)
     .action(async (name: string, options: Pick<InitOptions, 'keyShares' | 'keyThreshold'>, self: Command) => {
       const { api, format, terminal } = connect(self);
       const shares = { secret_shares: options.keyShares, secret_threshold: options.keyThreshold };
       const answer = await api.call('write', `sys/seals/${name}`, name === 'shamir' ? shares : {});
       const keys = textsIn(answer, 'keys_base64').map((key, at) => `Unseal Key ${at + 1}: ${key}\n`);
       if (format !== 'json' && keys.length > 0) terminal.print(keys.join(''));
-      else printAnswer(terminal, answer, { format, done: `Success! ${name} opens the cluster.` });
+      else printAnswer(terminal, answer, { format, done: `Success! ${name} can now unseal the cluster.` });
     });
 }
 
 function sealRemove(connect: Connect): Command {
-  return command('remove', 'have a seal open the cluster no more', ['lockstep seal remove awskms'])
-    .argument('<name>', 'as lockstep seal list has it')
+  return command('remove', 'remove a seal from the cluster', ['lockstep seal remove awskms'])
+    .argument('<name>', 'the name from lockstep seal list')
     .action(async (name: string, _options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
       const answer = await api.call('delete', `sys/seals/${name}`);
-      printAnswer(terminal, answer, { format, done: `Success! ${name} opens the cluster no more.` });
+      printAnswer(terminal, answer, { format, done: `Success! ${name} can no longer unseal the cluster.` });
     });
 }

@@ -21,9 +21,9 @@ export function serverCommand(terminal: Terminal): Command {
     'lockstep server -f /etc/lockstep/cluster.yaml',
   ])
     .option('--config <file>', "the node's configuration")
-    .option('-f, --file <file>', 'what the whole cluster is; its first start makes it so')
-    .option('--node <name>', "which of the file's nodes this is; otherwise the machine's name tells")
-    .option('--join-token-file <file>', 'join with this token where the data directory is empty')
+    .option('-f, --file <file>', 'the cluster file; it is applied when the cluster first starts')
+    .option('--node <name>', "this node's name in the cluster file (default: chosen by hostname)")
+    .option('--join-token-file <file>', 'join with this token if the data directory is empty')
     .action(async (options: ServerOptions) => {
       const { config, file, joinTokenFile } = options;
       const source = config ?? sourceOf(options);
@@ -41,7 +41,6 @@ export function serverCommand(terminal: Terminal): Command {
 }
 
 function sourceOf({ file, node }: ServerOptions): { readonly file: string; readonly content: unknown } {
-  if (file === undefined)
-    throw localFailure('say what this node is: by --config, or by -f with the file of the whole cluster');
+  if (file === undefined) throw localFailure('specify a node configuration with --config, or a cluster file with -f');
   return { file, content: nodeFromFile(file, node, hostname()) };
 }

@@ -219,7 +219,7 @@ describe('save', () => {
       /hash differs/,
     ],
     ['is no snapshot', giving(Buffer.from('<html>')), /no saved snapshot/],
-    ['is no file at all', (_request, response) => say(response, 200, { a: 1 }), /is no file/],
+    ['is no file at all', (_request, response) => say(response, 200, { a: 1 }), /did not return a file/],
   ])('leaves nothing of what %s', async (_what, answer, message) => {
     const { code, err } = await lockstep(['snapshot', 'save', file], await node(answer));
     expect([code, err]).toEqual([2, expect.stringMatching(message)]);
@@ -332,6 +332,6 @@ describe('restore', () => {
       request.resume().on('end', () => response.destroy());
     });
     const { code, err } = await lockstep(['snapshot', 'restore', file], address);
-    expect([code, err]).toEqual([2, expect.stringContaining('It may have been done or not')]);
+    expect([code, err]).toEqual([2, expect.stringContaining('The request may or may not have been applied')]);
   });
 });

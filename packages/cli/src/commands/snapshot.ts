@@ -24,7 +24,7 @@ import type { Terminal } from '../terminal.ts';
 
 /** `snapshot`: the whole state of a cluster, sealed, in one file. */
 export function snapshotCommand(connect: Connect, terminal: Terminal): Command {
-  const made = command('snapshot', "a cluster's whole state in one sealed file", [
+  const made = command('snapshot', 'save, verify and restore encrypted snapshots of the cluster state', [
     'lockstep snapshot save backup.snapshot',
     'lockstep snapshot inspect backup.snapshot',
     'lockstep snapshot restore backup.snapshot',
@@ -42,10 +42,8 @@ export function snapshotCommand(connect: Connect, terminal: Terminal): Command {
 }
 
 function save(connect: Connect): Command {
-  return command('save', 'save the state as of now, and check every byte of what was written', [
-    'lockstep snapshot save backup.snapshot',
-  ])
-    .argument('<file>', 'a file that is not there yet')
+  return command('save', 'save a snapshot and verify the written file', ['lockstep snapshot save backup.snapshot'])
+    .argument('<file>', 'the output file; must not exist yet')
     .action(async (file: string, _options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
       const { writeWhole } = await import('@lockstep/server/snapshots/kept/folder-place');
@@ -65,13 +63,22 @@ interface KeepOptions extends BucketOptions {
 }
 
 function keep(connect: Connect, terminal: Terminal): Command {
-  const made = command('keep', 'save one into a folder or a bucket, and remove the oldest there; for a timer', [
-    'lockstep snapshot keep /backup/lockstep',
-    'lockstep snapshot keep -last=30 -prove=/etc/lockstep/node.json s3://backups/lockstep',
-  ])
+  const made = command(
+    'keep',
+    'save a snapshot to a directory or bucket and delete the oldest ones; for scheduled backups',
+    [
+      'lockstep snapshot keep /backup/lockstep',
+      'lockstep snapshot keep -last=30 -prove=/etc/lockstep/node.json s3://backups/lockstep',
+    ],
+  )
     .argument('<place>', 'a folder, or s3://bucket/prefix')
-    .option('--last <number>', 'how many stay; the newest that was proven always does', wholeNumber, 14)
-    .option('--prove <config>', 'restore it as snapshot prove does, before any is removed');
+    .option(
+      '--last <number>',
+      'how many snapshots to keep; the newest one that passed --prove is always kept',
+      wholeNumber,
+      14,
+    )
+    .option('--prove <config>', 'test the snapshot as snapshot prove does, before deleting any');
   return withBucketOptions(made).action(async (at: string, options: KeepOptions, self: Command) => {
     if (options.last < 1) throw localFailure('last must be at least 1');
     const { api } = connect(self);
@@ -101,7 +108,7 @@ function keep(connect: Connect, terminal: Terminal): Command {
 }
 
 function list(terminal: Terminal): Command {
-  const made = command('list', 'list what snapshot keep keeps in a folder or a bucket', [
+  const made = command('list', 'list the snapshots that snapshot keep saved in a directory or bucket', [
     'lockstep snapshot list s3://backups/lockstep',
   ]).argument('<place>', 'a folder, or s3://bucket/prefix');
   return withBucketOptions(made).action(async (at: string, options: BucketOptions, self: Command) => {
@@ -117,11 +124,13 @@ function list(terminal: Terminal): Command {
 }
 
 function prove(terminal: Terminal): Command {
-  const made = command('prove', 'restore a file into a node that is thrown away, and see that it opens and serves', [
-    'lockstep snapshot prove -config=/etc/lockstep/node.json backup.snapshot',
-  ])
+  const made = command(
+    'prove',
+    'test a snapshot: restore it into a temporary node, and check that it unseals and serves requests',
+    ['lockstep snapshot prove -config=/etc/lockstep/node.json backup.snapshot'],
+  )
     .argument('<file>', fileArgument)
-    .requiredOption('--config <file>', "a node's configuration, for its seals: shares don't open it by themselves");
+    .requiredOption('--config <file>', 'a node configuration with an auto-unseal seal; key shares are not supported');
   return withBucketOptions(made).action(async (at: string, options: BucketOptions & { readonly config: string }) => {
     await withFile({ terminal, at, options }, async (file) => {
       await describe(file, at);
@@ -136,7 +145,7 @@ async function proveFile(terminal: Terminal, file: string, configFile: string): 
 }
 
 function inspect(terminal: Terminal): Command {
-  const made = command('inspect', 'tell what a file holds and check every checksum; asks no node', [
+  const made = command('inspect', "show a snapshot's metadata and verify its checksums, without a server", [
     'lockstep snapshot inspect backup.snapshot',
     'lockstep snapshot inspect -format=json backup.snapshot',
   ]).argument('<file>', fileArgument);
@@ -156,31 +165,27 @@ interface RestoreOptions extends BucketOptions {
 }
 
 function restore(connect: Connect): Command {
-  const made = command(
-    'restore',
-    'replace the state of the whole cluster by what a file holds, or bring back single paths',
-    [
-      'lockstep snapshot restore backup.snapshot',
-      'lockstep snapshot restore -force old-cluster.snapshot',
-      'lockstep snapshot restore -path=secret/app/db -dry-run backup.snapshot',
-    ],
-  )
+  const made = command('restore', 'restore the whole cluster state, or individual paths, from a snapshot', [
+    'lockstep snapshot restore backup.snapshot',
+    'lockstep snapshot restore -force old-cluster.snapshot',
+    'lockstep snapshot restore -path=secret/app/db -dry-run backup.snapshot',
+  ])
     .argument('<file>', fileArgument)
     .option(
       '--force',
-      "take another cluster's file, or one that this cluster's keys don't open any more; then the nodes are sealed, and the file's unseal keys are theirs",
+      "accept a snapshot from another cluster or with different keys; the nodes then seal and need the snapshot's unseal keys",
     )
     .option(
       '--path <path>',
-      'only what lay there: a secret, a policy, a role; all below it with a slash at the end',
+      'restore only this secret, policy or role; a trailing slash includes everything below it',
       several,
     )
     .option(
       '--config <file>',
-      "with --path: a node's configuration, whose seals open the file; otherwise its key shares do",
+      'with --path: decrypt the snapshot with the seals in this node configuration instead of key shares',
     )
-    .option('--dry-run', 'with --path: change nothing, and tell what would be written')
-    .option('--overwrite', 'with --path: replace what has no versions and is another now');
+    .option('--dry-run', 'with --path: only show what would be written')
+    .option('--overwrite', 'with --path: replace unversioned values that have changed');
   return withBucketOptions(made).action(async (at: string, options: RestoreOptions, self: Command) => {
     const session = connect(self);
     const { terminal } = session;
@@ -189,7 +194,7 @@ function restore(connect: Connect): Command {
       const { file_bytes: bytes } = await describe(file, at);
       if (options.path !== undefined) return await restoreSome(session, { file, options, self, paths: options.path });
       if ([options.config, options.dryRun, options.overwrite].some((given) => given !== undefined))
-        throw localFailure('--config, --dry-run and --overwrite go with --path', 'Nothing was changed.');
+        throw localFailure('--config, --dry-run and --overwrite require --path', 'Nothing was changed.');
       await restoreWhole(session, { file, bytes: Number(bytes), force: options.force === true });
     });
   });
@@ -219,7 +224,7 @@ async function restoreSome(
   },
 ): Promise<void> {
   const { force, config, dryRun: isDryRun = false, overwrite: overwrites = false } = of.options;
-  if (force === true) throw localFailure('--force replaces the whole state: it does not go with --path');
+  if (force === true) throw localFailure("--force replaces the whole state and can't be combined with --path");
   const opener: Opener =
     config === undefined ? { by: 'shares', nextShare: sharesFrom(terminal) } : { by: 'seals', configFile: config };
   const settings = readSettings(of.self.optsWithGlobals<GlobalOptions>(), terminal);
@@ -240,14 +245,14 @@ function sharesFrom(terminal: Terminal): (given: number, needed: number) => Prom
     const next = lines.shift();
     if (next === undefined)
       throw localFailure(
-        `the snapshot opens with ${needed} key shares`,
-        'Give them on standard input, a line each; or --config, where a seal opens it.',
+        `the snapshot requires ${needed} key shares`,
+        'Pass them on standard input, one per line, or use --config for auto-unseal.',
       );
     return next;
   };
 }
 
-const fileArgument = 'what snapshot save or keep wrote: a file, or s3://bucket/prefix/name';
+const fileArgument = 'the snapshot: a file, or s3://bucket/prefix/name';
 
 const sealedHint = `
 Every node is sealed now. Unseal each with the keys of the cluster that the file was saved from: lockstep unseal.

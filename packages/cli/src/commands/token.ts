@@ -31,7 +31,7 @@ interface WhichOptions {
 
 /** `token`: what callers show. */
 export function tokenCommand(connect: Connect): Command {
-  return command('token', 'tokens', [
+  return command('token', 'manage tokens', [
     'lockstep token create -policy=web -ttl=8h',
     'lockstep token lookup',
     'lockstep token revoke -accessor hvs.acc…',
@@ -48,21 +48,21 @@ function create(connect: Connect): Command {
     'lockstep token create -policy=web -policy=metrics -ttl=8h',
     'lockstep token create -field=token -policy=web',
   ])
-    .option('--policy <name>', 'may be given several times', several)
-    .option('--ttl <duration>', 'how long it lives')
-    .option('--explicit-max-ttl <duration>', 'no renewal beyond this')
-    .option('--period <duration>', 'renewable for ever, each time for this long')
+    .option('--policy <name>', 'can be repeated', several)
+    .option('--ttl <duration>', "the token's time to live")
+    .option('--explicit-max-ttl <duration>', "a maximum lifetime that renewals can't exceed")
+    .option('--period <duration>', 'create a periodic token, renewable indefinitely for this period')
     .option('--display-name <name>', 'shown in the audit trail')
-    .option('--use-limit <number>', 'how often it may be used', wholeNumber)
-    .option('--metadata <key=value>', 'may be given several times', several)
+    .option('--use-limit <number>', 'the maximum number of uses', wholeNumber)
+    .option('--metadata <key=value>', 'can be repeated', several)
     .option('--renewable <true|false>')
     .option('--type <service|batch>')
-    .option('--orphan', "outlives the caller's own token")
+    .option('--orphan', 'create a token with no parent, which can outlive yours')
     .option('--no-default-policy', 'without the policy "default"')
-    .option('--role <name>', 'by this token role')
-    .option('--entity-alias <name>', 'belongs to whom the token role knows by this name')
-    .option('--id <token>', 'the token itself; drawn unless given, which is safer')
-    .option('--field <name>', 'print this field alone (token, token_accessor, …)')
+    .option('--role <name>', 'create the token with this token role')
+    .option('--entity-alias <name>', 'the entity alias to associate with the token; requires a token role')
+    .option('--id <token>', 'the token value (default: random, which is safer)')
+    .option('--field <name>', 'print only this field (token, token_accessor, …)')
     .action(async (options: CreateOptions, self: Command) => {
       const { api, format, terminal } = connect(self);
       const by = options.role === undefined ? '' : `/${options.role}`;
@@ -93,13 +93,13 @@ function createFields(options: CreateOptions): { [name: string]: Json } {
 }
 
 function capabilities(connect: Connect): Command {
-  return command('capabilities', 'show what a token may do on a path (your own unless given)', [
+  return command('capabilities', "show a token's capabilities on a path (default: your token)", [
     'lockstep token capabilities secret/data/web',
     'lockstep token capabilities hvs.… secret/data/web',
   ])
     .argument('<token-or-path>')
     .argument('[path]')
-    .option('--accessor', 'what is given is an accessor')
+    .option('--accessor', 'treat the argument as an accessor')
     .action(async (first: string, second: string | undefined, options: WhichOptions, self: Command) => {
       const { api, format, terminal } = connect(self);
       const path = second ?? first;
@@ -116,12 +116,12 @@ function capabilities(connect: Connect): Command {
 }
 
 function lookup(connect: Connect): Command {
-  return command('lookup', 'show a token (your own unless given)', [
+  return command('lookup', 'show a token (default: your token)', [
     'lockstep token lookup',
     'lockstep token lookup -accessor hvs.acc…',
   ])
     .argument('[token]', 'the token or, with --accessor, its accessor; - reads it from stdin')
-    .option('--accessor', 'what is given is an accessor')
+    .option('--accessor', 'treat the argument as an accessor')
     .action(async (given: string | undefined, options: WhichOptions, self: Command) => {
       const { api, format, terminal } = connect(self);
       const which = given === '-' ? (await terminal.readStdin()).trim() : given;
@@ -136,10 +136,10 @@ function lookup(connect: Connect): Command {
 }
 
 function renew(connect: Connect): Command {
-  return command('renew', 'renew a token (your own unless given)', ['lockstep token renew -increment=8h'])
+  return command('renew', 'renew a token (default: your token)', ['lockstep token renew -increment=8h'])
     .argument('[token]')
-    .option('--accessor', 'what is given is an accessor')
-    .option('--increment <duration>', 'the time to live asked for')
+    .option('--accessor', 'treat the argument as an accessor')
+    .option('--increment <duration>', 'the requested time to live')
     .action(async (given: string | undefined, options: WhichOptions, self: Command) => {
       const { api, format, terminal } = connect(self);
       const increment = options.increment === undefined ? {} : { increment: options.increment };
@@ -154,14 +154,14 @@ function renew(connect: Connect): Command {
 }
 
 function revoke(connect: Connect): Command {
-  return command('revoke', 'revoke a token and all that it issued', [
+  return command('revoke', 'revoke a token, its child tokens and their leases', [
     'lockstep token revoke hvs.…',
     'lockstep token revoke -accessor hvs.acc…',
     'lockstep token revoke -self',
   ])
     .argument('[token]', 'the token or, with --accessor, its accessor; - reads it from stdin')
-    .option('--accessor', 'what is given is an accessor')
-    .option('--self', 'revoke the token that asks')
+    .option('--accessor', 'treat the argument as an accessor')
+    .option('--self', 'revoke your own token')
     .action(async (given: string | undefined, options: WhichOptions, self: Command) => {
       const { api, format, terminal } = connect(self);
       if ((given === undefined) !== (options.self === true)) throw localFailure('give a token, or --self for your own');

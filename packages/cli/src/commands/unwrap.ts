@@ -5,12 +5,12 @@ import { printAnswer } from '../output.ts';
 
 /** `unwrap`: the answer that a wrapping token stands for. */
 export function unwrapCommand(connect: Connect): Command {
-  return command('unwrap', 'get the answer that a wrapping token stands for, once', [
+  return command('unwrap', 'unwrap a response with its single-use wrapping token', [
     'lockstep unwrap hvs.…',
     'lockstep unwrap -field=secret_id hvs.…',
   ])
-    .argument('[token]', "the wrapping token, or - for stdin; without it, the command's own")
-    .option('--field <name>', 'print this field alone')
+    .argument('[token]', 'the wrapping token, or - for stdin (default: your token)')
+    .option('--field <name>', 'print only this field')
     .action(async (given: string | undefined, options: { readonly field?: string }, self: Command) => {
       const { api, format, terminal } = connect(self);
       const token = given === '-' ? (await terminal.readStdin()).trim() : given;

@@ -8,7 +8,7 @@ const path = 'sys/cluster/upgrade';
 
 /** `upgrade`: from one version of Lockstep to the next, node by node. */
 export function upgradeCommand(connect: Connect): Command {
-  const made = command('upgrade', 'how far a rolling upgrade has come, and its end', [
+  const made = command('upgrade', 'check or finish a rolling upgrade', [
     'lockstep upgrade status',
     'lockstep upgrade finish',
   ]);
@@ -16,7 +16,7 @@ export function upgradeCommand(connect: Connect): Command {
 }
 
 function status(connect: Connect): Command {
-  return command('status', 'what each node runs, and what the cluster goes by', [
+  return command('status', "show each node's build and the cluster's active data format version", [
     'lockstep upgrade status',
     'lockstep upgrade status -format=json',
   ]).action(async (_options: object, self: Command) => {
@@ -27,11 +27,11 @@ function status(connect: Connect): Command {
 }
 
 function finish(connect: Connect): Command {
-  return command('finish', 'use what the new version brought: there is no way back to the old one', [
+  return command('finish', "enable the new version's features; you can't downgrade afterwards", [
     'lockstep upgrade finish -dry-run',
     'lockstep upgrade finish',
   ])
-    .option('--dry-run', 'only tell how far it has come')
+    .option('--dry-run', 'only show the upgrade status')
     .action(async (options: { readonly dryRun?: boolean }, self: Command) => {
       const { api, format, terminal } = connect(self);
       const { data = {}, body } = await api.call('write', path, { dry_run: options.dryRun === true });

@@ -32,16 +32,16 @@ function quorumFinding(quorum: JsonObject): Finding {
   const left = Number(quorum['failures_left']);
   if (Number(quorum['failures_tolerated']) === 0)
     return warning(
-      `${voters} voters survive no failure: three survive one`,
+      `the cluster can't tolerate a failure (voters: ${voters}); three voters tolerate one`,
       'lockstep cluster invite -field=token > join-token   (docs/membership.md)',
     );
-  if (left <= 0) return problem('no further voter may fail: the next one stops all writes', 'lockstep cluster members');
+  if (left <= 0) return problem('one more voter failure will stop all writes', 'lockstep cluster members');
   return ok(`${voters} voters, of which ${left} more may fail`);
 }
 
 function upgradeFindings({ can_finish: canFinish, hindrance }: JsonObject): readonly Finding[] {
   if (canFinish === true)
-    return [warning('all members run the new build, and go by the old facts', 'lockstep upgrade finish')];
+    return [warning('all members run the new build, but the upgrade is not finished', 'lockstep upgrade finish')];
   return typeof hindrance === 'string' && hindrance !== ''
     ? [warning(`the upgrade can't be finished yet: ${hindrance}`, 'lockstep upgrade status')]
     : [];
@@ -51,7 +51,7 @@ function sealFindings({ seals }: JsonObject): readonly Finding[] {
   const all = Array.isArray(seals) ? seals.filter(isObject) : [];
   const missing = all.filter((seal) => seal['on_this_node'] === false);
   return [
-    ok(`the cluster opens by ${all.map((seal) => spelled(seal['name'])).join(', or ')}`),
+    ok(`the cluster can be unsealed by ${all.map((seal) => spelled(seal['name'])).join(', or ')}`),
     ...missing.map(({ name }) =>
       warning(
         `this node can't use the seal ${spelled(name)}: its configuration lacks it`,
@@ -63,7 +63,7 @@ function sealFindings({ seals }: JsonObject): readonly Finding[] {
 
 function leaseFindings({ lease_count: count }: JsonObject): readonly Finding[] {
   return Number(count) > 0
-    ? [warning(`${spelled(count)} leases have ended, and could not be taken back yet`, 'lockstep read sys/leases')]
+    ? [warning(`${spelled(count)} leases have ended, but their revocation is failing`, 'lockstep read sys/leases')]
     : [];
 }
 
@@ -72,7 +72,7 @@ function auditFinding(audit: JsonObject): Finding {
   return devices > 1
     ? ok(`${devices} audit devices`)
     : warning(
-        'one audit device: while it can’t record, nothing is answered',
+        "only one audit device: requests fail whenever it can't write",
         'lockstep audit enable -path=second file file_path=/var/log/lockstep/second.log',
       );
 }

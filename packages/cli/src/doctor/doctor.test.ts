@@ -22,12 +22,12 @@ test.each([
   [{}, 'ok', /serves/, undefined],
   [{ health: undefined }, 'problem', /does not answer at https:\/\/node-1:8200/, /systemctl status/],
   [{ health: { sealed: true } }, 'problem', /is sealed/, /lockstep unseal -address=https:\/\/node-1:8200/],
-  [{ health: { quarantined: true } }, 'problem', /takes no part/, /recovery/],
+  [{ health: { quarantined: true } }, 'problem', /is quarantined/, /docs\/disk\.md/],
   [{ health: { state: 'damaged' } }, 'problem', /damaged state/, /restart/],
   [{ health: { disk: 'low' } }, 'warning', /disk is low/, /df -h/],
   [{ health: { disk: 'full' } }, 'problem', /disk is full/, /df -h/],
   [{ clockOffSeconds: -31 }, 'problem', /clock is -31 s off/, /set-ntp/],
-  [{ certificateEnds: new Date('2026-01-10T00:00:00Z') }, 'warning', /ends 2026-01-10/, /tls_cert_file/],
+  [{ certificateEnds: new Date('2026-01-10T00:00:00Z') }, 'warning', /expires 2026-01-10/, /tls_cert_file/],
 ])('a node with %j: %s', (changed, level, what, mend) => {
   const found = nodeFindings({ ...healthy, ...changed }, now);
   expect(found).toHaveLength(1);
@@ -70,10 +70,10 @@ test('a key that others may read is named with the command that shuts it', () =>
   expect(machineFindings(config)).toEqual([
     {
       level: 'warning',
-      what: `${home}/door.key is open to others on this machine`,
+      what: `${home}/door.key is accessible to other users on this machine`,
       mend: `chmod go= ${home}/door.key`,
     },
-    { level: 'problem', what: `the audit's folder ${home}/gone can't be read`, mend: `ls -ld ${home}/gone` },
+    { level: 'problem', what: `the audit directory ${home}/gone can't be read`, mend: `ls -ld ${home}/gone` },
   ]);
   rmSync(home, { recursive: true });
 });
@@ -91,6 +91,6 @@ test('a running node is looked at', async () => {
   });
   await node.close();
   expect(out).toMatch(/^ok {7}\S+ serves/);
-  expect(out).toContain('1 voters survive no failure');
+  expect(out).toContain("can't tolerate a failure (voters: 1)");
   expect(code).toBe(0);
 });

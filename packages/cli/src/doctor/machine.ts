@@ -16,7 +16,7 @@ export function machineFindings(configFile: string): readonly Finding[] {
     ...secretFiles(config).flatMap((path) => modeFinding(at(path))),
     ...audits.flatMap(({ path }) => (typeof path === 'string' ? spaceFinding(dirname(at(path))) : [])),
   ];
-  return found.length > 0 ? found : [ok('files of this node are its own alone, and the audit has room')];
+  return found.length > 0 ? found : [ok("this node's files are private, and the audit log has enough disk space")];
 }
 
 function readConfig(file: string): JsonObject {
@@ -26,7 +26,7 @@ function readConfig(file: string): JsonObject {
   } catch (cause) {
     throw localFailure(`cannot read ${file}: ${cause instanceof Error ? cause.message : String(cause)}`);
   }
-  throw localFailure(`${file} is no configuration: it must be an object`);
+  throw localFailure(`${file} is not a valid configuration: it must be a JSON object`);
 }
 
 /** The data, and every key that a section names. */
@@ -41,8 +41,10 @@ function secretFiles(config: JsonObject): readonly string[] {
 
 function modeFinding(path: string): readonly Finding[] {
   const mode = statSync(path, { throwIfNoEntry: false })?.mode;
-  if (mode === undefined) return [problem(`${path} is not there`, `ls -l ${dirname(path)}`)];
-  return (mode & 0o077) === 0 ? [] : [warning(`${path} is open to others on this machine`, `chmod go= ${path}`)];
+  if (mode === undefined) return [problem(`${path} does not exist`, `ls -l ${dirname(path)}`)];
+  return (mode & 0o077) === 0
+    ? []
+    : [warning(`${path} is accessible to other users on this machine`, `chmod go= ${path}`)];
 }
 
 function spaceFinding(folder: string): readonly Finding[] {
@@ -52,11 +54,11 @@ function spaceFinding(folder: string): readonly Finding[] {
     if (free >= auditBytesMin) return [];
     return [
       warning(
-        `the audit in ${folder} has ${Math.floor(free / 1024 ** 2)} MiB left`,
+        `the audit directory ${folder} has ${Math.floor(free / 1024 ** 2)} MiB free`,
         `df -h ${folder}   (docs/audit.md, rotation)`,
       ),
     ];
   } catch {
-    return [problem(`the audit's folder ${folder} can't be read`, `ls -ld ${folder}`)];
+    return [problem(`the audit directory ${folder} can't be read`, `ls -ld ${folder}`)];
   }
 }

@@ -30,7 +30,7 @@ export function nodeFindings(node: NodeState, now: Date): readonly Finding[] {
   const found: Finding[] = [];
   if (health['sealed'] === true) found.push(problem(`${name} is sealed`, `lockstep unseal -address=${address}`));
   if (health['quarantined'] === true)
-    found.push(problem(`${name} takes no part: its disk went back`, 'docs/recovery.md says what to do with it'));
+    found.push(problem(`${name} is quarantined: its disk was rolled back`, 'see "A rolled-back disk" in docs/disk.md'));
   if (health['state'] === 'damaged')
     found.push(problem(`${name} has a damaged state`, `on ${name}: systemctl restart lockstep`));
   if (typeof health['disk'] === 'string' && health['disk'] !== 'ok')
@@ -50,11 +50,11 @@ export function nodeFindings(node: NodeState, now: Date): readonly Finding[] {
   if (ends !== undefined && ends.getTime() - now.getTime() < certificateLeftMs)
     found.push(
       warning(
-        `${name}: the certificate of its door ends ${ends.toISOString()}`,
+        `${name}: its TLS certificate expires ${ends.toISOString()}`,
         `on ${name}: replace tls_cert_file and tls_key_file, then systemctl restart lockstep`,
       ),
     );
-  return found.length > 0 ? found : [ok(`${name} serves (build ${node.version})`)];
+  return found.length > 0 ? found : [ok(`${name} serves requests (build ${node.version})`)];
 }
 
 /** Asks one node. Never rejects. */

@@ -64,7 +64,7 @@ async function fill(
       if (performance.now() > deadline)
         throw new Failure(
           exitRemote,
-          `the snapshot is not proven: after ${withinMs / 1_000} s it was not so that ${what}`,
+          `the snapshot is not proven: timed out after ${withinMs / 1_000} s waiting until ${what}`,
           log,
         );
       await new Promise((done) => setTimeout(done, askEveryMs));
@@ -80,9 +80,9 @@ async function fill(
   await until('it serves', () => answers(mine, 'sys/mounts'));
   await upload(mine, file);
   // The token that was made here is none of what the file holds.
-  await until('the state is the file’s', async () => !(await answers(mine, 'sys/mounts')));
+  await until('the snapshot is restored', async () => !(await answers(mine, 'sys/mounts')));
   if (opener.by === 'shares') await unseal(api, opener.nextShare);
-  await until('it is opened by its seals, and serves', async () => {
+  await until('the node unseals and serves requests', async () => {
     const health = await read(api, 'sys/health');
     return health?.['sealed'] === false && health['state'] === 'sound' && !(await answers(mine, 'sys/mounts'));
   });
@@ -171,7 +171,7 @@ function readConfig(file: string): JsonObject {
   } catch (cause) {
     throw localFailure(`cannot read ${file}: ${cause instanceof Error ? cause.message : String(cause)}`);
   }
-  throw localFailure(`${file} is no configuration: it must be an object`);
+  throw localFailure(`${file} is not a valid configuration: it must be a JSON object`);
 }
 
 /** Files that a seal names lie beside the node's own configuration. */

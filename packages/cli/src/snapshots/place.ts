@@ -23,9 +23,9 @@ export interface BucketOptions {
 
 export function withBucketOptions(made: Command): Command {
   return made
-    .option('--region <name>', 'of an s3:// bucket (AWS_REGION)')
-    .option('--endpoint <url>', 'of a server with S3’s protocol that is not AWS (AWS_ENDPOINT_URL)')
-    .option('--path-style', 'name the bucket in the path, as most such servers want it');
+    .option('--region <name>', 'the region of the s3:// bucket (AWS_REGION)')
+    .option('--endpoint <url>', 'the URL of an S3-compatible server (AWS_ENDPOINT_URL)')
+    .option('--path-style', 'use path-style bucket URLs, which most S3-compatible servers require');
 }
 
 /** A folder, or `s3://bucket/prefix`. */
@@ -76,7 +76,9 @@ export async function takeChecked(api: Api, take: Take): Promise<InspectedSnapsh
   const { inspectStream } = await import('@lockstep/server/snapshots/saved/inspect-saved');
   const copy = new PassThrough();
   const inspected = inspectStream(copy).catch((fault: unknown) => {
-    throw fault instanceof LockstepError ? new Failure(exitRemote, `what came can't be used: ${fault.message}`) : fault;
+    throw fault instanceof LockstepError
+      ? new Failure(exitRemote, `the received snapshot can't be used: ${fault.message}`)
+      : fault;
   });
   try {
     await Promise.race([

@@ -106,7 +106,8 @@ async function restoreNewest({ from, to, report, isDryRun }: Move, mount: string
     const written = await to.ask('POST', at, { data, options: { cas: newest } });
     if (written === undefined)
       return report.find(name, 'failed', `there is no kv mount at ${mount} now: enable it first`);
-    if (!isSame((await to.ask('GET', at))?.['data'], data)) return report.find(name, 'failed', 'it reads back another');
+    if (!isSame((await to.ask('GET', at))?.['data'], data))
+      return report.find(name, 'failed', 'the value read back differs from the one written');
   }
   report.count(`${name}, as version ${newest + 1}`, 'moved');
 }

@@ -86,7 +86,7 @@ export function readIssuer(settings: readonly Setting[]): Issuer {
   const of = (name: string): string => settings.find((setting) => setting.name === name)?.value ?? '';
   const certificateRules = { field: 'ca_cert', labels: ['CERTIFICATE'], bytesMax: authorityBytesMax };
   const authority = parseCertificate(derFromPem(of('ca_cert'), certificateRules), 'ca_cert');
-  if (!authority.isAuthority) refuse('ca_cert is not the certificate of an authority');
+  if (!authority.isAuthority) refuse('ca_cert is not a CA certificate');
   const [block = refuse('ca_private_key is missing')] = pemBlocks(of('ca_private_key'), 'ca_private_key');
   const { key, publicKey } = importPrivateKey(block, 'ca_private_key');
   if (!Buffer.from(publicKey.spki).equals(authority.publicKey.spki))

@@ -87,7 +87,7 @@ async function hasTls(socket: Socket, signal: AbortSignal): Promise<boolean> {
     const answer = (await untilAborted(promise, signal, () => undefined)).toString('latin1');
     // More than one letter would be somebody else's, put before what is encrypted.
     if (answer === 'S' || answer === 'N') return answer === 'S';
-    throw new Error('the server answers the question for TLS with something else');
+    throw new Error('the server sent an unexpected response to the TLS request');
   } finally {
     socket.pause();
     socket.off('data', resolve).off('close', closed);

@@ -72,7 +72,7 @@ test.each([
   ['postgresql://u:%zz@h/x', /escapes nothing/],
   ['postgresql://h/x?sslmode=maybe', /sslmode "maybe"/],
   ['postgresql://h/x?sslrootcert=/etc/passwd', /"sslrootcert", which is not supported/],
-  ['host=h port=99999', /has a port that is none/],
+  ['host=h port=99999', /has an invalid port/],
 ])('%s is refused without a word of its password', (url, why) => {
   const refused = (): unknown => serverAddress(url, login, noTls);
   expect(refused).toThrow(why);

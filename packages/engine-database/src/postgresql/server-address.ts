@@ -42,8 +42,7 @@ export function serverAddress(connectionUrl: string, login: Login, tls: TlsField
     if (!knownSettings.has(name))
       throw fieldError('connection_url', `has the parameter "${name}", which is not supported`);
   const port = Number(settings.get('port') ?? 5432);
-  if (!Number.isInteger(port) || port < 1 || port > 65_535)
-    throw fieldError('connection_url', 'has a port that is none');
+  if (!Number.isInteger(port) || port < 1 || port > 65_535) throw fieldError('connection_url', 'has an invalid port');
   const username = settings.get('user') ?? login.username;
   return {
     host: settings.get('host') ?? 'localhost',

@@ -84,7 +84,7 @@ function call(name: string, values: readonly Value[], world: TemplateWorld): Val
 }
 
 function lengthOf(value: Value | undefined, max = Number.MAX_SAFE_INTEGER): number {
-  if (typeof value !== 'number' || value < 1 || value > max) return refuse(`"${value}" is no length that can be had`);
+  if (typeof value !== 'number' || value < 1 || value > max) return refuse(`"${value}" is not a valid length`);
   return value;
 }
 

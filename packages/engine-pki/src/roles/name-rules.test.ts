@@ -32,7 +32,7 @@ describe('matching holds a node for a moment at most', () => {
     const start = performance.now();
     await expect(issue(mount, { common_name: 'a.example.com', uri_sans }, 'issue/slow')).rejects.toMatchObject({
       code: 'invalid-input',
-      message: expect.stringContaining('too many or too long to be held against the patterns that allow them'),
+      message: expect.stringContaining('too many or too long to match against the allowed patterns'),
     });
     expect(performance.now() - start).toBeLessThan(heldMsMax);
   });

@@ -16,7 +16,7 @@ export async function requireWithinBounds(device: PreparedDevice, bounds: AuditB
       "cannot enable audit device via API: name it under audit in each node's configuration, or allow such devices there by audit_by_api",
     );
   if (device.prefix !== '' && !bounds.allowsPrefix)
-    throw fieldError('prefix', "can not be given: audit_by_api in this node's configuration does not allow it");
+    throw fieldError('prefix', "is not allowed by audit_by_api in this node's configuration");
   await requireTarget(device.sink.target, bounds);
 }
 

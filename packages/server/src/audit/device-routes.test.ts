@@ -78,7 +78,7 @@ describe('sys/audit-query', () => {
 
   test.each([
     ['since=yesterday', /since must be like 2026-03-01/],
-    ['after=x', /after must be what an earlier page named/],
+    ['after=x', /after must be the value of next from an earlier page/],
     ['limit=201', /limit must be from 1 to 200/],
     ['device=none', /device must be an audit device that is a file/],
   ])('%s is refused', async (asked, message) => {

@@ -23,7 +23,7 @@ export function diskFullError({ reports, raft }: Pick<NodeStatus, 'reports' | 'r
 export function quarantinedError(why: string): LockstepError {
   return new LockstepError(
     'unavailable',
-    `this node takes no part in its cluster: its disk has gone back to an earlier state (${why}). ask another node; start this one again, and where that does not help, remove it from the cluster and let it join again with an empty data directory`,
+    `this node is quarantined: its disk was rolled back to an earlier state (${why}). use another node and restart this one; if that does not help, remove it from the cluster and let it join again with an empty data directory`,
   );
 }
 

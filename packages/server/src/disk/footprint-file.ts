@@ -69,8 +69,7 @@ function readFootprints(path: string, log: Log): ReadonlyMap<NodeId, Footprint> 
 function footprintOf(row: unknown, path: string): Footprint {
   const isCount = (value: unknown): value is number =>
     typeof value === 'number' && Number.isSafeInteger(value) && value >= 0;
-  if (!isObject(row) || !isCount(row['term']) || !isCount(row['floor']))
-    throw new Error(`${path} has a row that is none`);
+  if (!isObject(row) || !isCount(row['term']) || !isCount(row['floor'])) throw new Error(`${path} has a malformed row`);
   return { term: row['term'], floor: row['floor'] };
 }
 

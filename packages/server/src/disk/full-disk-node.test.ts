@@ -116,7 +116,7 @@ test('a node that was put into quarantine stays in it: it answers nothing but ho
   const refused = await node.call('GET', 'secret/data/a');
   expect(refused.status).toBe(503);
   expect(String(refused.body['errors'])).toMatch(
-    /gone back to an earlier state \(its log ends at entry 3\).*remove it from the cluster/,
+    /rolled back to an earlier state \(its log ends at entry 3\).*remove it from the cluster/,
   );
   expect(readFileSync(join(node.config.dataDirectory, quarantineName), 'utf8')).toBe('its log ends at entry 3\n');
 });

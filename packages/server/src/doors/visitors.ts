@@ -112,7 +112,8 @@ export class Visitors {
         change(bytes);
         while (this.#heldBytes.stranger > strangerHeldBytesMax) this.#closeGreediest();
         // What it had sent already is not worth the work.
-        if (visitor?.kind === 'gone') throw new LockstepError('rate-limited', 'the connection had too much under way');
+        if (visitor?.kind === 'gone')
+          throw new LockstepError('rate-limited', 'the connection had too much data in flight');
       },
       [Symbol.dispose]: () => change(-own),
     };

@@ -27,7 +27,7 @@ export async function takeBack(
   if (mount.leftMs !== undefined && now < mount.leftMs + leftMountStaysMs)
     throw new LockstepError(
       'unavailable',
-      'its mount is gone, and what was asked for it may come late: it is taken back again until then',
+      'its mount was removed and a pending request may still complete: revocation is repeated until then',
     );
   const facts = (decision.facts ?? []).map((own) => ({ mount: mount.view.id, factVersion, fact: own }));
   return [ended, ...facts, ...happenedFacts(mount.view, decision.events, factVersion)];

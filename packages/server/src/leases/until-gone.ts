@@ -38,7 +38,7 @@ function stillClosing(host: Host, { id, path }: Pick<MountRecord, 'id' | 'path'>
     : outsideCallsRefused().message;
   return new LockstepError(
     'outcome-unknown',
-    `"${path}" is closed and goes once what it gave out is taken back: ${left} leases are left`,
+    `"${path}" is closed and will be removed once its leases are revoked: ${left} leases are left`,
     { hint },
   );
 }

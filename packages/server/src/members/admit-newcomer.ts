@@ -59,7 +59,7 @@ export async function admitNewcomer(call: Call, parts: AdmitParts, fields: Admit
   if (fields.fact_version < call.factVersion)
     throw new LockstepError(
       'failed-precondition',
-      `the node runs a build that speaks facts of version ${fields.fact_version}, but this cluster goes by version ${call.factVersion}: install the build that its members run`,
+      `the node's build supports fact version ${fields.fact_version}, but this cluster uses version ${call.factVersion}: install the build that its members run`,
     );
   const csr = verifyCsrDer(claim.csr);
   const authority = readAuthority(call.state);
@@ -109,7 +109,7 @@ async function spend(
     throw new LockstepError('denied', 'the invitation was used by another node: each is for one');
   }
   if (invite.expiresMs <= call.now)
-    throw new LockstepError('denied', `the invitation ended at ${new Date(invite.expiresMs).toISOString()}`);
+    throw new LockstepError('denied', `the invitation expired at ${new Date(invite.expiresMs).toISOString()}`);
   const key = inviteKey(invite.id);
   await parts.record(
     [{ type: 'inviteUsed', id: invite.id, node, pin }],

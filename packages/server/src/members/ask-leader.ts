@@ -49,7 +49,12 @@ export async function handOver(consensus: Consensus, to: NodeId | undefined): Pr
       if (outcome.kind === 'handed-over') resolve(outcome.to);
       else if (outcome.kind === 'refused') reject(refusedByLeader(outcome));
       else
-        reject(new LockstepError('outcome-unknown', 'the leader was lost before it answered: look at who leads now'));
+        reject(
+          new LockstepError(
+            'outcome-unknown',
+            'the leader was lost before it answered: check which node is the leader now',
+          ),
+        );
     });
   });
 }

@@ -67,7 +67,7 @@ export class AutopilotSteps implements AutopilotHost {
   }
 
   heldBy(): string | undefined {
-    if (this.#host === undefined) return 'the node is being opened';
+    if (this.#host === undefined) return 'the node is starting';
     return this.#options.isRestoring() ? 'a restore is under way' : undefined;
   }
 

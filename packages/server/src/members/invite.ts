@@ -68,7 +68,7 @@ export async function invitesWithRoom(call: Call): Promise<readonly StoredInvite
   if (invites.filter((made) => isOpen(made, call.now)).length >= invitesMax)
     throw new LockstepError(
       'failed-precondition',
-      `there are ${invitesMax} invitations that nobody has used: revoke some, or let them end`,
+      `there are ${invitesMax} invitations that nobody has used: revoke some, or let them expire`,
     );
   return invites;
 }
@@ -140,7 +140,7 @@ function doorAddresses({ view, rules }: InviteParts): readonly string[] {
   if (doors.length === 0)
     throw new LockstepError(
       'failed-precondition',
-      'no member has an HTTP door with TLS, at which a newcomer could ask',
+      'no member has an HTTP listener with TLS that a new node could join through',
     );
   return doors.slice(0, joinAddressesMax);
 }

@@ -53,7 +53,10 @@ export async function joinCluster(
       }
     }
     if (wallMs() > token.expiresMs)
-      throw new LockstepError('unavailable', 'the join token has ended, and no member could be asked: ask for another');
+      throw new LockstepError(
+        'unavailable',
+        'the join token expired before any member could be reached: create a new one',
+      );
     await pause(waitMs);
     of.signal.throwIfAborted();
   }
@@ -149,5 +152,5 @@ function memberOf(value: unknown, address: string): MemberConfig {
 }
 
 function unreadable(address: string): LockstepError {
-  return new LockstepError('unavailable', `the member at ${address} answers what is no admission`);
+  return new LockstepError('unavailable', `the member at ${address} returned an invalid join response`);
 }

@@ -36,7 +36,7 @@ export function decodeJoinToken(text: string): JoinToken {
   const { c, p, i, s, a, e } = fields;
   const isText = (value: unknown, pattern: RegExp): value is string => typeof value === 'string' && pattern.test(value);
   if (!isText(c, /^[0-9a-f]{32}$/) || !isText(p, /^[0-9a-f]{64}$/) || !isText(i, /^[0-9a-f]{16}$/))
-    return refuse('names no cluster, authority or invitation');
+    return refuse('is missing the cluster, CA or invitation');
   if (!isText(s, /^[\w-]{43}$/)) return refuse(`must hold a secret of ${joinSecretBytes} bytes`);
   if (typeof e !== 'number' || !Number.isSafeInteger(e) || e < 0) return refuse('has no time of expiry');
   if (!Array.isArray(a) || a.length === 0 || a.length > joinAddressesMax) return refuse('names no member');

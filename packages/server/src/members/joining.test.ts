@@ -54,7 +54,7 @@ describe('a node is not let in', { timeout: withinMs }, () => {
       'the proof does not',
     );
     expect(await handed(stranger, encodeJoinToken({ ...read, pin: '0'.repeat(64) }))).toContain(
-      'its certificate is of another authority than the token names',
+      'its certificate was not issued by the CA in the join token',
     );
     expect(await first.membersSeen()).toEqual(['node-1 voter']);
   });
@@ -65,7 +65,7 @@ describe('a node is not let in', { timeout: withinMs }, () => {
     expect(await handed(stranger, revoked.token)).toContain('the invitation is not known');
     const short = await invited({ ttl: '1s' });
     await first.until('it is over', () => Promise.resolve(Date.now() > short.expiresMs + 50));
-    expect(await handed(stranger, short.token)).toContain('the invitation ended at');
+    expect(await handed(stranger, short.token)).toContain('the invitation expired at');
     expect(await first.membersSeen()).toEqual(['node-1 voter']);
   });
 
@@ -206,7 +206,7 @@ describe('a node whose disk was wiped', { timeout: withinMs }, () => {
     for (const name of ['log', 'state', 'NODE']) rmSync(join(lost.folder, 'data', name), { recursive: true });
     lost.process.start();
     expect(await lost.untilEnded()).toBe(65);
-    expect(lost.logged).toContain('is not whole: its log is gone');
+    expect(lost.logged).toContain('is incomplete: its log is gone');
     expect(existsSync(join(lost.folder, 'data', 'log', 'CURRENT'))).toBe(false);
   });
 

@@ -72,7 +72,10 @@ export class IdentityFolder {
   readKeys(): NodeKeys {
     const [keyPem, certificatePem, authorityPem] = ['node.key', 'node.pem', 'ca.pem'].map((name) => this.#read(name));
     if (keyPem === undefined || certificatePem === undefined || authorityPem === undefined)
-      throw new LockstepError('failed-precondition', `${this.path} is not whole: node.key, node.pem or ca.pem is gone`);
+      throw new LockstepError(
+        'failed-precondition',
+        `${this.path} is incomplete: node.key, node.pem or ca.pem is missing`,
+      );
     return { keyPem, certificatePem, authorityPem };
   }
 

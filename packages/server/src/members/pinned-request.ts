@@ -76,7 +76,7 @@ async function pinnedSocket({
     socket.once('secureConnect', () => {
       const why = pin === undefined ? undefined : whyNotTrusted(socket, pin);
       if (why === undefined) resolve(socket);
-      else fail(new LockstepError('denied', `the server at ${address} is no member of the cluster: ${why}`));
+      else fail(new LockstepError('denied', `the server at ${address} is not a member of the cluster: ${why}`));
     });
   });
 }
@@ -84,9 +84,9 @@ async function pinnedSocket({
 function whyNotTrusted(socket: TLSSocket, pin: string): string | undefined {
   const leaf = socket.getPeerCertificate(true);
   const issuer = leaf.issuerCertificate;
-  if (leaf.raw === undefined || issuer?.raw === undefined) return 'it shows no certificate of a cluster';
+  if (leaf.raw === undefined || issuer?.raw === undefined) return 'it did not present a cluster certificate';
   const [certificate, authority] = [new X509Certificate(leaf.raw), new X509Certificate(issuer.raw)];
-  if (pinOf(issuer.raw) !== pin) return 'its certificate is of another authority than the token names';
+  if (pinOf(issuer.raw) !== pin) return 'its certificate was not issued by the CA in the join token';
   const isSigned = certificate.checkIssued(authority) && certificate.verify(authority.publicKey);
   return isSigned ? undefined : 'its certificate is not signed by the authority that it shows';
 }
@@ -125,7 +125,7 @@ async function post(
           resolve({ status: response.statusCode ?? 0, body: isObject(body) ? body : {} });
         } catch (error) {
           if (!(error instanceof SyntaxError)) throw error;
-          fail(`it answers ${response.statusCode ?? 0} with what is no JSON`);
+          fail(`it returned status ${response.statusCode ?? 0} with a body that is not JSON`);
         }
       });
     });
@@ -134,5 +134,5 @@ async function post(
 }
 
 function unavailable(address: string, why: string): LockstepError {
-  return new LockstepError('unavailable', `the member at ${address} can not be asked: ${why}`);
+  return new LockstepError('unavailable', `the request to the member at ${address} failed: ${why}`);
 }

@@ -91,7 +91,7 @@ export class DataDirectory {
   #notWhole(what: string): LockstepError {
     return new LockstepError(
       'damaged',
-      `data directory ${this.#path} is not whole: ${what}. put back what belongs there, as it was when this node last ran; if it is lost, remove this node from the cluster by one of the others, and let a new node join with an empty directory`,
+      `data directory ${this.#path} is incomplete: ${what}. put back the missing files as they were when this node last ran; if they are lost, remove this node from the cluster through another node, and let a new node join with an empty directory`,
     );
   }
 }
@@ -107,7 +107,7 @@ function identityIn(stamp: string, path: string): LogIdentity {
     if (typeof clusterId === 'string' && typeof node === 'number' && typeof incarnation === 'number')
       return { clusterId, node: NodeId(node), incarnation };
   }
-  throw new LockstepError('damaged', `${join(path, stampName)} does not say whose disk it is`);
+  throw new LockstepError('damaged', `${join(path, stampName)} does not identify the node that owns this disk`);
 }
 
 /** Under its name only when it is whole. */

@@ -16,10 +16,10 @@ const certPem = certificateFor(['node-1.example.com']);
 
 test.each([
   ['one for its key and a host', { certPem, keyPem }, undefined],
-  ['one for another key', { certPem, keyPem: testCertificate.key }, 'is not for the key beside it'],
+  ['one for another key', { certPem, keyPem: testCertificate.key }, 'does not match its private key'],
   ['one without a name', { certPem: certificateFor([]), keyPem }, 'names no host'],
   ['no certificate', { certPem: keyPem, keyPem }, 'holds no certificate'],
-  ['no key', { certPem, keyPem: certPem }, 'no private key'],
+  ['no key', { certPem, keyPem: certPem }, 'needs a private key'],
 ])('a door with %s', (_what, tls, why) => {
   if (why === undefined) expect(whyUnusable(tls)).toBeUndefined();
   else expect(whyUnusable(tls)).toContain(why);

@@ -12,8 +12,8 @@ export function whyUnusable({ certPem, keyPem }: DoorTls): string | undefined {
   const certificate = parsed(() => new X509Certificate(certPem));
   if (certificate === undefined) return 'holds no certificate in PEM';
   const key = parsed(() => createPrivateKey(keyPem));
-  if (key === undefined) return 'has a key beside it that is no private key in PEM, without a passphrase';
-  if (!certificate.checkPrivateKey(key)) return 'is not for the key beside it';
+  if (key === undefined) return 'needs a private key in PEM format, without a passphrase';
+  if (!certificate.checkPrivateKey(key)) return 'does not match its private key';
   if ((certificate.subjectAltName ?? '') === '')
     return 'names no host: clients take names from subject alternative names only (RFC 9525 6.1)';
   return undefined;

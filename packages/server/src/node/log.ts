@@ -43,7 +43,7 @@ function causesOf(first: unknown): string {
 }
 
 function wordsOf(error: unknown): string {
-  if (!(error instanceof Error)) return `thrown was no error but of type ${typeof error}`;
+  if (!(error instanceof Error)) return `a value of type ${typeof error} was thrown instead of an error`;
   if (hasSafeWords(error)) return error.message;
   const code = 'code' in error && plainName.test(String(error.code)) ? ` (${String(error.code)})` : '';
   return `${plainName.test(error.name) ? error.name : 'Error'}${code}`;

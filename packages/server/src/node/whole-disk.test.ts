@@ -28,7 +28,7 @@ const folder = (...names: readonly string[]): string => join(node.config.dataDir
 const refusal = (what: string): object => ({
   code: 'damaged',
   message: expect.stringMatching(
-    new RegExp(`not whole: ${what}.*remove this node from the cluster.*let a new node join`),
+    new RegExp(`incomplete: ${what}.*remove this node from the cluster.*let a new node join`),
   ),
 });
 

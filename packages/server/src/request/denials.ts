@@ -66,7 +66,7 @@ export class Denials {
       return { ...opened, anyOf: opened.anyOf.map((name) => name as Capability) };
     } catch (cause) {
       if (cause instanceof LockstepError && cause.code === 'sealed') throw cause;
-      throw fieldError('id', 'is none that this cluster has made, or not the whole of it', { cause });
+      throw fieldError('id', 'is incomplete, or was not issued by this cluster', { cause });
     }
   }
 }

@@ -75,7 +75,7 @@ describe('the id of a refusal', () => {
       const refused = await node.call('POST', 'sys/policies/explain', { body: { id: other } });
       expect([refused.status, refused.text]).toEqual([
         400,
-        expect.stringContaining('id is none that this cluster has made'),
+        expect.stringContaining('id is incomplete, or was not issued by this cluster'),
       ]);
     }
     expect((await node.call('POST', 'sys/policies/explain', { token, body: { id } })).status).toBe(403);

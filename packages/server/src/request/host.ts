@@ -189,7 +189,10 @@ export class Host {
     if (recorded.kind === 'applied') return recorded.results;
     if (recorded.kind === 'unknown' || recorded.kind === 'failed')
       throw new LockstepError('outcome-unknown', 'the outcome of this request is unknown: it may be sent again');
-    throw new LockstepError('contended', 'another request was faster; nothing was changed, try again');
+    throw new LockstepError(
+      'contended',
+      'a concurrent request conflicted with this one; nothing was changed, try again',
+    );
   }
 
   /** Whether expectations hold in this node's state as it is now. */
@@ -316,12 +319,12 @@ function refusedError(reason: RefusedReason, consensus: Pick<Consensus, 'status'
     case 'sealed':
       return new LockstepError(
         'unavailable',
-        'the leader is sealed and hands over; nothing was changed, try again shortly',
+        'the leader is sealed and is transferring leadership; nothing was changed, try again shortly',
       );
     case 'busy':
       return new LockstepError(
         'rate-limited',
-        'more writes are waiting than this node takes; nothing was changed, try again shortly',
+        "this node's write queue is full; nothing was changed, try again shortly",
       );
     case 'too-large':
       return new LockstepError('too-large', 'the change is larger than one entry of the log may be');

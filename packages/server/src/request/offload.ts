@@ -103,5 +103,5 @@ export class Offload {
 }
 
 function tooMany(most: number): LockstepError {
-  return new LockstepError('rate-limited', `more than ${most} pieces of heavy work are waiting; try again shortly`);
+  return new LockstepError('rate-limited', `more than ${most} CPU-intensive tasks are waiting; try again shortly`);
 }

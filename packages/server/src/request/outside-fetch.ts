@@ -40,7 +40,7 @@ export function outsideFetch(url: string, asked: OutsideRequest, deadline: Abort
         const status = answer.statusCode ?? 0;
         // The other system may be anybody's, and a Response throws at these: here that would end the process.
         if (status < 200 || status > 599) {
-          reject(new LockstepError('unavailable', `${target.host} answers with a status that is none`));
+          reject(new LockstepError('unavailable', `${target.host} returned an invalid HTTP status`));
           return;
         }
         const headers = Object.entries(answer.headers).map(([name, value]): [string, string] => [name, String(value)]);

@@ -152,7 +152,7 @@ function requireRepeatable(decision: Decision<Uint8Array>): void {
   if (decision.leavesNoTrace === true)
     throw new LockstepError(
       'invalid-input',
-      'an idempotency key cannot be honoured here: nothing of what this request issues is stored, so a repeat could not take it back; leave the key out',
+      'an idempotency key cannot be honoured here: the issued credential is not stored, so a retry could not revoke it; leave the key out',
     );
 }
 

@@ -45,7 +45,7 @@ export async function settleEffects(
     if (step > effectStepsMax) throw new Error(`an effect of ${mount} has more than ${effectStepsMax} steps`);
     // A node that was paused finds out only now.
     if (performance.now() > of.deadline)
-      throw new LockstepError('deadline-exceeded', 'the time for this request is over; what it began is taken back');
+      throw new LockstepError('deadline-exceeded', 'the request timed out; anything it created is being revoked');
     decision = await decision.effect(of.call);
     const results = await host.recordFacts(
       {

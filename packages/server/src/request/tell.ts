@@ -51,7 +51,7 @@ export async function requireAlive(
   if (request.signal.aborted || performance.now() > deadline)
     throw new LockstepError(
       'deadline-exceeded',
-      'the time is over, or the caller has gone: what was made is taken back',
+      'the request timed out or the client disconnected; anything it created is being revoked',
     );
   const alive = admitted.expects.filter(({ kind }) => kind === 'token-alive' || kind === 'before');
   if (!host.holds(alive, now)) throw new LockstepError('denied', 'permission denied');

@@ -47,13 +47,13 @@ export class CeremonyDesk {
   async #answer(asked: Uint8Array): Promise<Answer> {
     try {
       if (this.#ceremonies === undefined)
-        throw new LockstepError('no-leader', 'the leader is being opened; nothing was changed, try again shortly');
+        throw new LockstepError('no-leader', 'the leader is starting; nothing was changed, try again shortly');
       const step: CeremonyStep = JSON.parse(Buffer.from(asked).toString());
       return { reply: await this.#ceremonies.take(step) };
     } catch (error) {
       if (error instanceof LockstepError) return { refusal: { code: error.code, message: error.message } };
       this.#onFault(error);
-      return { refusal: { code: 'internal', message: 'internal error of the leader; its log tells more' } };
+      return { refusal: { code: 'internal', message: 'internal error on the leader; see its log' } };
     }
   }
 }

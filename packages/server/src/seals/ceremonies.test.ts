@@ -160,7 +160,7 @@ describe('rekey', () => {
     ];
     answer.resolve();
     expect(await last).toMatchObject({ complete: true });
-    for (const said of tries) expect(said).toMatch(/^400 the new keys are coming into force/);
+    for (const said of tries) expect(said).toMatch(/^400 the new keys are being activated/);
     keys = fresh;
   });
 
@@ -240,7 +240,7 @@ describe('seals', () => {
     });
     expect(await refusal('DELETE', 'sys/seals/none')).toMatch(/^404 the cluster is not sealed by "none"/);
     expect(await refusal('PUT', 'sys/seals/none')).toMatch(/^400 this node is not configured with a seal "none"/);
-    expect(await refusal('PUT', 'sys/seals/shamir')).toMatch(/^400 there are key shares already/);
+    expect(await refusal('PUT', 'sys/seals/shamir')).toMatch(/^400 key shares already exist/);
   });
 
   test(

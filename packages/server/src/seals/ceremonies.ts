@@ -56,7 +56,7 @@ export class Ceremonies {
 
   async #takeRekey(asked: CeremonyStep & { readonly of: 'rekey' }): Promise<JsonObject> {
     if (this.#rekey?.it.isComingIntoForce === true && asked.step !== 'read')
-      throw new LockstepError('failed-precondition', 'the new keys are coming into force: look at the progress');
+      throw new LockstepError('failed-precondition', 'the new keys are being activated: check the progress');
     switch (asked.step) {
       case 'read':
         return this.#rekey?.it.status() ?? noRekey(this.#required());
@@ -131,7 +131,7 @@ export class Ceremonies {
         if ((this.#generation?.it.quorum.given ?? 0) > 0 && !asked.mayEndAny)
           throw new LockstepError(
             'denied',
-            'keys were given already: cancel it with a token that may, or wait until it is over by itself',
+            'key shares were already submitted: cancel with an authorized token, or wait until the attempt expires',
           );
         this.#endGeneration();
         return {};
@@ -186,7 +186,7 @@ export class Ceremonies {
     if (shares === undefined)
       throw new LockstepError(
         'failed-precondition',
-        `the cluster has no key shares, by which operators could agree: make some with lockstep seal add ${shamirKind}`,
+        `the cluster has no key shares to authorize this: create them with lockstep seal add ${shamirKind}`,
       );
     return shares;
   }

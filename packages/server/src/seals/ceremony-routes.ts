@@ -121,7 +121,7 @@ async function rekeyStart(request: DoorRequest): Promise<CeremonyStep> {
 
 async function generationStart(request: DoorRequest): Promise<CeremonyStep> {
   const { pgp_key: given, otp } = parseFields(generationFields, request.data).values;
-  if (otp !== '') throw fieldError('otp', "can't be given: the answer has one");
+  if (otp !== '') throw fieldError('otp', 'is not accepted: the server generates it and returns it in the response');
   const [pgpKey] = await readPgpKeys('pgp_key', given === '' ? [] : [given]);
   return { of: 'generate-root', step: 'start', pgpKey };
 }

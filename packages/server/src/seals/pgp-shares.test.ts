@@ -89,7 +89,10 @@ test("OpenBao's paths lead to the same, with an envelope", async () => {
 
 test('where seals alone guard the root key, it is replaced without shares', async () => {
   const refused = await node.call('POST', 'sys/rotate/root');
-  expect([refused.status, refused.text]).toEqual([400, expect.stringContaining('key shares guard the root key')]);
+  expect([refused.status, refused.text]).toEqual([
+    400,
+    expect.stringContaining('key shares also protect the root key'),
+  ]);
   await ask('DELETE', 'sys/seals/shamir');
   await ask('POST', 'sys/rotate/root');
   await node.stop();

@@ -79,7 +79,10 @@ export class Rekey {
   /** Takes one of the present shares. With the last one needed it answers the new ones, which are shown this once. */
   async update(share: string): Promise<{ readonly reply: JsonObject; readonly isOver: boolean }> {
     if (this.#made !== undefined)
-      throw new LockstepError('failed-precondition', 'the new keys are made: verify them, or cancel the rekey');
+      throw new LockstepError(
+        'failed-precondition',
+        'the new keys were already generated: verify them, or cancel the rekey',
+      );
     if (!this.quorum.give(share)) return { reply: this.status(), isOver: false };
     const { random } = this.#parts;
     const { clusterId } = requireConfiguration(this.#parts.keeper);
@@ -159,7 +162,7 @@ export class Rekey {
           if (!Buffer.from(sharesOf(inForce)?.setId ?? []).equals(this.quorum.guarded.setId))
             throw new LockstepError(
               'failed-precondition',
-              'the keys were replaced meanwhile: start again with those of now',
+              'the keys were replaced meanwhile: start again with the current ones',
             );
           return [...(await guardedByAll(inForce, { keeper, rootKey, random })), guard.guarded];
         }),

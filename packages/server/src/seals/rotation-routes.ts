@@ -50,7 +50,7 @@ async function rotateRoot(node: NodeContext, request: DoorRequest): Promise<Door
       if (sharesOf(inForce) !== undefined)
         throw new LockstepError(
           'failed-precondition',
-          'key shares guard the root key as well: their holders replace it together, by sys/rotate/root/init',
+          'key shares also protect the root key: rotate it with their holders through sys/rotate/root/init',
         );
       return await guardedByAll(inForce, { keeper, rootKey, random: randomBytes });
     }),

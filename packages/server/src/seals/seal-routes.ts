@@ -67,10 +67,7 @@ function sealsAsked({ keeper }: NodeContext, asked: InitValues): readonly SealCh
   const { autoSeals } = keeper;
   if (autoSeals.length === 0) {
     if ((asked.recovery_shares ?? 0) > 0 || (asked.recovery_threshold ?? 0) > 0)
-      throw new LockstepError(
-        'invalid-input',
-        'recovery_shares are for nodes with a seal of their own; ask for secret_shares',
-      );
+      throw new LockstepError('invalid-input', 'recovery_shares require auto-unseal; use secret_shares');
     return [{ kind: 'shamir', shares: asked.secret_shares ?? 5, threshold: asked.secret_threshold ?? 3 }];
   }
   const shares = asked.recovery_shares ?? 0;

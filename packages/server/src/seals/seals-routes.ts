@@ -86,10 +86,7 @@ async function addShares(node: NodeContext, request: DoorRequest): Promise<Reply
   await changeConfiguration(node, () =>
     node.keeper.barrier.resealed(async (rootKey, inForce) => {
       if (sharesOf(inForce) !== undefined)
-        throw new LockstepError(
-          'failed-precondition',
-          'there are key shares already, whose holders have to agree to others: use rekey',
-        );
+        throw new LockstepError('failed-precondition', 'key shares already exist: use rekey to replace them');
       const by = { shares, threshold };
       const guard = splitRootKey({ rootKey, clusterId: inForce.clusterId, by, random: randomBytes });
       made = guard.shares;
@@ -137,6 +134,6 @@ async function remove(node: NodeContext, name: string): Promise<Reply> {
   }
   log.info('seal-removed', { seal: name });
   if (!keepsShares || name === shamirKind) return {};
-  const warning = `Whoever may use "${name}" still opens copies of the log from before, and the root key in them. Rekey to replace it.`;
+  const warning = `Anyone with access to "${name}" can still decrypt older copies of the log, and the root key in them. Rekey to replace it.`;
   return { warnings: [warning] };
 }

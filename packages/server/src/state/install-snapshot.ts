@@ -58,7 +58,7 @@ export async function buildDatabase(options: {
     try {
       const found = await copyRecords(reader, database, keys);
       if (found !== undefined && head.digest !== undefined && !found.equals(head.digest))
-        throw new LockstepError('damaged', 'the snapshot holds another state than its digest says');
+        throw new LockstepError('damaged', 'the snapshot does not match its digest');
       await writeHead(database, clusterId, { ...head, digest: found ?? head.digest });
       await readHead(database, clusterId);
     } finally {

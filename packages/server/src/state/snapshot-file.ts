@@ -253,7 +253,7 @@ export class SnapshotReader {
     if (trailer.readBigUInt64BE(1) !== BigInt(count)) throw bad('has another number of records than it says');
     const hash = this.#hash.update(trailer.subarray(0, 9)).digest();
     if (!timingSafeEqual(hash, trailer.subarray(9))) throw bad('was changed: its hash differs');
-    if (snapshotId(this.header.applied, hash) !== this.#id) throw bad('is another one than its id says');
+    if (snapshotId(this.header.applied, hash) !== this.#id) throw bad('does not match its id');
   }
 }
 
@@ -278,7 +278,7 @@ function headerOf(body: Buffer): SnapshotHeader {
       digest,
     };
   } catch (cause) {
-    throw new LockstepError('invalid-input', 'the snapshot has a header that is no message', { cause });
+    throw new LockstepError('invalid-input', 'the snapshot has a malformed header', { cause });
   }
 }
 

@@ -601,7 +601,7 @@ describe('snapshots', () => {
       join(folders[1]!, 'state/snapshots', `${id}.part`),
     );
     expect(await install(to, { ...snapshot, id })).toBe(false);
-    expect(failures.at(-1)).toMatch(/another one than its id says/);
+    expect(failures.at(-1)).toMatch(/does not match its id/);
     expect(await install(to, { ...snapshot, index: LogIndex(9) })).toBe(false);
     const foreign = await open(folder(), { clusterId: 'c2', onSnapshotFailure });
     await bring(snapshot.id, from, foreign);

@@ -236,11 +236,11 @@ describe('a scan', () => {
   const at = (n: number): string => `s/root/kv/k${n}`;
 
   it.each<[string, (database: Level<string, Uint8Array>) => Promise<void>, RegExp]>([
-    ['a key that is gone', (database) => database.del(at(4)), /not, on the disk, what was written/],
+    ['a key that is gone', (database) => database.del(at(4)), /on disk differs from what was written/],
     [
       'a key too many',
       async (database) => database.put('s/root/kv/k', (await database.get(at(3))) ?? new Uint8Array(0)),
-      /not, on the disk, what was written/,
+      /on disk differs from what was written/,
     ],
     [
       'a changed version of an empty value',
@@ -248,12 +248,12 @@ describe('a scan', () => {
         const stored = Uint8Array.from((await database.get(at(3))) ?? []);
         await database.put(at(3), stored.with(-1, (stored.at(-1) ?? 0) ^ 1));
       },
-      /not, on the disk, what was written/,
+      /on disk differs from what was written/,
     ],
     [
       'a blanked value',
       async (database) => database.put(at(4), (await database.get(at(3))) ?? new Uint8Array(0)),
-      /not, on the disk, what was written/,
+      /on disk differs from what was written/,
     ],
     [
       'a flipped bit in a value',
@@ -334,7 +334,7 @@ describe('a snapshot', () => {
     const failures: string[] = [];
     const other = await open(folder(), { onSnapshotFailure: (error) => failures.push(String(error)) });
     expect(await bring(state, other, await snapshotOf(state))).toBe(false);
-    expect(failures.join()).toMatch(/holds another state than its digest says/);
+    expect(failures.join()).toMatch(/does not match its digest/);
     expect(other.appliedIndex).toBe(0);
   });
 
@@ -342,7 +342,7 @@ describe('a snapshot', () => {
     [
       'a record is gone',
       (database: Level<string, Uint8Array>) => database.del('s/root/kv/k4'),
-      /not, on the disk, what/,
+      /on disk differs from what/,
     ],
     [
       'a value is changed',

@@ -127,7 +127,7 @@ export class StateIntegrity {
       const found = await scanState({ database, view, keys, pace });
       if (found === undefined || changes === undefined || hash !== this.#hash) return false;
       if (kept !== undefined && !found.equals(kept))
-        this.markDamaged(`at entry ${index} it is not, on the disk, what was written`);
+        this.markDamaged(`at entry ${index} the data on disk differs from what was written`);
       else if (!hash.isKnown) {
         hash.found(found, changes);
         this.#options.onKnown();

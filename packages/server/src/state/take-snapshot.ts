@@ -59,7 +59,7 @@ export async function takeSnapshot(from: {
         await records.close();
       }
       if (isScanned && header.digest !== undefined && !scan.digest.equals(header.digest))
-        throw new LockstepError('damaged', `at entry ${index} it is not, on the disk, what was written`);
+        throw new LockstepError('damaged', `at entry ${index} the data on disk differs from what was written`);
     });
     return { id, index };
   } finally {

@@ -24,7 +24,7 @@ export function readTraces(read: ConfigReader, raw: unknown, env: Environment): 
   if (given['endpoint'] === undefined && named('PROTOCOL') === 'grpc')
     read.refuse(
       'traces',
-      'go by HTTP alone: set OTEL_EXPORTER_OTLP_PROTOCOL=http/json and the port for it (4318), or OTEL_TRACES_EXPORTER=none',
+      'support only HTTP: set OTEL_EXPORTER_OTLP_PROTOCOL=http/json and the port for it (4318), or OTEL_TRACES_EXPORTER=none',
     );
   const caFile = given['ca_file'] ?? named('CERTIFICATE');
   const name = given['service_name'] ?? (env['OTEL_SERVICE_NAME'] || undefined);

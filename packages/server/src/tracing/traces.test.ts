@@ -260,7 +260,7 @@ describe('the configuration', () => {
     [{ endpoint: 'http://c', sample_ratio: 2 }, {}, /sample_ratio must be a number from 0 to 1/],
     [{ endpoint: 'http://c', headers: { 'a b': 'c' } }, {}, /traces.headers/],
     [{ endpoint: 'http://c', more: 1 }, {}, /unknown keys: more/],
-    [undefined, { OTEL_EXPORTER_OTLP_ENDPOINT, OTEL_EXPORTER_OTLP_PROTOCOL: 'grpc' }, /by HTTP alone/],
+    [undefined, { OTEL_EXPORTER_OTLP_ENDPOINT, OTEL_EXPORTER_OTLP_PROTOCOL: 'grpc' }, /support only HTTP/],
     [
       undefined,
       { OTEL_EXPORTER_OTLP_ENDPOINT, OTEL_TRACES_SAMPLER: 'jaeger_remote' },

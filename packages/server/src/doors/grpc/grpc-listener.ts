@@ -54,7 +54,7 @@ export async function openGrpcListener(
     });
   });
   const address = listener.address();
-  if (address === null || typeof address === 'string') throw new Error('the gRPC door has no port');
+  if (address === null || typeof address === 'string') throw new Error('the gRPC listener has no port');
   return {
     port: address.port,
     close: () => new Promise((resolve) => listener.close(() => resolve())),

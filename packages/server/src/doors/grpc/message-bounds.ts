@@ -97,7 +97,7 @@ class IncomingMessage {
       return;
     }
     if (this.#bytes === 0 && chunk[0] === 1) {
-      this.#refuse(new LockstepError('unsupported-operation', 'compressed messages are not taken'));
+      this.#refuse(new LockstepError('unsupported-operation', 'compressed messages are not supported'));
       return;
     }
     // A message that comes in one piece is soon gone; of a longer one, each piece keeps alive all that was read with it.

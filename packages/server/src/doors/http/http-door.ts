@@ -122,7 +122,7 @@ export async function openHttpDoor(options: HttpDoorOptions): Promise<HttpDoor> 
   acceptLists(server, uploads);
   await listen(server, options);
   const address = server.address();
-  if (address === null || typeof address === 'string') throw new Error('the HTTP door has no port');
+  if (address === null || typeof address === 'string') throw new Error('the HTTP listener has no port');
   return {
     port: address.port,
     close: async () => {

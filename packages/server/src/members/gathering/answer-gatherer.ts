@@ -29,7 +29,7 @@ export async function answerGatherer(call: Call, parts: AnswerParts, letter: str
   if (gathering === undefined)
     throw new LockstepError(
       'failed-precondition',
-      'this node has no secret to gather by ("gather" in its configuration)',
+      'this node has no shared secret for automatic joining ("gather" in its configuration)',
     );
   const question = counted(call, parts.failedJoins, () => openQuestion(gathering.keys, letter));
   requireNewAddress(parts, question);

@@ -68,7 +68,7 @@ function requireFresh(dataDirectory: string): void {
   if (others.length > 0)
     throw new LockstepError(
       'failed-precondition',
-      `data directory ${dataDirectory} has ${others.slice(0, 3).join(', ')}, but not who its node is: put back its identity folder, or empty it`,
+      `data directory ${dataDirectory} has ${others.slice(0, 3).join(', ')}, but no node identity: put back its identity folder, or empty it`,
     );
 }
 

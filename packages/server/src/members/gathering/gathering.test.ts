@@ -33,7 +33,7 @@ test('an answer is no question, and belongs to one question', () => {
   expect(openAnswer(keys, nonce, letter)).toEqual(answer);
   expect(openAnswer(keys, randomBytes(16).toString('hex'), letter)).toBeUndefined();
   expect(openAnswer(others, nonce, letter)).toBeUndefined();
-  expect(() => openQuestion(keys, letter)).toThrow(/not sealed by the secret/);
+  expect(() => openQuestion(keys, letter)).toThrow(/not encrypted with this cluster's shared secret/);
 });
 
 test('both sides derive the same invitation and root token, and no two clusters have one', () => {

@@ -61,7 +61,7 @@ export function openQuestion(keys: GatheringKeys, letter: string): Question {
     typeof node === 'number' &&
     Number.isSafeInteger(node) &&
     typeof address === 'string';
-  if (!isWhole) throw new LockstepError('denied', 'the question was not sealed by the secret of this cluster’s nodes');
+  if (!isWhole) throw new LockstepError('denied', "the request was not encrypted with this cluster's shared secret");
   return { nonce, node, address };
 }
 

@@ -183,7 +183,7 @@ test('a recovered node has nobody to fetch a state from: it refuses to start wit
   const ended = new Promise<number | null>((resolve) => survivor().process.onUnexpectedExit(resolve));
   survivor().process.start();
   expect(await Promise.race([ended, until(() => unsealed(survivor()))])).toBe(exitDamaged);
-  expect(readFileSync(survivor().logFile, 'utf8')).toContain('is not whole: its state is gone');
+  expect(readFileSync(survivor().logFile, 'utf8')).toContain('is incomplete: its state is gone');
   expect(existsSync(state)).toBe(false);
   renameSync(`${state}.away`, state);
   survivor().process.start();

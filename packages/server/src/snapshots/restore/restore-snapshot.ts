@@ -166,7 +166,10 @@ export class Restorer {
     const membership = (): ReturnType<ConsensusNode['status']>['membership'] => consensus.status().membership;
     const { id: self } = consensus.status();
     if (!(await spreadToQuorum({ id, self, membership, pull, setTimer, signal: deadline })))
-      throw new LockstepError('unavailable', 'no quorum came to hold the file; nothing was changed, try again');
+      throw new LockstepError(
+        'unavailable',
+        'the file did not reach a quorum of nodes; nothing was changed, try again',
+      );
   }
 
   async #order(of: {

@@ -251,7 +251,7 @@ function savedOf(body: Buffer): SavedSnapshot {
     return savedSnapshotWire.decode(Buffer.from(body));
   } catch (cause) {
     if (!(cause instanceof WireError)) throw cause;
-    throw new LockstepError('invalid-input', 'the file has a head that is no message', { cause });
+    throw new LockstepError('invalid-input', 'the file has a malformed header', { cause });
   }
 }
 
