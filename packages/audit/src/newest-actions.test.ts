@@ -78,6 +78,8 @@ test('refuses a page that none has named', async () => {
   await trail.record('request', members('1', 'kv/a'));
   await trail.close();
   const signal = AbortSignal.timeout(60_000);
-  await expect(newestActions(file, { limit: 1, signal, after: '../x' })).rejects.toThrow(/after must be the value of next/);
+  await expect(newestActions(file, { limit: 1, signal, after: '../x' })).rejects.toThrow(
+    /after must be the value of next/,
+  );
   await expect(newestActions(file, { limit: 1, signal, after: 'r2.1.5' })).rejects.toThrow(/whose file is gone/);
 });
