@@ -1,11 +1,13 @@
 import { type Call, type Decision, type Route, routesOf, unchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { mapField, textField } from '@lockstep/contract/fields';
+import { listPageFields } from '@lockstep/contract/list-page';
 import { requireMetadata } from './checked-values.ts';
 import { drawUuid } from './draw-uuid.ts';
 import type { Alias, IdentityFact } from './facts.ts';
 import { aliasKey, aliasPrefix, knownAsKey } from './keys.ts';
-import { listedMax, nameLengthMax } from './limits.ts';
+import { nameLengthMax } from './limits.ts';
+import { listRecords } from './list-records.ts';
 import { aliasKnownAs, readAlias, readEntity, readGroup } from './read-identity.ts';
 import { aliasReply } from './replies.ts';
 
@@ -139,12 +141,9 @@ function routesFor(at: string, isOfGroup: boolean): readonly Route<IdentityFact>
       operation: 'list',
       path: `${at}/id`,
       summary: 'List aliases',
-      fields: {},
-      handle: async (call) => {
-        const keys = await call.state.keys({ prefix: aliasPrefix, limit: listedMax });
-        const aliases = keys
-          .map((key) => found(call, key.slice(aliasPrefix.length)))
-          .filter((one) => one !== undefined);
+      fields: listPageFields,
+      handle: async (call, page) => {
+        const aliases = await listRecords(call, aliasPrefix, page, (id) => found(call, id));
         const info = Object.fromEntries(aliases.map((one) => [one.id, aliasReply(call, one)]));
         return { reply: { data: { keys: aliases.map((one) => one.id), key_info: info } } };
       },

@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { type TriedEngine, tryEngine } from '@lockstep/contract/try-engine';
 import { describe, expect, it } from 'vitest';
 import { identity } from './engine.ts';
+import { listedMax } from './limits.ts';
 
 describe('a group in the path', () => {
   it('is the one that is changed, whatever id the body names', async () => {
@@ -55,5 +56,20 @@ describe('merging entities', () => {
     const people = new People();
     const [ann, gone] = [await people.add('ann', 'a'), await people.add('gone', 'b', { disabled: true })];
     await expect(people.merge(ann, gone)).rejects.toThrow('entity "gone" is disabled: enable it first, or delete it');
+  });
+});
+
+describe('lists', () => {
+  it.each(['entity', 'group'])('of each %s come in pages', async (kind) => {
+    const tried = tryEngine(identity, { random: randomBytes, mountPath: 'identity/' });
+    for (const name of ['ann', 'Bob', 'cy', 'di']) await tried.request('write', kind, { name });
+    const { data } = await tried.request('list', `${kind}/name`, { after: 'Bob', limit: 1 });
+    expect(data).toEqual({ keys: ['cy'] });
+  });
+
+  it('are refused, not cut, beyond their bound', async () => {
+    const tried = tryEngine(identity, { random: randomBytes, mountPath: 'identity/' });
+    for (let n = 0; n <= listedMax; n++) await tried.request('write', 'entity', { name: `e${n}` });
+    await expect(tried.request('list', 'entity/id')).rejects.toThrow('in pages');
   });
 });

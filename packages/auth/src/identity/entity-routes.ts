@@ -1,11 +1,13 @@
 import { type Call, type Decision, type Route, routesOf, unchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, listField, mapField, textField } from '@lockstep/contract/fields';
+import { listPageFields } from '@lockstep/contract/list-page';
 import { requireMetadata, requirePolicies } from './checked-values.ts';
 import { drawUuid } from './draw-uuid.ts';
 import type { Entity, IdentityFact } from './facts.ts';
 import { entityKey, entityNameKey, entityPrefix } from './keys.ts';
-import { listedMax, nameLengthMax } from './limits.ts';
+import { nameLengthMax } from './limits.ts';
+import { listRecords } from './list-records.ts';
 import { mergeEntities, mergeFields } from './merge-entities.ts';
 import { entityNamed, readEntity } from './read-identity.ts';
 import { entityHead, entityReply } from './replies.ts';
@@ -72,12 +74,13 @@ const listing: readonly Route<IdentityFact>[] = (['id', 'name'] as const).map((b
     operation: 'list',
     path: `entity/${by}`,
     summary: `List entities by ${by}`,
-    fields: {},
-    handle: async (call) => {
-      const keys = await call.state.keys({ prefix: entityPrefix, limit: listedMax });
-      const found = keys.map((key) => readEntity(call.state, key.slice(entityPrefix.length)));
-      const entities = found.filter((entity) => entity !== undefined);
-      if (by === 'name') return { reply: { data: { keys: entities.map((entity) => entity.name).sort() } } };
+    fields: listPageFields,
+    handle: async (call, page) => {
+      const entities =
+        by === 'id'
+          ? await listRecords(call, entityPrefix, page, (id) => readEntity(call.state, id))
+          : await listRecords(call, entityNameKey(''), page, (name) => entityNamed(call.state, name));
+      if (by === 'name') return { reply: { data: { keys: entities.map((entity) => entity.name) } } };
       const info = entities.map((entity) => [entity.id, entityHead(call, entity)] as const);
       return { reply: { data: { keys: entities.map((entity) => entity.id), key_info: Object.fromEntries(info) } } };
     },

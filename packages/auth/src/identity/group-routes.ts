@@ -1,12 +1,14 @@
 import { type Call, type Decision, type Route, routesOf, unchanged } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { listField, mapField, textField } from '@lockstep/contract/fields';
+import { listPageFields } from '@lockstep/contract/list-page';
 import type { JsonObject } from '@lockstep/contract/json';
 import { requireMetadata, requirePolicies } from './checked-values.ts';
 import { drawUuid } from './draw-uuid.ts';
 import type { Group, IdentityFact } from './facts.ts';
 import { groupKey, groupNameKey, groupPrefix } from './keys.ts';
-import { groupsOfMemberMax, listedMax, membersAtOnceMax, nameLengthMax } from './limits.ts';
+import { groupsOfMemberMax, membersAtOnceMax, nameLengthMax } from './limits.ts';
+import { listRecords } from './list-records.ts';
 import { directGroups, groupNamed, readEntity, readGroup } from './read-identity.ts';
 import { groupHead, groupReply, membersOf } from './replies.ts';
 
@@ -127,13 +129,13 @@ const listing: readonly Route<IdentityFact>[] = (['id', 'name'] as const).map((b
     operation: 'list',
     path: `group/${by}`,
     summary: `List groups by ${by}`,
-    fields: {},
-    handle: async (call) => {
-      const keys = await call.state.keys({ prefix: groupPrefix, limit: listedMax });
-      const groups = keys
-        .map((key) => readGroup(call.state, key.slice(groupPrefix.length)))
-        .filter((group) => group !== undefined);
-      if (by === 'name') return { reply: { data: { keys: groups.map((group) => group.name).sort() } } };
+    fields: listPageFields,
+    handle: async (call, page) => {
+      const groups =
+        by === 'id'
+          ? await listRecords(call, groupPrefix, page, (id) => readGroup(call.state, id))
+          : await listRecords(call, groupNameKey(''), page, (name) => groupNamed(call.state, name));
+      if (by === 'name') return { reply: { data: { keys: groups.map((group) => group.name) } } };
       const heads: { [id: string]: JsonObject } = {};
       for (const group of groups) {
         if (call.signal.aborted)

@@ -1,0 +1,24 @@
+import type { Call } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import { listPage, type PageRequest } from '@lockstep/contract/list-page';
+import { listedMax } from './limits.ts';
+
+/** One page of the records below `prefix`. Keys for which `read` returns undefined don't count towards the limit. */
+export async function listRecords<T>(
+  call: Call,
+  prefix: string,
+  { after, limit }: PageRequest,
+  read: (name: string) => T | undefined,
+): Promise<readonly T[]> {
+  const records: T[] = [];
+  // Keys hold names in lower case.
+  let last = after.toLowerCase();
+  for (;;) {
+    const names = await listPage(call.state, prefix, { after: last, limit }, listedMax);
+    records.push(...names.map(read).filter((record) => record !== undefined));
+    if (limit === 0) return records;
+    if (records.length >= limit || names.length < limit) return records.slice(0, limit);
+    if (call.signal.aborted) throw new LockstepError('deadline-exceeded', 'the list did not finish in time');
+    last = names.at(-1) ?? last;
+  }
+}
