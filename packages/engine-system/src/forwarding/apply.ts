@@ -1,14 +1,19 @@
+import type { JsonObject } from '@lockstep/contract/json';
 import type { WritableState } from '@lockstep/contract/state';
 import { type ForwardedMount, type ForwardingFact, oldVault } from './facts.ts';
-import { forwardedKey, holdEndsKey, oldVaultKey, readForwarded, storedMounts } from './records.ts';
+import { appendToJournal, endJournal, startJournal } from './journal.ts';
+import { forwardedKey, holdEndsKey, isForwarded, oldVaultKey, readForwarded, storedMounts } from './records.ts';
 
-export function apply(state: WritableState, fact: ForwardingFact): undefined {
+export function apply(state: WritableState, fact: ForwardingFact): JsonObject | undefined {
   switch (fact.type) {
     case 'oldVaultNamed':
       state.put(oldVaultKey, oldVault.encode(fact));
       return undefined;
     case 'oldVaultForgotten':
-      for (const { path } of readForwarded(state)) state.wake(holdEndsKey(path), undefined);
+      for (const { path } of readForwarded(state)) {
+        state.wake(holdEndsKey(path), undefined);
+        endJournal(state, path);
+      }
       state.delete(oldVaultKey);
       state.delete(forwardedKey);
       return undefined;
@@ -17,7 +22,15 @@ export function apply(state: WritableState, fact: ForwardingFact): undefined {
       return putMounts(state, [...others(state, fact.path), mountOf(fact)]);
     case 'mountMoved':
       state.wake(holdEndsKey(fact.path), undefined);
+      endJournal(state, fact.path);
       return putMounts(state, others(state, fact.path));
+    case 'journalStarted':
+      return startJournal(state, fact.mount, fact.id);
+    case 'writeNoted':
+      appendToJournal(state, fact.mount, fact.path);
+      return { forwarded: isForwarded(state, fact.mount) };
+    case 'journalEnded':
+      return endJournal(state, fact.mount);
     default:
       return fact satisfies never;
   }

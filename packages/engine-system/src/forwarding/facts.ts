@@ -27,7 +27,11 @@ export type ForwardingFact =
   | { readonly type: 'oldVaultForgotten' }
   | ({ readonly type: 'mountForwarded' } & ForwardedMount)
   /** It is answered here from then on. */
-  | { readonly type: 'mountMoved'; readonly path: string };
+  | { readonly type: 'mountMoved'; readonly path: string }
+  | { readonly type: 'journalStarted'; readonly mount: string; readonly id: string }
+  /** The old Vault has answered a write to `path`, which is relative to the mount. */
+  | { readonly type: 'writeNoted'; readonly mount: string; readonly path: string }
+  | { readonly type: 'journalEnded'; readonly mount: string };
 
 export const oldVault: MessageCodec<OldVault> = message({
   address: text(1),
@@ -48,4 +52,7 @@ export const forwardingFacts: Codec<ForwardingFact> = facts({
   oldVaultForgotten: [2, message({})],
   mountForwarded: [3, forwardedMount],
   mountMoved: [4, message({ path: text(1) })],
+  journalStarted: [5, message({ mount: text(1), id: text(2) })],
+  writeNoted: [6, message({ mount: text(1), path: text(2) })],
+  journalEnded: [7, message({ mount: text(1) })],
 });

@@ -1,5 +1,5 @@
 import { memoise, type ReadableState } from '@lockstep/contract/state';
-import { type MessageCodec, message, repeatedEmbed } from '@lockstep/contract/wire';
+import { type MessageCodec, message, repeatedEmbed, text, uint } from '@lockstep/contract/wire';
 import { type ForwardedMount, forwardedMount, type OldVault, oldVault } from './facts.ts';
 
 /** Both are looked at with every request, and parsed once for each change. */
@@ -23,6 +23,15 @@ export const storedMounts: MessageCodec<{ readonly mounts: readonly ForwardedMou
   mounts: repeatedEmbed(1, forwardedMount),
 });
 
+/** See journal.ts. */
+export interface Journal {
+  readonly id: string;
+  /** Writes that were noted since it started. */
+  readonly count: number;
+}
+
+export const storedJournal: MessageCodec<Journal> = message({ id: text(1), count: uint(2) });
+
 const none: readonly never[] = [];
 const parseVault = memoise((bytes) => oldVault.decode(bytes));
 const parseMounts = memoise((bytes) => storedMounts.decode(bytes).mounts);
@@ -36,4 +45,9 @@ export function readOldVault(state: Readable): OldVault | undefined {
 export function readForwarded(state: Readable): readonly ForwardedMount[] {
   const stored = state.get(forwardedKey);
   return stored === undefined ? none : parseMounts(stored);
+}
+
+/** `mount` ends with a slash. */
+export function isForwarded(state: Readable, mount: string): boolean {
+  return readForwarded(state).some(({ path }) => path === mount);
 }

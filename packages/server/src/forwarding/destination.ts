@@ -17,10 +17,8 @@ export interface Destination {
   readonly token: Secret | undefined;
 }
 
-/** Asked for by whoever fills a mount that is still forwarded, as Vault's clients ask a standby to answer itself. */
-const staysHeader = 'x-vault-no-request-forwarding';
 const mountQuestion = 'sys/internal/ui/mounts/';
-const leasePaths = /^sys\/(?:leases\/)?(?:renew|revoke|lookup)(?:\/(.+))?$/;
+export const leasePaths: RegExp = /^sys\/(?:leases\/)?(?:renew|revoke|lookup)(?:\/(.+))?$/;
 const wrappingPaths = /^sys\/wrapping\/(?:unwrap|lookup|rewrap)$/;
 /** What a token may do with itself is known only where it was issued. */
 const ownPaths = /^(?:auth\/token|cubbyhole|sys\/wrapping)\//;
@@ -29,7 +27,7 @@ const ownPaths = /^(?:auth\/token|cubbyhole|sys\/wrapping)\//;
 export function destinationOf(host: Host, request: DoorRequest, now: TimeMs): Destination | undefined {
   const state = host.state(host.mounts.forwarding);
   const vault = readOldVault(state);
-  if (vault === undefined || request.headerValues?.(staysHeader).includes('true') === true) return undefined;
+  if (vault === undefined) return undefined;
   const { path, token } = request;
   const isOurs = token !== undefined && tokenPresented(host, token, now) !== undefined;
   const to = (mount: ForwardedMount | undefined): Destination =>
@@ -39,19 +37,19 @@ export function destinationOf(host: Host, request: DoorRequest, now: TimeMs): De
   const asked = path.startsWith(mountQuestion) ? path.slice(mountQuestion.length) : path;
   const mount = mountAt(readForwarded(state), asked);
   if (mount !== undefined) return to(mount);
-  if (token === undefined) return undefined;
   const inner = request.data['token'];
   if (wrappingPaths.test(path) && typeof inner === 'string' && inner !== '') {
     const wrapping = Secret.fromText(inner);
     const isHere = tokenPresented(host, wrapping, now) !== undefined;
-    return isHere ? undefined : { vault, mount: undefined, as: 'caller', token: wrapping };
+    return isHere ? undefined : { vault, mount: undefined, as: 'caller', token: isOurs ? wrapping : token };
   }
+  if (token === undefined) return undefined;
   if (!isOurs && ownPaths.test(path)) return to(undefined);
   return isLeaseElsewhere(host, request) ? to(undefined) : undefined;
 }
 
 /** The longest that the path lies in. */
-export function mountAt(mounts: readonly ForwardedMount[], path: string): ForwardedMount | undefined {
+function mountAt(mounts: readonly ForwardedMount[], path: string): ForwardedMount | undefined {
   let found: ForwardedMount | undefined;
   for (const mount of mounts)
     if (`${path}/`.startsWith(mount.path) && mount.path.length > (found?.path.length ?? 0)) found = mount;

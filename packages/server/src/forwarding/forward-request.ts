@@ -5,18 +5,21 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { TimeMs } from '@lockstep/contract/ids';
 import type { Secret } from '@lockstep/contract/secret';
 import type { OutsideRequest } from '@lockstep/contract/outside-request';
-import { readForwarded, readOldVault } from '@lockstep/engine-system/forwarding/records';
+import { readOldVault } from '@lockstep/engine-system/forwarding/records';
 import { outsideCallsRefused } from '../apply/outside-calls.ts';
 import type { DoorReply, DoorRequest } from '../doors/door.ts';
 import type { AuditedRequestLines } from '../request/audited-requests.ts';
-import { askerOf } from '../request/gate.ts';
 import type { Host } from '../request/host.ts';
 import { resolveMount } from '../request/resolve-mount.ts';
-import { requireAllowed } from '../request/require-allowed.ts';
 import { askVault, forwardedHeader } from './ask-vault.ts';
-import { type Destination, destinationOf, mountAt } from './destination.ts';
+import { type Destination, destinationOf } from './destination.ts';
+import { noteWrite } from './journal.ts';
 import type { Asking } from './line.ts';
-import { heldAskEveryMs, heldWritesWaitMs, moveSettlesMs } from './limits.ts';
+import { heldAskEveryMs, heldWritesWaitMs } from './limits.ts';
+import { authorise, isLogin, requireOperator } from './rights.ts';
+
+/** The importer sends it to fill the local copy of a mount that is still forwarded. */
+const staysHeader = 'x-vault-no-request-forwarding';
 
 /**
  * Answers what is still at the old Vault, as that answers it: audited before and after, within its own bounds. Undefined where the request
@@ -33,7 +36,13 @@ export async function forwardRequest(
 ): Promise<DoorReply | undefined> {
   if (readOldVault(host.state(host.mounts.forwarding)) === undefined) return undefined;
   let to = destinationOf(host, request, now);
-  if (to?.mount?.isHeld === true && isWrite(request)) to = await whenMoved(host, request, { deadline, held: to });
+  if (to?.mount !== undefined && request.headerValues?.(staysHeader).includes('true') === true) {
+    await host.forwarding.recognise(host, request, now);
+    requireOperator(host, request, now);
+    return undefined;
+  }
+  if (to?.mount?.isHeld === true && changesMount(request, to))
+    to = await whenMoved(host, request, { deadline, held: to });
   if (to === undefined) {
     // Who logs in may still send a token of before: a dead Vault must not keep him out.
     if (!isPublic(host, request)) await host.forwarding.recognise(host, request, now);
@@ -41,9 +50,10 @@ export async function forwardRequest(
   }
   requireForwardable(request);
   if (!host.mayCallOutside()) throw outsideCallsRefused();
-  const { caller, token } = to.as === 'cluster' ? withRights(host, request, { to, now }) : { ...to, caller: oldCaller };
+  const { asker, token } = to.as === 'cluster' ? authorise(host, request, { to, now }) : { ...to, asker: undefined };
+  const caller = asker?.token ?? oldCaller;
   await audited.request({ caller, mount: { engine: { kind: 'old-vault' }, view: { path: to.mount?.path ?? '' } } });
-  const begunMs = performance.now();
+  if (token !== undefined) await host.recordFacts(host.tokenUse(asker?.token), deadline);
   const { vault } = to;
   const reply = await host.forwarding.underWay.run(askingOf(host, request, to), async () => {
     try {
@@ -53,11 +63,17 @@ export async function forwardRequest(
     }
   });
   if (to.as === 'caller' && token !== undefined && isProof(request, reply)) host.forwarding.tokens.greet(token);
-  if (isWrite(request)) {
-    // Here at once, and on the other nodes within seconds.
-    if (request.path.startsWith('auth/token/revoke')) host.forwarding.tokens.forget();
-    if (performance.now() - begunMs > moveSettlesMs) await requireUnmoved(host, to, deadline);
-  }
+  const status = reply.http?.status ?? 0;
+  // A client that follows a redirect takes its token along, and its write bypasses the journal.
+  if (status >= 300 && status < 400)
+    throw new LockstepError(
+      'unavailable',
+      'the old Vault answers with a redirect: name its active node in sys/forwarding',
+    );
+  // Here at once, and on the other nodes within seconds.
+  if (status < 300 && request.path.startsWith('auth/token/revoke')) host.forwarding.tokens.forget();
+  if (to.mount !== undefined && changesMount(request, to) && (status < 300 || status >= 500))
+    await noteWrite(host, to.mount.path, request.path.slice(to.mount.path.length));
   await audited.response(reply);
   return { kind: 'reply', reply, requestId: request.requestId };
 }
@@ -69,7 +85,7 @@ function askingOf(host: Host, { token, remoteAddress, signal }: DoorRequest, { a
 
 /** What any Vault tells everybody: logins, certificates of authorities and lists of those that are revoked, keys of SSH. */
 const publicPaths =
-  /^auth\/|\/(?:acme|ca|ca_chain|cert|crl|est|issuers?|ocsp|public_key|unified-crl|unified-ocsp|verify)(?:\/|$)/;
+  /^(?:auth|sys\/wrapping)\/|\/(?:acme|ca|ca_chain|cert|crl|est|issuers?|ocsp|public_key|unified-crl|unified-ocsp|verify)(?:\/|$)/;
 
 /** Whether the answer shows that the token lives there. */
 function isProof({ path }: DoorRequest, { http }: Reply): boolean {
@@ -100,6 +116,11 @@ function isWrite({ operation }: DoorRequest): boolean {
   return !isReading(operation);
 }
 
+/** A login changes nothing that a switch copies. */
+function changesMount(request: DoorRequest, to: Destination): boolean {
+  return isWrite(request) && !isLogin(request, to);
+}
+
 /** A write to a mount that is on its way waits until it has arrived, and is decided then. */
 async function whenMoved(
   host: Host,
@@ -117,44 +138,11 @@ async function whenMoved(
   });
 }
 
-/** Below a login method. */
-const loginPaths = /^(?:login(?:\/.*)?|oidc\/(?:auth_url|callback|poll))$/;
-
-interface Shown {
-  readonly caller: { readonly accessor: string; readonly displayName: string; readonly policies: readonly string[] };
-  /** What the old Vault sees. */
-  readonly token: Secret | undefined;
-}
-
-/** Whoever logged in here may do there what his policies here say. What is new can't be told from what is there: `update` is needed for both. */
-function withRights(
-  host: Host,
-  request: DoorRequest,
-  { to, now }: { readonly to: Destination; readonly now: TimeMs },
-): Shown {
-  const asker = askerOf(host, request, now);
-  if (asker === undefined) throw new LockstepError('denied', 'permission denied');
-  const { mount, vault } = to;
-  // Who logs in once more may still send his token of before. Anybody may log in, so none is shown there.
-  if (mount?.path.startsWith('auth/') === true && loginPaths.test(request.path.slice(mount.path.length)))
-    return { caller: asker.token, token: undefined };
-  const isQuestion = mount !== undefined && !`${request.path}/`.startsWith(mount.path);
-  if (isQuestion && !asker.acl.grantsBelow(mount.path)) throw new LockstepError('denied', 'permission denied');
-  const anyOf = [request.operation === 'write' ? 'update' : request.operation] as const;
-  if (!isQuestion) requireAllowed(host, request, { acl: asker.acl, now, anyOf, needsSudo: false });
-  if (vault.token === '')
-    throw new LockstepError(
-      'failed-precondition',
-      'this is still at the old Vault, which does not know who logged in here: name a token for it in sys/forwarding',
-    );
-  return { caller: asker.token, token: to.token };
-}
-
 /** As the client sent it, but for what only this cluster understands. */
 function outsideRequest(request: DoorRequest, token: Secret | undefined): OutsideRequest {
   const { operation, data, rawBody, wrapTtl } = request;
   const hasBody = operation === 'write' || operation === 'patch';
-  const type = request.headerValues?.('content-type')[0] ?? 'application/json';
+  const type = rawBody === undefined ? 'application/json' : 'application/ocsp-request';
   // Vault would take `?scan=true` for a read, which other capabilities are for; it refuses the verb.
   const method = { read: 'GET', list: 'GET', scan: 'SCAN', write: 'PUT', patch: 'PATCH', delete: 'DELETE' } as const;
   return {
@@ -182,6 +170,9 @@ function targetOf({ operation, path, data }: DoorRequest): string {
 /** What protocols over HTTP need besides the body. */
 const passedHeaders = ['retry-after', 'location', 'link', 'replay-nonce', 'www-authenticate'];
 
+/** The console has the same origin: a browser must run nothing that the old Vault sends. */
+const inertHeaders = { 'content-security-policy': "sandbox; default-src 'none'", 'x-content-type-options': 'nosniff' };
+
 async function replyOf(answer: Response): Promise<Reply> {
   const headers = passedHeaders.flatMap((name) => {
     const value = answer.headers.get(name);
@@ -192,7 +183,7 @@ async function replyOf(answer: Response): Promise<Reply> {
       contentType: answer.headers.get('content-type') ?? 'application/json',
       body: new Uint8Array(await answer.arrayBuffer()),
     },
-    http: { status: answer.status, headers: Object.fromEntries(headers) },
+    http: { status: answer.status, headers: { ...Object.fromEntries(headers), ...inertHeaders } },
   };
 }
 
@@ -203,16 +194,4 @@ function unknownUnlessUnsent(fault: unknown): unknown {
     'outcome-unknown',
     `${fault.message}: whether it was done is unknown; read before writing again`,
   );
-}
-
-/** Its mount may have been copied before the old Vault wrote this. */
-async function requireUnmoved(host: Host, { mount }: Destination, deadline: number): Promise<void> {
-  if (mount === undefined) return;
-  await host.confirmRead(deadline);
-  const now = mountAt(readForwarded(host.state(host.mounts.forwarding)), mount.path.slice(0, -1));
-  if (now === undefined || now.isHeld)
-    throw new LockstepError(
-      'outcome-unknown',
-      'the mount began to move while this was written to the old Vault: read before writing again',
-    );
 }

@@ -14,6 +14,7 @@ import { booleanField, durationField, textField } from '@lockstep/contract/field
 import type { JsonObject } from '@lockstep/contract/json';
 import type { ReadableState } from '@lockstep/contract/state';
 import { type ForwardingFact, forwardingFacts, type OldVault } from '@lockstep/engine-system/forwarding/facts';
+import { journalKey } from '@lockstep/engine-system/forwarding/journal';
 import {
   forwardedKey,
   heldPathOf,
@@ -24,6 +25,7 @@ import {
 import { outsideCallsRefused } from '../apply/outside-calls.ts';
 import type { Host } from '../request/host.ts';
 import { askVault } from './ask-vault.ts';
+import { journalRoutes, readAfter } from './journal.ts';
 import {
   forwardedMountsMax,
   forwardTimeoutSeconds,
@@ -42,7 +44,7 @@ export function forwardingRoutes(host: Pick<Host, 'mayCallOutside'>): Engine {
     kind: 'forwarding',
     description: 'what is still at the old Vault',
     facts: forwardingFacts,
-    routes: [...vaultRoutes(host), ...mountRoutes()],
+    routes: [...vaultRoutes(host), ...mountRoutes(), ...journalRoutes()],
     due: endHold,
     // It takes nothing back outside, also after a restore.
     isSelfContained: true,
@@ -85,7 +87,7 @@ function vaultRoutes(host: Pick<Host, 'mayCallOutside'>): readonly Route<Forward
         const vault = {
           address: addressOf(fields.address),
           ca: caOf(fields.ca_cert),
-          token: fields.token ?? readOldVault(call.state)?.token ?? '',
+          token: fields.token ?? storedToken(call.state, addressOf(fields.address)),
           timeoutSeconds: timeoutOf(fields.timeout),
           isTrusted: fields.honour_tokens,
         };
@@ -150,18 +152,32 @@ function mountRoutes(): readonly Route<ForwardingFact>[] {
         held_until: textField({
           description: 'As the answer to `hold` told: refused where writes have gone to the old Vault since',
         }),
+        cursor: textField({ description: 'Of its journal: refused if a write was forwarded after it' }),
       },
       handle: ({ state }, fields) => {
         const mount = mountPath(fields.path);
         if (fields.held_until !== undefined) requireHeld(state, mount, fields.held_until);
+        if (fields.cursor !== undefined && readAfter(state, mount, fields.cursor).paths.length > 0)
+          throw new LockstepError('failed-precondition', `${mount} was written after this cursor`);
         return {
           facts: [{ type: 'mountMoved', path: mount }],
-          expects: fields.held_until === undefined ? [] : [unchanged(state, forwardedKey)],
+          expects: [
+            unchanged(state, forwardedKey),
+            ...(fields.cursor === undefined ? [] : [unchanged(state, journalKey(mount))]),
+          ],
           reply: {},
         };
       },
     }),
   ];
+}
+
+/** The token can't be read back, so it must not follow the address to another server. */
+function storedToken(state: ReadableState, address: string): string {
+  const stored = readOldVault(state);
+  if (stored === undefined || stored.token === '') return '';
+  if (stored.address !== address) throw fieldError('token', 'must be given again when the address changes');
+  return stored.token;
 }
 
 function requireHeld(state: ReadableState, path: string, until: string): void {

@@ -24,8 +24,6 @@ export const holdSeconds = 60;
 export const holdSecondsMax = 600;
 export const heldWritesMax = 512;
 export const heldAskEveryMs = 50;
-/** What a write to the old Vault may take when its mount begins to move; whoever moves it waits as long. */
-export const moveSettlesMs = 1_000;
 /** Before an answer is given up, unless the operator says otherwise. */
 export const forwardTimeoutSeconds = 30;
 export const forwardTimeoutSecondsMax = 90;

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import type { Token } from '@lockstep/auth/token/lookup';
 import { plainToken } from '@lockstep/auth/token/facts';
 import { requireCidr } from '@lockstep/contract/cidr';
+import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import type { TimeMs } from '@lockstep/contract/ids';
 import type { Secret } from '@lockstep/contract/secret';
@@ -103,6 +104,9 @@ export class OldTokens {
       atMs = this.#nowMs();
       return await askVault(vault, 'auth/token/lookup-self', { headers }, signal);
     });
+    // Clients discard a token that is denied. A sealed or busy Vault has said nothing about it.
+    if (answer.status === 429 || answer.status > 500)
+      throw new LockstepError('unavailable', `the old Vault answers a token lookup with ${answer.status}`);
     const body: unknown = answer.status === 200 ? await answer.json().catch(() => undefined) : undefined;
     const about = isObject(body) && isObject(body['data']) ? body['data'] : undefined;
     const token = about === undefined ? undefined : tokenFrom(about, key, now);
@@ -133,7 +137,8 @@ function keyOf(presented: Secret): string {
  */
 function tokenFrom(about: { readonly [name: string]: unknown }, key: string, now: TimeMs): Token {
   const policies = [...textsOf(about['policies']), ...textsOf(about['identity_policies'])];
-  const ttlSeconds = Number(about['ttl'] ?? 0);
+  // In its last second a token has the TTL 0, as one that never expires has.
+  const ttlSeconds = Math.max(Math.floor(Number(about['ttl'])) || 0, textIn(about, 'expire_time') === '' ? 0 : 1);
   return {
     ...plainToken,
     id: `batch/old/${key}`,
@@ -143,7 +148,7 @@ function tokenFrom(about: { readonly [name: string]: unknown }, key: string, now
     boundCidrs: textsOf(about['bound_cidrs']).map((cidr) => requireCidr('bound_cidrs', cidr)),
     meta: [],
     createdMs: now,
-    expiresMs: now + (ttlSeconds > 0 ? ttlSeconds * 1000 : endlessMs),
+    expiresMs: now + (ttlSeconds > 0 ? Math.min(ttlSeconds * 1000, endlessMs) : endlessMs),
     ttlSeconds,
     explicitMaxTtlSeconds: 0,
     periodSeconds: 0,

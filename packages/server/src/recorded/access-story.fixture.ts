@@ -79,6 +79,11 @@ async function forwarded({ record }: Told): Promise<void> {
     { type: 'mountMoved', path: 'third/' },
     // Far from now: nothing of the story falls due by itself.
     { type: 'mountForwarded', path: 'fourth/', isHeld: true, heldUntilMs: 9_000_000_000_000 },
+    { type: 'journalStarted', mount: 'fourth/', id: 'first' },
+    { type: 'writeNoted', mount: 'fourth/', path: 'data/a' },
+    { type: 'journalEnded', mount: 'fourth/' },
+    { type: 'journalStarted', mount: 'fourth/', id: 'second' },
+    { type: 'writeNoted', mount: 'fourth/', path: 'data/b' },
   ];
   await record(
     rootMounts.forwarding,

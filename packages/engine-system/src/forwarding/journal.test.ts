@@ -1,0 +1,20 @@
+import type { WritableState } from '@lockstep/contract/state';
+import { expect, test } from 'vitest';
+import { appendToJournal, endJournal, journalSlots, startJournal, writtenAfter } from './journal.ts';
+
+test('a reader that falls behind the ring gets no partial list, and an ended journal leaves nothing', () => {
+  const values = new Map<string, Uint8Array>();
+  const state: WritableState = {
+    get: (key) => values.get(key),
+    put: (key, value) => void values.set(key, value),
+    delete: (key) => void values.delete(key),
+    wake: () => expect.unreachable(),
+  };
+  startJournal(state, 'secret/', 'id');
+  const paths = Array.from({ length: journalSlots + 1 }, (_, at) => `data/${at}`);
+  for (const path of paths) appendToJournal(state, 'secret/', path);
+  expect(writtenAfter(state, 'secret/', 0)).toBeUndefined();
+  expect(writtenAfter(state, 'secret/', 1)).toEqual(paths.slice(1));
+  endJournal(state, 'secret/');
+  expect(values.size).toBe(0);
+});
