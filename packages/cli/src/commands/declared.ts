@@ -4,6 +4,7 @@ import { exported } from '../declared/export.ts';
 import { carryOut, plan, type Step } from '../declared/plan.ts';
 import { readDeclared } from '../declared/read-file.ts';
 import { fileSchema } from '../declared/schema.ts';
+import { isSensitive } from '../declared/sensitive.ts';
 import { json, spelled } from '../output.ts';
 
 interface FileOptions {
@@ -81,6 +82,7 @@ function show({ terminal, format }: Session, steps: readonly Step[]): void {
     change: kind,
     fields: differences.map(({ field, now, wanted }) => {
       if (declared?.kind === 'secret' || declared?.hidden.has(field) === true) return { field };
+      if (isSensitive(field, wanted) || isSensitive(field, now)) return { field };
       return { field, now: now ?? null, wanted };
     }),
   }));

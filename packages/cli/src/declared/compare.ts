@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { Json, JsonObject } from '@lockstep/client/client';
 import { spelled } from '../output.ts';
 import { parseDuration } from './duration.ts';
@@ -14,6 +15,14 @@ export function differences(now: JsonObject, wanted: JsonObject): readonly Diffe
   return Object.entries(wanted).flatMap(([field, value]) => {
     if (value === undefined || isSame(now[field], value)) return [];
     return [{ field, now: now[field], wanted: value }];
+  });
+}
+
+/** The same for the values of a secret, where `60` is not `1m`. */
+export function exactDifferences(now: JsonObject, wanted: JsonObject): readonly Difference[] {
+  return Object.entries(wanted).flatMap(([field, value = null]) => {
+    const isEqual = isDrawn(value) ? isSame(now[field], value) : isDeepStrictEqual(now[field], value);
+    return isEqual ? [] : [{ field, now: now[field], wanted: value }];
   });
 }
 

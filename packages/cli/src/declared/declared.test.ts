@@ -129,7 +129,7 @@ test.each([
   ['policies:\n  a: {}', 'cluster.yaml:2: policy a must be text'],
   ['secrets:\n  a: { b: { env: GONE } }', 'cluster.yaml:2: b wants the environment variable GONE, which is not set'],
   ['secrets:\n  a: { b: { generate: 1 } }', 'cluster.yaml:2: b must be a value, { env: NAME }'],
-  ['a: b: c', 'cluster.yaml: Nested mappings'],
+  ['a: b: c', 'cluster.yaml:1: invalid YAML at column 4'],
   ['', 'cluster.yaml must have sections'],
   ['pki:\n  a: {}', 'cluster.yaml:2: a must have a common_name'],
   ['pki:\n  a: { common_name: a, issuer: b }\n  b: { common_name: b, issuer: a }', 'cluster.yaml:2: a is under itself'],
@@ -140,4 +140,72 @@ test.each([
   const { code, err } = await lockstep('apply', text);
   expect(err).toContain(message);
   expect(code).not.toBe(0);
+});
+
+const bomb = Array.from({ length: 9 }, (_, n) => `    a${n + 1}: &a${n + 1} [${`*a${n},`.repeat(9)}]`).join('\n');
+
+test.each([
+  ['a syntax error', 'secrets:\n  apps/a: { b: "canary }', /cluster\.yaml:2: /],
+  ['text after a block indicator', 'secrets:\n  apps/a:\n    b: |canary', /cluster\.yaml:3: /],
+  ['a key twice', 'secrets:\n  apps/a: { b: canary, b: canary }', /cluster\.yaml:2: .*duplicate key/],
+  ['an unknown tag', 'secrets:\n  apps/a: { b: !canary x }', /cluster\.yaml:2: .*tag/],
+  ['an unknown alias', 'secrets:\n  apps/a: { b: *canary }', /cluster\.yaml:2: .*alias/],
+  ['a circular alias', 'secrets:\n  apps/a: &a { b: [*a] }', /cluster\.yaml:2: .*alias/],
+  ['an alias bomb', `secrets:\n  apps/a:\n    a0: &a0 x\n${bomb}`, /cluster\.yaml: .*aliases/],
+  ['a number that loses its zero', 'secrets:\n  apps/a: { pin: 0123 }', /cluster\.yaml:2: .*quote/],
+  ['a number that is rounded', 'secrets:\n  apps/a: { id: 12345678901234567891 }', /cluster\.yaml:2: .*quote/],
+  ['a list as a key', 'policies:\n  [a]: ""', /cluster\.yaml:2: .*key/],
+  [
+    'a misspelt field',
+    'objects:\n  auth/userpass/users/typo: { password: canary, token_bound_cidr: 127.0.0.1/32 }',
+    /cluster\.yaml:2: .*no field token_bound_cidr/,
+  ],
+])('%s is refused with its place, and no value is shown', async (_, text, message) => {
+  const { code, out, err } = await lockstep('apply', text);
+  expect(err).toMatch(message);
+  expect(out + err).not.toContain('canary');
+  expect(code).not.toBe(0);
+});
+
+test('merge keys are merged', async () => {
+  const text = 'secrets:\n  apps/one: &base { a: b }\n  apps/two: { <<: *base, c: d }';
+  expect((await lockstep('plan', text)).out).toContain('+ apps/two\n    a\n    c\n');
+});
+
+test.each([
+  'objects:\n  auth/userpass/users/new: { password: canary }',
+  'objects:\n  database/config/new: { connection_url: "postgresql://u:canary@127.0.0.1:1/a" }',
+  'objects:\n  apps/data/new: { data: { a: canary } }',
+  'audit:\n  web: { type: http, options: { headers: "Authorization: canary" } }',
+])('a plan shows no credential of %j', async (text) => {
+  const { code, out } = await lockstep('plan', text);
+  expect([code, out]).toEqual([0, expect.not.stringContaining('canary')]);
+});
+
+test('secrets are compared exactly', async () => {
+  await lockstep('apply', 'secrets:\n  apps/exact: { a: "60", b: "x ", c: [1, 2] }');
+  const { out } = await lockstep('plan', 'secrets:\n  apps/exact: { a: 1m, b: x, c: [2, 1] }');
+  expect(out).toBe('~ apps/exact\n    a\n    b\n    c\n');
+});
+
+test('a change of another field does not put back the first password', async () => {
+  await node.call('POST', 'auth/userpass/users/mia', { body: { password: 'her-own', token_ttl: '3h' } });
+  await lockstep('apply', example);
+  expect((await node.call('POST', 'auth/userpass/login/mia', { body: { password: 'her-own' } })).status).toBe(200);
+});
+
+test('--prune keeps secrets, keys, mounts in use and names in another case; export shows no secret', async () => {
+  const setUp = `
+mounts: { plain: { type: kv }, transit: { type: transit } }
+policies: { mixed: 'path "a" { capabilities = ["read"] }' }
+objects: { transit/keys/a: {}, transit/keys/b: {} }
+secrets: { plain/config: { a: canary } }`;
+  expect((await lockstep('apply', setUp)).code).toBe(0);
+  expect((await lockstep('export')).out).not.toContain('canary');
+  const text = `
+mounts: { other: { type: kv } }
+policies: { Mixed: 'path "a" { capabilities = ["read"] }' }
+objects: { transit/keys/a: {}, /database/roles/web: { db_name: shop } }`;
+  const { out } = await lockstep('plan', text, ['--prune']);
+  expect(out.match(/^- .*/gm)).toEqual(['- sys/policies/acl/web']);
 });

@@ -7,6 +7,7 @@ import { identity } from './kinds/identity.ts';
 import { found } from './kinds/kind.ts';
 import { objects } from './kinds/objects.ts';
 import { builtInPolicies, listed, mountedAt } from './present.ts';
+import { isSensitive } from './sensitive.ts';
 import { type WritablePath, writablePaths } from './writable-paths.ts';
 
 const heading = `# What this cluster has, as \`lockstep apply\` takes it.
@@ -27,7 +28,7 @@ export async function exported(api: Api): Promise<string> {
     objects: await written(api),
     identity: await groups(api),
     audit: mapped(await mountedAt(api, 'sys/audit'), ({ type, description, options }) =>
-      given({ type, description, options }),
+      given({ type, description, options: withoutCredentials(options) }),
     ),
   };
   const sections = Object.entries(whole).filter(([, section]) => Object.keys(section).length > 0);
@@ -42,6 +43,13 @@ function mapped(mounts: Mounted, fields: (mount: JsonObject) => JsonObject): Jso
 
 function mountFields({ type, description, options, config }: JsonObject): JsonObject {
   return given({ type, description, options, config: isObject(config) ? given(config, [0, false]) : {} });
+}
+
+/** An audit device returns its options as they were written, with an `Authorization` header in them. */
+function withoutCredentials(options: Json | undefined): JsonObject {
+  return Object.fromEntries(
+    Object.entries(isObject(options) ? options : {}).filter(([name, value]) => !isSensitive(name, value)),
+  );
 }
 
 /** Without what is empty. */

@@ -1,6 +1,6 @@
 import type { Api } from '../api.ts';
 import { Failure } from '../failure.ts';
-import { type Difference, differences } from './compare.ts';
+import { type Difference, differences, exactDifferences } from './compare.ts';
 import { authorities } from './kinds/authorities.ts';
 import { identity } from './kinds/identity.ts';
 import type { Kind } from './kinds/kind.ts';
@@ -52,7 +52,8 @@ async function stepFor(api: Api, declared: Declared, isNew: boolean): Promise<St
   const { read, compared } = kinds[declared.kind];
   const now = isNew ? undefined : await located(declared, async () => await read(api, declared));
   if (now === undefined) return { path, kind: 'create', differences: differences({}, data), declared };
-  const differing = differences(now, compared === undefined ? data : compared(declared, now));
+  const compare = declared.kind === 'secret' ? exactDifferences : differences;
+  const differing = compare(now, compared === undefined ? data : compared(declared, now));
   return differing.length === 0 ? undefined : { path, kind: 'change', differences: differing, declared };
 }
 

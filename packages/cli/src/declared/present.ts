@@ -19,9 +19,14 @@ export async function mountedAt(api: Api, table: string): Promise<{ readonly [pa
 
 /** Names in a folder; none where nothing can be listed. */
 export async function listed(api: Api, folder: string): Promise<readonly string[]> {
+  return (await entriesIn(api, folder)).filter((name) => !name.endsWith('/'));
+}
+
+/** The same, with its folders. */
+export async function entriesIn(api: Api, folder: string): Promise<readonly string[]> {
   try {
     const keys = (await api.call('list', folder)).data?.['keys'];
-    return Array.isArray(keys) ? keys.map(spelled).filter((name) => !name.endsWith('/')) : [];
+    return Array.isArray(keys) ? keys.map(spelled) : [];
   } catch (fault) {
     if (fault instanceof Failure && (fault.status === 404 || fault.status === 405)) return [];
     throw fault;

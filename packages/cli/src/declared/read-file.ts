@@ -1,9 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import type { JsonObject } from '@lockstep/client/client';
-import { isMap, LineCounter, type Node, parseDocument } from 'yaml';
+import { isMap, isScalar, type Node } from 'yaml';
 import { isObject } from '../api.ts';
 import { localFailure } from '../failure.ts';
+import { strictYaml } from './strict-yaml.ts';
 import { type References, valuesOf } from './values.ts';
 
 /** One thing that the file says there is: read at its path, and written there where it differs. */
@@ -34,14 +35,7 @@ type Section = keyof typeof sections;
 
 /** What the file declares, in the order in which it must be made. Refuses what it doesn't know, naming the line. */
 export function readDeclared(file: string, environment: References['environment']): readonly Declared[] {
-  const lines = new LineCounter();
-  const document = parseDocument(readText(file), { lineCounter: lines, prettyErrors: true });
-  const [broken] = document.errors;
-  if (broken !== undefined) throw localFailure(`${file}: ${broken.message}`);
-  const placeOf = (node: unknown): string => {
-    const [start = 0] = (node as Node | null)?.range ?? [];
-    return `${file}:${lines.linePos(start).line}`;
-  };
+  const { document, placeOf } = strictYaml(file, readText(file));
   if (!isMap(document.contents)) throw localFailure(`${file} must have sections: ${Object.keys(sections).join(', ')}`);
   const found: { [S in Section]?: readonly Declared[] } = {};
   for (const { key, value } of document.contents.items) {
@@ -55,7 +49,7 @@ export function readDeclared(file: string, environment: References['environment'
     if (!isMap(value)) throw localFailure(`${placeOf(key)}: ${section} must have ${sections[section]}`);
     found[section] = value.items.map((item) =>
       declared(section, {
-        name: String(item.key).replace(/\/$/, ''),
+        name: nameOf(item.key, placeOf(item.key)),
         given: (item.value as Node | null)?.toJS(document),
         place: placeOf(item.key),
         references: { environment, readText: (path) => readText(resolve(dirname(file), path)) },
@@ -63,6 +57,16 @@ export function readDeclared(file: string, environment: References['environment'
     );
   }
   return inOrder(found);
+}
+
+/** In the server's spelling, so that `--prune` recognises it. */
+function nameOf(key: unknown, place: string): string {
+  if (isScalar(key) && typeof key.value === 'symbol')
+    throw localFailure(`${place}: << merges fields, not whole sections`);
+  return String(key)
+    .split('/')
+    .filter((segment) => segment !== '')
+    .join('/');
 }
 
 function isSection(name: string): name is Section {
@@ -133,7 +137,7 @@ function declared(section: Section, { name, given, place, references }: Item): D
   return { kind: section === 'audit' ? 'audit' : 'mount', path: `sys/${section}/${name}`, data: given, hidden, place };
 }
 
-function readText(file: string): string {
+export function readText(file: string): string {
   try {
     return readFileSync(file, 'utf8');
   } catch (cause) {

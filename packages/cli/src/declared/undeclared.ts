@@ -1,24 +1,41 @@
 import type { Api } from '../api.ts';
 import { spelled } from '../output.ts';
-import { builtInPolicies, listed, mountedAt } from './present.ts';
+import { builtInPolicies, entriesIn, listed, mountedAt } from './present.ts';
 import type { Declared } from './read-file.ts';
 
 /** What lies there are secrets: `--prune` never deletes one. */
 const secretTypes = new Set(['kv', 'cubbyhole']);
+/** By the type of a mount: the lists of what can't be made again. A mount with an entry in one of them stays. */
+const irreplaceable: { readonly [type: string]: readonly string[] } = {
+  kv: ['', 'metadata'],
+  transit: ['keys'],
+  totp: ['keys'],
+  pki: ['keys'],
+  ssh: ['issuers'],
+};
 
 /**
  * Paths of what is there and not declared, in folders of which the file names something: a file with one policy speaks
- * for all policies, one without any for none. Entities and secrets are never among them. In the order in which they can go.
+ * for all policies, one without any for none. Entities, secrets and keys are never among them. In the order in which they can go.
  */
 export async function undeclared(api: Api, declared: readonly Declared[]): Promise<readonly string[]> {
-  const named = new Set(declared.map(({ path }) => path));
+  // The server stores the names of policies, users and some roles in lower case.
+  const named = new Set(declared.flatMap(({ path }) => [path, path.replace(/[^/]+$/, (name) => name.toLowerCase())]));
   const folders = new Set(declared.flatMap((one) => folderOf(one)));
   const found: string[] = [];
   for (const folder of [...folders].toSorted((a, b) => rank(a) - rank(b))) {
     const names = await inFolder(api, folder);
-    found.push(...names.map((name) => `${folder}/${name}`).filter((path) => !named.has(path)));
+    found.push(
+      ...names.map((name) => `${folder}/${name}`).filter((path) => !named.has(path) && !isInUse(path, declared)),
+    );
   }
   return found;
+}
+
+/** A mount that the file writes into. */
+function isInUse(entry: string, declared: readonly Declared[]): boolean {
+  const mount = `${entry.replace(/^sys\/(?:mounts\/|(?=auth\/))/, '')}/`;
+  return declared.some(({ path }) => `${path}/`.startsWith(mount));
 }
 
 function folderOf({ kind, path }: Declared): readonly string[] {
@@ -38,10 +55,22 @@ function isTable(folder: string): boolean {
 }
 
 async function inFolder(api: Api, folder: string): Promise<readonly string[]> {
+  if (folder === 'sys/mounts') return await mountsWithoutSecrets(api);
   if (isTable(folder)) return Object.keys(await mountedAt(api, folder));
   if (!(await isForObjects(api, folder))) return [];
   const names = await listed(api, folder);
   return folder === 'sys/policies/acl' ? names.filter((name) => !builtInPolicies.has(name)) : names;
+}
+
+async function mountsWithoutSecrets(api: Api): Promise<readonly string[]> {
+  const found: string[] = [];
+  for (const [path, { type }] of Object.entries(await mountedAt(api, 'sys/mounts'))) {
+    const lists = await Promise.all(
+      (irreplaceable[spelled(type)] ?? []).map((list) => entriesIn(api, `${path}/${list}`)),
+    );
+    if (lists.flat().length === 0) found.push(path);
+  }
+  return found;
 }
 
 /** Not a mount's own folder, not one for secrets, and not one that is still to be made. */
@@ -51,6 +80,6 @@ async function isForObjects(api: Api, folder: string): Promise<boolean> {
   const within = isAuth ? folder.slice('auth/'.length) : folder;
   const mounts = await mountedAt(api, isAuth ? 'sys/auth' : 'sys/mounts');
   return Object.entries(mounts).some(
-    ([path, { type }]) => within.startsWith(`${path}/`) && !secretTypes.has(spelled(type)),
+    ([path, { type }]) => within.startsWith(`${path}/`) && within !== `${path}/keys` && !secretTypes.has(spelled(type)),
   );
 }

@@ -11,7 +11,9 @@ export const authorities: Kind = {
     return spelled(issuers?.['default'] ?? '') === '' ? undefined : {};
   },
   compared: () => ({}),
-  make: async (api, { path, data: { issuer, ...data } }) => {
+  make: async (api, { path, data: { issuer, ...data } }, now) => {
+    // Another apply has made it since the plan.
+    if (now !== undefined) return;
     if (issuer === undefined) return void (await api.call('write', `${path}/root/generate/internal`, data));
     const asked = await api.call('write', `${path}/intermediate/generate/internal`, data);
     const signed = await api.call('write', `${spelled(issuer)}/root/sign-intermediate`, {

@@ -1,14 +1,21 @@
 import type { JsonObject } from '@lockstep/client/client';
 import type { Api } from '../../api.ts';
 import { isObject } from '../../api.ts';
+import { localFailure } from '../../failure.ts';
 import { spelled } from '../../output.ts';
 import { settled } from '../values.ts';
+import { objectAt } from '../writable-paths.ts';
 import { found, type Kind } from './kind.ts';
 
 /** What is written and read at one path: roles, configurations, quotas, policies. */
 export const objects: Kind = {
-  read: async (api, { path }) => {
+  read: async (api, { path, data }) => {
     const now = await found(api, path);
+    await requireKnown(
+      api,
+      path,
+      Object.keys(data).filter((field) => now?.[field] === undefined),
+    );
     // Databases answer below it what was written beside it.
     const details = now?.['connection_details'];
     return now !== undefined && isObject(details) ? { ...details, ...now } : now;
@@ -16,8 +23,26 @@ export const objects: Kind = {
   // What the cluster never tells, as a password, is written when the thing is made, and can't be compared.
   compared: ({ data }, now) =>
     Object.fromEntries(Object.entries(data).filter(([field]) => now[field] !== undefined && now[field] !== null)),
-  make: async (api, { path, data }, now) => void (await api.call('write', path, settled(data, now ?? {}))),
+  make: async (api, { path, data }, now) => {
+    // A user's own change, or rotate-root, has replaced the first password of an account.
+    const { password: _, ...others } = data;
+    const isSameAccount =
+      now !== undefined && now['password'] === undefined && (data['username'] ?? now['username']) === now['username'];
+    await api.call('write', path, settled(isSameAccount ? others : data, now ?? {}));
+  },
 };
+
+/** The server only warns of a field that it doesn't know. A misspelt restriction would be dropped, and no drift would show it. */
+async function requireKnown(api: Api, path: string, fields: readonly string[]): Promise<void> {
+  if (fields.length === 0) return;
+  const help = (await found(api, `sys/internal/help/${path}`)) ?? {};
+  const [route, ...more] = Object.values(objectAt(help, 'openapi', 'paths')).filter(isObject);
+  if (route === undefined || more.length > 0) return;
+  const schema = objectAt(route, 'post', 'requestBody', 'content', 'application/json', 'schema');
+  if (schema['properties'] === undefined || schema['additionalProperties'] === true) return;
+  const unknown = fields.filter((field) => !Object.hasOwn(objectAt(schema, 'properties'), field));
+  if (unknown.length > 0) throw localFailure(`there is no field ${unknown.join(', ')}`, 'See lockstep schema.');
+}
 
 /** Values that a KV engine keeps. Fields that are not declared stay. */
 export const secrets: Kind = {

@@ -140,7 +140,8 @@ function bodyOf(fields: readonly (readonly [string, FieldSpec<unknown>])[]): Jso
       { ...schemas[field.type], description: field.description, ...defaultOf(field) },
     ]),
   );
-  const schema = { type: 'object', properties, ...(required.length > 0 ? { required } : {}) };
+  const open = fields.some(([, field]) => field.type === 'body') ? { additionalProperties: true } : {};
+  const schema = { type: 'object', properties, ...open, ...(required.length > 0 ? { required } : {}) };
   return { required: required.length > 0, content: { 'application/json': { schema } } };
 }
 

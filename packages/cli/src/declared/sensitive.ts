@@ -1,0 +1,14 @@
+import type { Json } from '@lockstep/client/client';
+
+const sensitiveName =
+  /(?:^|_)(?:password|password_hash|bindpass|secret|secret_id|token|jwt|key|pem_bundle|credentials|headers|data)$/;
+/** `user:password@host`, `password=…` and `secret=…`, unless the value is a template; private keys. */
+const sensitiveText = /:(?!\{\{)[^\s:@/]+@|(?:password|secret)=(?!\{\{)|PRIVATE KEY/i;
+
+/** Whether a field looks like a credential. A plan ends up in CI logs, so it hides these even when the file has them in plain text. */
+export function isSensitive(field: string, value: Json | undefined): boolean {
+  if (typeof value === 'boolean' || value === undefined || value === null) return false;
+  if (sensitiveName.test(field)) return true;
+  if (typeof value !== 'object') return sensitiveText.test(String(value));
+  return Object.entries(value).some(([name, inner]) => isSensitive(name, inner));
+}
