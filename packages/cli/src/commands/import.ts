@@ -1,7 +1,7 @@
 import { type Command, Option } from 'commander';
 import { readSource } from '../api.ts';
 import { command } from '../command.ts';
-import { exitRemote, localFailure } from '../failure.ts';
+import { exitRemote, Failure, localFailure } from '../failure.ts';
 import { readGiven } from '../import/given-secrets.ts';
 import { moveIdentity } from '../import/identity.ts';
 import { parallelDefault, parallelMax } from '../import/limits.ts';
@@ -11,7 +11,7 @@ import { movePolicies } from '../import/policies.ts';
 import { checkUsedPaths } from '../import/used-paths.ts';
 import { switchOver } from '../import/switch-over.ts';
 import { Report } from '../import/report.ts';
-import { sideOf } from '../import/side.ts';
+import { Refusal, sideOf } from '../import/side.ts';
 import { json } from '../output.ts';
 import { type GlobalOptions, readFormat, readSettings } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
@@ -52,7 +52,10 @@ export function importCommand(terminal: Terminal, exitWith: (code: number) => vo
     .option('--secrets <file>', 'passwords and keys that no Vault tells, by their paths, in YAML')
     .option('--used <file>', 'an audit file of the old Vault: name the paths in use that Lockstep lacks')
     .option('--dry-run', 'change nothing; list what would move, and what cannot')
-    .option('--overwrite', 'where both have a role, a policy or an unversioned secret, take that of the old one')
+    .option(
+      '--overwrite',
+      'take the old Vault’s side of a difference; with --switch, also delete what only this cluster has in the mount',
+    )
     .option('--by-times', 'take versions of the same number and time as the same, without reading them')
     .option('--json', 'print the report as JSON')
     .addOption(new Option('--parallel <number>', 'requests at once').default(String(parallelDefault)))
@@ -60,23 +63,28 @@ export function importCommand(terminal: Terminal, exitWith: (code: number) => vo
     .action(async (_options: object, self: Command) => {
       const options: ImportOptions = self.optsWithGlobals();
       const move = await openMove(options, terminal);
-      if (options.switch === true) {
-        if (options.mount === undefined || move.isDryRun)
-          throw localFailure('--switch needs --mount, and no --dry-run');
-        await switchOver(move, options.mount);
-      } else if (options.forward === true) await forwardMounts(move, options.mount);
-      else {
-        if (options.mount === undefined) await movePolicies(move);
-        await moveMounts(move, options.mount);
-        if (options.mount === undefined) await moveIdentity(move);
-      }
-      if (options.used !== undefined) await checkUsedPaths(move, options.used);
+      await carryOut(move, options, terminal).catch((fault: unknown) => {
+        throw fault instanceof Refusal ? new Failure(exitRemote, fault.message) : fault;
+      });
       const isJson = options.json === true || readFormat(options, terminal) === 'json';
       const { report, isDryRun } = move;
       terminal.print(isJson ? json(report.asJson(isDryRun)) : report.asText(isDryRun));
       if (!report.isWhole) exitWith(exitRemote);
     });
   return command('import', 'move in from another server', []).addCommand(vault);
+}
+
+async function carryOut(move: Move, options: ImportOptions, terminal: Terminal): Promise<void> {
+  if (options.switch === true) {
+    if (options.mount === undefined || move.isDryRun) throw localFailure('--switch needs --mount, and no --dry-run');
+    await switchOver(move, options.mount, (line) => terminal.printError(`${line}\n`));
+  } else if (options.forward === true) await forwardMounts(move, options.mount);
+  else {
+    if (options.mount === undefined) await movePolicies(move);
+    await moveMounts(move, options.mount);
+    if (options.mount === undefined) await moveIdentity(move);
+  }
+  if (options.used !== undefined) await checkUsedPaths(move, options.used);
 }
 
 async function openMove(options: ImportOptions, terminal: Terminal): Promise<Move> {

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import type { Json, JsonObject } from '@lockstep/client/client';
-import { parse } from 'yaml';
+import { strictYaml } from '../declared/strict-yaml.ts';
 import { localFailure } from '../failure.ts';
 
 /** What no Vault tells, by the paths that it is written to. A value may be `{ env: NAME }` or `{ file: PATH }`. */
@@ -9,7 +9,7 @@ export function readGiven(
   environment: { readonly [name: string]: string | undefined },
 ): ReadonlyMap<string, JsonObject> {
   if (file === undefined) return new Map();
-  const given: unknown = parse(textOf(file));
+  const given: unknown = strictYaml(file, textOf(file)).document.toJS();
   if (!isObject(given)) throw localFailure(`${file} must have paths, each with the fields that belong there`);
   return new Map(
     Object.entries(given).map(([path, fields]) => {

@@ -1,49 +1,70 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { each, type Move, namesAt } from './move.ts';
+import { each, type Move, namesAt, removeHere } from './move.ts';
 import { textIn } from './side.ts';
 
 /** Keys of transit that may be backed up: with all versions, so that what they encrypted is decrypted here. */
 export async function moveTransitKeys(move: Move, mount: string): Promise<void> {
+  await each(move, await namesAt(move.from, `${mount}keys`), {
+    pathOf: (name) => `${mount}keys/${name}`,
+    move: async (name) => await moveTransitKey(move, mount, name),
+  });
+}
+
+export async function moveTransitKey(move: Move, mount: string, name: string): Promise<void> {
   const { from, to, report } = move;
   const at = `${mount}keys`;
-  await each(move, await namesAt(from, at), {
-    pathOf: (name) => `${at}/${name}`,
-    move: async (name) => {
-      const path = `${at}/${name}`;
-      const theirs = await from.ask('GET', path);
-      if (theirs === undefined) return;
-      const ours = await to.ask('GET', path);
-      if (ours !== undefined && ours['latest_version'] === theirs['latest_version']) return report.count(at, 'same');
-      if (ours !== undefined) return report.find(path, 'differs', 'it has other versions here');
-      if (theirs['exportable'] !== true || theirs['allow_plaintext_backup'] !== true)
-        return report.find(
-          path,
-          'cannot-move',
-          'the key may not leave the old one: allow exportable and allow_plaintext_backup in its config there, or leave the mount forwarded',
-        );
-      if (!move.isDryRun) {
-        const backup = await from.ask('GET', `${mount}backup/${name}`);
-        await to.ask('POST', `${mount}restore/${name}`, { backup: backup?.['backup'] ?? null });
-        if ((await to.ask('GET', path))?.['latest_version'] !== theirs['latest_version'])
-          return report.find(path, 'failed', 'it reads back other versions');
-      }
-      report.count(at, 'moved');
-    },
-  });
+  const path = `${at}/${name}`;
+  const theirs = await from.ask('GET', path);
+  move.onRead?.(path, theirs && [versionsOf(theirs), theirs['keys']]);
+  if (theirs === undefined) return await removeHere(move, path);
+  const ours = await to.ask('GET', path);
+  if (ours !== undefined && move.replaces !== true)
+    return versionsOf(ours) === versionsOf(theirs)
+      ? report.count(at, 'same')
+      : report.find(path, 'differs', 'it has other versions here');
+  if (theirs['exportable'] !== true || theirs['allow_plaintext_backup'] !== true)
+    return report.find(
+      path,
+      'cannot-move',
+      'the key may not leave the old one: allow exportable and allow_plaintext_backup in its config there, or leave the mount forwarded',
+    );
+  if (!move.isDryRun) {
+    const backup = await from.ask('GET', `${mount}backup/${name}`);
+    await to.ask('POST', `${mount}restore/${name}`, { backup: backup?.['backup'] ?? null, force: ours !== undefined });
+    if (versionsOf((await to.ask('GET', path)) ?? {}) !== versionsOf(theirs))
+      return report.find(path, 'failed', 'it reads back other versions');
+  }
+  report.count(at, 'moved');
+}
+
+function versionsOf({ latest_version, min_decryption_version }: JsonObject): string {
+  return JSON.stringify([latest_version, min_decryption_version]);
 }
 
 /** Certificates of authorities, with their keys where these are given: a key can't be exported. */
 export async function moveIssuers(move: Move, mount: string): Promise<void> {
   const { from, to, report } = move;
   const at = `${mount}issuers`;
-  const here = new Set<string>();
-  for (const id of await namesAt(to, at)) here.add(pemOf(await to.ask('GET', `${mount}issuer/${id}`)));
+  const hadDefault = textIn(await to.ask('GET', `${mount}config/issuers`), 'default') !== '';
+  const hasKeyHere = new Map<string, boolean>();
+  for (const id of await namesAt(to, at)) {
+    const ours = await to.ask('GET', `${mount}issuer/${id}`);
+    hasKeyHere.set(pemOf(ours), textIn(ours, 'key_id') !== '');
+  }
+  const { length: revoked } = await namesAt(from, `${mount}certs/revoked`);
+  if (revoked > 0)
+    report.find(
+      `${mount}certs/revoked`,
+      'incomplete',
+      `${revoked} revoked certificates are not on the CRL here: revoke them here too`,
+    );
   for (const id of await namesAt(from, at)) {
     const theirs = await from.ask('GET', `${mount}issuer/${id}`);
     const pem = pemOf(theirs);
     const name = textIn(theirs, 'issuer_name');
     const path = `${mount}issuer/${name === '' ? id : name}`;
-    if (here.has(pem)) {
+    move.onRead?.(path, [pem]);
+    if (hasKeyHere.get(pem) === true || (hasKeyHere.has(pem) && textIn(theirs, 'key_id') === '')) {
       report.count(at, 'same');
       continue;
     }
@@ -54,6 +75,7 @@ export async function moveIssuers(move: Move, mount: string): Promise<void> {
         'cannot-move',
         `its private key can't be exported, so nothing is signed by it here: name private_key under "${path}" in the file of --secrets, or leave the mount forwarded`,
       );
+    if (key === '' && hasKeyHere.has(pem)) continue;
     if (!move.isDryRun) {
       const bundle = key === '' ? pem : `${pem}\n${key}`;
       const made = await to.ask('POST', `${mount}issuers/import/bundle`, { pem_bundle: bundle });
@@ -63,6 +85,17 @@ export async function moveIssuers(move: Move, mount: string): Promise<void> {
     }
     report.count(at, 'moved');
   }
+  if (!move.isDryRun && (!hadDefault || move.overwrites)) await followDefault(move, mount);
+}
+
+/** Roles sign with the default issuer. Ids differ between the servers, so it is found by its certificate. */
+async function followDefault({ from, to }: Move, mount: string): Promise<void> {
+  const theirs = textIn(await from.ask('GET', `${mount}config/issuers`), 'default');
+  if (theirs === '') return;
+  const pem = pemOf(await from.ask('GET', `${mount}issuer/${theirs}`));
+  for (const id of await namesAt(to, `${mount}issuers`))
+    if (pemOf(await to.ask('GET', `${mount}issuer/${id}`)) === pem)
+      await to.ask('POST', `${mount}config/issuers`, { default: id });
 }
 
 function pemOf(issuer: JsonObject | undefined): string {

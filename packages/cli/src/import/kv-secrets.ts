@@ -2,17 +2,26 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Json, JsonObject } from '@lockstep/client/client';
 import { batchBytesMax } from './limits.ts';
 import { type ListedSecret, versionedSecrets } from './listed-secrets.ts';
-import { each, type Move, namesAt } from './move.ts';
+import { each, type Move, namesAt, removeHere } from './move.ts';
+import { moveObject } from './objects.ts';
 import { Refusal, type Side, textIn } from './side.ts';
 
 /** All secrets of a mount of either version. `mount` ends with a slash. */
 export async function moveSecrets(move: Move, mount: string, isVersioned: boolean): Promise<void> {
+  if (isVersioned) await moveMountSettings(move, mount);
   const secrets = isVersioned ? versionedSecrets(move, mount) : plainSecrets(move.from, mount, '');
   await each<ListedSecret>(move, secrets, {
     pathOf: ({ path }) => `${mount}${path}`,
     move: async (secret) =>
       isVersioned ? await moveVersions(move, mount, secret) : await moveOnlyVersion(move, mount, secret.path),
   });
+}
+
+/** Without its `max_versions`, the first write here would drop versions. Defaults here are replaced without `--overwrite`. */
+export async function moveMountSettings(move: Move, mount: string): Promise<void> {
+  const path = `${mount}config`;
+  const isDefault = isSame(settingsOf((await move.to.ask('GET', path)) ?? {}), settingsOf({}));
+  await moveObject({ ...move, overwrites: move.overwrites || isDefault }, path, { path: 'config', is: 'one' });
 }
 
 /** Folder by folder: what is held is the names of those on the way down. */
@@ -23,28 +32,12 @@ export async function* plainSecrets(side: Side, root: string, folder: string): A
   }
 }
 
-/** Secrets that are here and no longer there: they were removed while the mount was on its way. */
-export async function forgetRemoved(move: Move, mount: string): Promise<void> {
-  const about = await move.to.ask('GET', `sys/mounts/${mount.slice(0, -1)}`);
-  if (about?.['type'] !== 'kv') return;
-  const isVersioned = (about['options'] as JsonObject | null)?.['version'] === '2';
-  await forgetBelow(move, isVersioned ? `${mount}metadata/` : mount, '');
-}
-
-async function forgetBelow(move: Move, root: string, folder: string): Promise<void> {
-  const at = `${root}${folder}`.replace(/\/$/, '');
-  const there = new Set(await namesAt(move.from, at));
-  for (const name of await namesAt(move.to, at)) {
-    if (name.endsWith('/')) await forgetBelow(move, root, `${folder}${name}`);
-    else if (!there.has(name)) await move.to.ask('DELETE', `${root}${folder}${name}`);
-  }
-}
-
 export async function moveOnlyVersion(move: Move, mount: string, path: string): Promise<void> {
   const { from, to, report } = move;
   const at = `${mount}${path}`;
   const theirs = await from.ask('GET', at);
-  if (theirs === undefined) return;
+  move.onRead?.(at, theirs);
+  if (theirs === undefined) return await removeHere(move, at);
   const ours = await to.ask('GET', at);
   if (isSame(ours, theirs)) return report.count(mount, 'same');
   if (ours !== undefined && !move.overwrites)
@@ -64,19 +57,33 @@ interface Version {
 }
 
 /** With their numbers, times and settings. What is here already is held against what is there. */
-async function moveVersions(move: Move, mount: string, listed: ListedSecret): Promise<void> {
+export async function moveVersions(move: Move, mount: string, listed: ListedSecret): Promise<void> {
   const { from, to, report } = move;
   const { path } = listed;
   const at = `${mount}metadata/${path}`;
   const theirs = listed.theirs ?? (await from.ask('GET', at));
-  if (theirs === undefined) return;
+  const name = `${mount}${path}`;
+  const versions = versionsOf(theirs ?? {});
+  move.onRead?.(name, theirs && [versions, settingsOf(theirs)]);
+  if (theirs === undefined) return await removeHere(move, at);
   const ours = listed.ours === 'absent' ? undefined : (listed.ours ?? (await to.ask('GET', at)));
   const newest = Number(ours?.['current_version'] ?? 0);
-  const versions = versionsOf(theirs);
   const missing = versions.filter(({ number }) => number > newest);
   const differing = await differingVersion(move, { mount, path }, versions, ours);
-  if (differing !== undefined) return report.find(`${mount}${path}`, 'differs', differing);
-  if (move.overwrites && !move.isDryRun) await followDeletions(move, { mount, path }, versions, ours);
+  if (differing !== undefined) {
+    if (move.replaces !== true) return report.find(name, 'differs', differing);
+    await to.ask('DELETE', at);
+    return await moveVersions(move, mount, { path, theirs, ours: 'absent' });
+  }
+  for (const [change, numbers] of deletionsToFollow(versions, ours)) {
+    if (!move.overwrites)
+      return report.find(
+        name,
+        'differs',
+        `--overwrite would ${change} version ${numbers.join(', ')}, as in the old one`,
+      );
+    if (!move.isDryRun) await to.ask('POST', `${mount}${change}/${path}`, { versions: numbers });
+  }
   const isNew = ours === undefined;
   const settings = settingsOf(theirs);
   const hasOtherSettings = !isSame(settingsOf(ours ?? {}), settings);
@@ -150,12 +157,17 @@ async function differingVersion(
   const newestThere = theirs.at(-1)?.number ?? 0;
   if (Number(ours?.['current_version'] ?? 0) > newestThere)
     return `it has newer versions here than version ${newestThere} of the old one`;
+  // Nothing here is current, and the old Vault has dropped it.
+  if (move.replaces === true && here.size > 0 && !theirs.some(({ number }) => here.has(number)))
+    return 'it has no version in common with the old one';
   for (const version of theirs) {
     const known = here.get(version.number);
     if (known === undefined) continue;
     if (Date.parse(known.created) !== Date.parse(version.created))
       return `version ${version.number} was written here too, at another time`;
-    if (move.goesByTimes || known.isDestroyed || version.isDestroyed) continue;
+    if (known.isDestroyed && !version.isDestroyed && !isDeleted(version))
+      return `version ${version.number} is destroyed here, and readable in the old one`;
+    if (move.goesByTimes || isDeleted(known) || known.isDestroyed || version.isDestroyed) continue;
     const held = await contentOf(move.from, place, version.number);
     if (held !== undefined && !isSame(await contentOf(move.to, place, version.number), held))
       return `version ${version.number} has another content here`;
@@ -164,12 +176,7 @@ async function differingVersion(
 }
 
 /** Versions that were deleted, brought back or destroyed there since they came. */
-async function followDeletions(
-  { to }: Move,
-  { mount, path }: SecretPlace,
-  theirs: readonly Version[],
-  ours: JsonObject | undefined,
-): Promise<void> {
+function deletionsToFollow(theirs: readonly Version[], ours: JsonObject | undefined): readonly [string, number[]][] {
   const here = new Map(versionsOf(ours ?? {}).map((version) => [version.number, version]));
   const changes: { readonly [change: string]: number[] } = { destroy: [], delete: [], undelete: [] };
   for (const { number, isDestroyed, deletion } of theirs) {
@@ -178,10 +185,15 @@ async function followDeletions(
     if (isDestroyed) changes['destroy']?.push(number);
     else if (deletion === '' && known.deletion !== '') changes['undelete']?.push(number);
     // One that was to come may have come early.
-    else if (deletion !== '' && !(Date.parse(known.deletion) <= Date.parse(deletion))) changes['delete']?.push(number);
+    else if (deletion !== '' && !isDeleted(known) && !(Date.parse(known.deletion) <= Date.parse(deletion)))
+      changes['delete']?.push(number);
   }
-  for (const [change, versions] of Object.entries(changes))
-    if (versions.length > 0) await to.ask('POST', `${mount}${change}/${path}`, { versions });
+  return Object.entries(changes).filter(([, versions]) => versions.length > 0);
+}
+
+/** With `delete_version_after`, a readable version has a deletion time too. */
+function isDeleted({ deletion }: Version): boolean {
+  return Date.parse(deletion) <= Date.now();
 }
 
 async function contentOf(side: Side, { mount, path }: SecretPlace, version: number): Promise<JsonObject | undefined> {

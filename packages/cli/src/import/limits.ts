@@ -7,8 +7,16 @@ export const batchBytesMax = 1_000_000;
 export const triesMax = 6;
 export const pauseMsFirst = 200;
 export const answerWithinMs = 60_000;
-/** Writes that the old Vault had begun when its mount was held are over by then: the server refuses to call a later one done. */
+/** Time for forwarded writes to finish once their mount is held. One that finishes after the switch gets 409. */
 export const settlesMs = 1_500;
+/** Shorter than a held write waits (20 s): if the importer dies, the writes go on to the old Vault and no client gets an error. */
+export const holdSeconds = 15;
+/** The journal keeps 4,096 writes, so this keeps up with 20,000 a second. */
+export const journalPollMs = 200;
+/** Writes are held once so few paths are left to copy. */
+export const heldPathsMax = 64;
+/** Rounds of copying what clients wrote meanwhile, before the hold and again under it. */
+export const catchUpRoundsMax = 10;
 /** Secrets whose versions are asked for at once, where a server tells them with a list. */
 export const listedAtOnce = 500;
 /** Things that are told one by one; further ones are only counted. */

@@ -24,7 +24,7 @@ export async function forwardMounts(move: Move, only: string | undefined): Promi
   }
 }
 
-async function mountsThere({ from, report }: Move, only: string | undefined): Promise<readonly Mount[]> {
+export async function mountsThere({ from, report }: Move, only: string | undefined): Promise<readonly Mount[]> {
   const wanted = only === undefined ? undefined : `${only.replace(/^\/+|\/+$/g, '')}/`;
   const there = [
     ...mountsIn(await from.ask('GET', 'sys/auth'), 'auth/'),

@@ -12,6 +12,10 @@ export interface Move {
   readonly overwrites: boolean;
   /** A version of the same number and time is the same: neither side is asked what it holds. */
   readonly goesByTimes: boolean;
+  /** The mount is still forwarded: a history of versions or a key that differs here is replaced too. */
+  readonly replaces?: boolean;
+  /** Is told how each thing was in the old Vault when it was read; undefined if it was not there. */
+  readonly onRead?: (path: string, state: object | undefined) => void;
   readonly parallel: number;
   /** Passwords and keys that no Vault tells, by the paths that they are written to. */
   readonly given: ReadonlyMap<string, JsonObject>;
@@ -53,6 +57,11 @@ export async function told(report: Report, path: string, act: () => Promise<void
     if (!(fault instanceof Refusal)) throw fault;
     report.find(path, 'failed', fault.message);
   }
+}
+
+/** For a thing that the old Vault doesn't have. Only a switch deletes it here. */
+export async function removeHere({ to, replaces }: Move, path: string): Promise<void> {
+  if (replaces === true && (await to.ask('GET', path)) !== undefined) await to.ask('DELETE', path);
 }
 
 /** The names in a list; none where there is nothing. */

@@ -2,7 +2,7 @@ import type { JsonObject } from '@lockstep/client/client';
 import { differences } from '../declared/compare.ts';
 import { spelled } from '../output.ts';
 import type { ObjectKind } from './kinds.ts';
-import { each, type Move, namesAt } from './move.ts';
+import { each, type Move, namesAt, removeHere } from './move.ts';
 
 /** All objects of one kind in a mount. `mount` ends with a slash. */
 export async function moveObjects(move: Move, mount: string, kind: ObjectKind): Promise<void> {
@@ -18,7 +18,8 @@ export async function moveObject(move: Move, path: string, kind: ObjectKind): Pr
   const { report } = move;
   if (kind.stays !== undefined) return report.find(path, 'cannot-move', kind.stays);
   const read = await move.from.ask('GET', path);
-  if (read === undefined) return;
+  move.onRead?.(path, read);
+  if (read === undefined) return kind.is === 'many' ? await removeHere(move, path) : undefined;
   const wanted = kind.written?.(read) ?? read;
   const given = move.given.get(path);
   const hidden = kind.hidden?.(wanted);

@@ -54,12 +54,13 @@ export class Report {
     if (this.#findings.length < findingsMax) this.#findings.push({ path, kind, why });
   }
 
-  /** Before everything is looked at once more: only what could not be read is remembered. */
-  beginAgain(): void {
-    this.#tallies.clear();
-    const kept = this.#findings.filter(({ kind }) => kind === 'incomplete');
-    this.#findings.splice(0, this.#findings.length, ...kept);
-    Object.assign(this.#counts, { 'cannot-move': 0, differs: 0, failed: 0 });
+  /** Drops the failures and differences of a path that is copied again. */
+  forget(path: string): void {
+    for (const found of this.#findings.filter((one) => one.path === path)) {
+      if (found.kind !== 'differs' && found.kind !== 'failed') continue;
+      this.#counts[found.kind] -= 1;
+      this.#findings.splice(this.#findings.indexOf(found), 1);
+    }
   }
 
   /** Nothing has to stay where it is. */

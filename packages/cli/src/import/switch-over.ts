@@ -1,45 +1,143 @@
+import { hash } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
 import type { JsonObject } from '@lockstep/client/client';
 import { exitRemote, Failure, localFailure } from '../failure.ts';
-import { forgetRemoved } from './kv-secrets.ts';
-import { settlesMs } from './limits.ts';
-import { moveMounts } from './mounts.ts';
-import type { Move } from './move.ts';
+import { changedBy, pathsIn } from './changed-things.ts';
+import { JournalReader } from './journal-reader.ts';
+import { catchUpRoundsMax, heldPathsMax, holdSeconds, settlesMs } from './limits.ts';
+import { type Mount, mountsThere, moveMounts } from './mounts.ts';
+import { each, type Move } from './move.ts';
+import { Report } from './report.ts';
+import { Refusal } from './side.ts';
 
-/**
- * Has this cluster answer for a mount that the old Vault answered for until now. What was copied while applications went on is brought up to
- * date while their writes wait; their reads don't. Where anything is missing the old Vault goes on as before.
- */
-export async function switchOver(move: Move, named: string): Promise<void> {
-  const mount = `${named.replace(/^\/+|\/+$/g, '')}/`;
-  const path = `sys/forwarding/mounts/${mount.slice(0, -1)}`;
-  const { mounts = {} } = (await move.to.ask('GET', 'sys/forwarding')) ?? {};
-  if (!Object.hasOwn(mounts as JsonObject, mount))
-    throw localFailure(`${mount} is not forwarded, so there is nothing to switch`, `lockstep write -force ${path}`);
-  await moveMounts(move, mount);
-  requireAll(move, mount);
-  await move.to.ask('POST', path, { hold: true });
-  let isMoved = false;
-  try {
-    // What had begun by then has been written there, or its client is told to look.
-    await setTimeout(settlesMs);
-    move.report.beginAgain();
-    const last = { ...move, overwrites: true, goesByTimes: true };
-    await moveMounts(last, mount);
-    await forgetRemoved(last, mount);
-    requireAll(move, mount);
-    await move.to.ask('DELETE', path);
-    isMoved = true;
-  } finally {
-    if (!isMoved) await move.to.ask('POST', path, { hold: false });
-  }
+interface Switch {
+  readonly move: Move;
+  readonly mount: Mount;
+  readonly journal: JournalReader;
+  /** The mount's path in `sys/forwarding`. */
+  readonly entry: string;
+  readonly tell: (line: string) => void;
 }
 
-function requireAll({ report }: Move, mount: string): void {
+/** By path: a digest of each thing as it was last read from the old Vault. */
+type Digests = Map<string, string>;
+
+/**
+ * Makes this cluster answer for a forwarded mount. The whole mount is copied while clients go on. Their writes are held only to copy the last
+ * few paths from the journal, so the hold does not depend on the mount's size. If anything is missing, the mount stays forwarded.
+ */
+export async function switchOver(given: Move, named: string, tell: Switch['tell']): Promise<void> {
+  const [mount] = await mountsThere(given, named);
+  if (mount === undefined) return;
+  const entry = `sys/forwarding/mounts/${mount.path.slice(0, -1)}`;
+  if (!(await isForwarded(given, mount)))
+    throw localFailure(
+      `${mount.path} is not forwarded, so there is nothing to switch`,
+      `lockstep write -force ${entry}`,
+    );
+  const copied: Digests = new Map();
+  const journal = new JournalReader(given.to, mount.path);
+  const move = { ...given, to: journal.guardedSide, replaces: given.overwrites, onRead: digestsInto(copied) };
+  const of = { move, mount, journal, entry, tell };
+  await journal.start();
+  try {
+    await journal.during(copyAll(of));
+    tell(`${mount.path}: copied; catching up with its clients`);
+    for (let round = 1; round <= catchUpRoundsMax; round++) {
+      const paths = await journal.take();
+      await journal.during(copyAgain(of, paths));
+      if (paths.length <= heldPathsMax) break;
+    }
+    await holdAndSwitch(of);
+  } catch (fault) {
+    // Forwarding a switched mount again would hide what clients have written here since.
+    if (await isForwarded(given, mount)) await given.to.ask('POST', entry, { hold: false });
+    await journal.end();
+    throw fault;
+  }
+  await findBypassingWrites(of, copied);
+}
+
+async function isForwarded({ to }: Move, { path }: Mount): Promise<boolean> {
+  const { mounts = {} } = (await to.ask('GET', 'sys/forwarding')) ?? {};
+  return Object.hasOwn(mounts as JsonObject, path);
+}
+
+function digestsInto(digests: Digests): NonNullable<Move['onRead']> {
+  return (path, state) => {
+    if (state === undefined) digests.delete(path);
+    else digests.set(path, hash('sha256', JSON.stringify(state), 'base64'));
+  };
+}
+
+/** What only this cluster has was deleted there or written here. Only the operator knows which. */
+async function copyAll(of: Switch): Promise<void> {
+  const { move, mount } = of;
+  await moveMounts(move, mount.path);
+  if (!move.report.isAllMoved) requireAll(of);
+  const onlyHere = new Set<string>();
+  for await (const path of pathsIn(move.to, mount)) onlyHere.add(path);
+  for await (const path of pathsIn(move.from, mount)) onlyHere.delete(path);
+  if (move.overwrites) return await copyAgain(of, [...onlyHere]);
+  for (const path of onlyHere)
+    move.report.find(
+      changedBy(mount, path)?.path ?? path,
+      'differs',
+      'only this cluster has it; --overwrite deletes it',
+    );
+}
+
+async function copyAgain({ move, mount }: Switch, written: readonly string[]): Promise<void> {
+  const things = new Map(written.flatMap((path) => changedBy(mount, path) ?? []).map((thing) => [thing.path, thing]));
+  await each(move, things.values(), {
+    pathOf: ({ path }) => path,
+    move: async ({ path, copy }) => {
+      move.report.forget(path);
+      await copy({ ...move, overwrites: true, replaces: true, goesByTimes: true });
+    },
+  });
+}
+
+/** The server refuses the switch if a write was noted after the cursor. The hold only makes that unlikely. */
+async function holdAndSwitch(of: Switch): Promise<void> {
+  const { move, mount, journal, entry, tell } = of;
+  const heldMs = performance.now();
+  await move.to.ask('POST', entry, { hold: true, hold_for: holdSeconds });
+  await Promise.all([setTimeout(settlesMs), copyAgain(of, await journal.take())]);
+  for (let round = 1; ; round++) {
+    await copyAgain(of, await journal.take());
+    requireAll(of);
+    try {
+      await move.to.ask('DELETE', entry, undefined, { cursor: journal.cursor });
+      break;
+    } catch (fault) {
+      // The response to a first try may have been lost.
+      if (!(await isForwarded(move, mount))) break;
+      if (!(fault instanceof Refusal) || round === catchUpRoundsMax) throw fault;
+    }
+  }
+  tell(`${mount.path}: switched; writes were held for ${((performance.now() - heldMs) / 1000).toFixed(1)} s`);
+}
+
+function requireAll({ move: { report }, mount }: Switch): void {
   if (report.isWhole && report.isAllMoved) return;
-  const left = report.asText(false);
   throw new Failure(
     exitRemote,
-    `not all of ${mount} could be moved; the old Vault goes on answering for it\n\n${left}`,
+    `not all of ${mount.path} could be moved; the old Vault goes on answering for it\n\n${report.asText(false)}`,
   );
+}
+
+/** The journal can't have the writes of clients that still use the old address. Only a full scan finds them, and no client waits for it. */
+async function findBypassingWrites({ move, mount, tell }: Switch, copied: Digests): Promise<void> {
+  tell(`${mount.path}: checking the old Vault for writes that bypassed this cluster`);
+  const now: Digests = new Map();
+  const scan = { isDryRun: true, replaces: false, goesByTimes: true, onRead: digestsInto(now) };
+  await moveMounts({ ...move, ...scan, report: new Report(() => {}) }, mount.path);
+  for (const path of new Set([...copied.keys(), ...now.keys()]))
+    if (copied.get(path) !== now.get(path))
+      move.report.find(
+        path,
+        'differs',
+        'it changed in the old Vault after it was copied; the mount is switched without that change',
+      );
 }

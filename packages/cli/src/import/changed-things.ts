@@ -1,0 +1,54 @@
+import { moveIssuers, moveTransitKey, moveTransitKeys } from './keys.ts';
+import { loginKinds, type ObjectKind, secretKinds } from './kinds.ts';
+import { moveMountSettings, moveOnlyVersion, moveVersions, plainSecrets } from './kv-secrets.ts';
+import { kindOfLogin, type Mount, versionOf } from './mounts.ts';
+import { type Move, namesAt } from './move.ts';
+import { moveObject } from './objects.ts';
+import type { Side } from './side.ts';
+
+/** A secret, role, key or configuration that can be copied by itself. */
+export interface Thing {
+  /** As the report names it. */
+  readonly path: string;
+  readonly copy: (move: Move) => Promise<void>;
+}
+
+/** What a write to a path in the mount has changed. Undefined if it changes nothing that is copied, as `encrypt/KEY` or `issue/ROLE`. */
+export function changedBy(mount: Mount, written: string): Thing | undefined {
+  if (mount.type === 'kv') return secretAt(mount, written);
+  const kind = kindsOf(mount).find(({ path }) => `${written}/`.startsWith(`${path}/`));
+  if (kind !== undefined) {
+    const segments = kind.path.split('/').length + (kind.is === 'many' ? 1 : 0);
+    const path = `${mount.path}${written.split('/', segments).join('/')}`;
+    return { path, copy: (move) => moveObject(move, path, kind) };
+  }
+  const [first = '', name] = written.split('/');
+  if (mount.type === 'transit' && ['keys', 'restore'].includes(first))
+    return name === undefined
+      ? { path: `${mount.path}keys`, copy: (move) => moveTransitKeys(move, mount.path) }
+      : { path: `${mount.path}keys/${name}`, copy: (move) => moveTransitKey(move, mount.path, name) };
+  if (mount.type === 'pki' && /^(?:root|intermediate|issuers|config|revoke)/.test(first))
+    return { path: `${mount.path}issuers`, copy: (move) => moveIssuers(move, mount.path) };
+  return undefined;
+}
+
+function secretAt(mount: Mount, written: string): Thing {
+  const at = mount.path;
+  if (versionOf(mount) !== '2') return { path: `${at}${written}`, copy: (move) => moveOnlyVersion(move, at, written) };
+  if (!written.includes('/')) return { path: at, copy: (move) => moveMountSettings(move, at) };
+  const path = written.slice(written.indexOf('/') + 1);
+  return { path: `${at}${path}`, copy: (move) => moveVersions(move, at, { path }) };
+}
+
+/** The paths, relative to the mount, of the secrets and roles that one side has. */
+export async function* pathsIn(side: Side, mount: Mount): AsyncGenerator<string> {
+  if (mount.type === 'kv')
+    for await (const { path } of plainSecrets(side, mount.path, versionOf(mount) === '2' ? 'metadata/' : ''))
+      yield path;
+  for (const kind of kindsOf(mount).filter(({ is, stays }) => is === 'many' && stays === undefined))
+    for (const name of await namesAt(side, `${mount.path}${kind.path}`)) yield `${kind.path}/${name}`;
+}
+
+function kindsOf({ path, type }: Mount): readonly ObjectKind[] {
+  return (path.startsWith('auth/') ? loginKinds[kindOfLogin(type)] : secretKinds[type]) ?? [];
+}
