@@ -65,7 +65,8 @@ export async function runServer(source: ConfigSource, options: ServerOptions = {
   if (options.stopsWithStdin === true) process.stdin.resume().once('end', () => stop('the starting process ended'));
   const config = await enterCluster(start, { log, wallMs: () => Date.now(), signal: waiting.signal });
   if (config === 'stopping') process.exit(0);
-  node = await openNode(config, log, onFatal);
+  const initialisesItself = options.firstStart !== undefined && config.gathering !== undefined;
+  node = await openNode({ ...config, initialisesItself }, log, onFatal);
   // A stop signal arrived during startup.
   if (waiting.signal.aborted) void node.close().then(() => process.exit(0));
   else if (options.firstStart !== undefined) await begin(node, config, { log, firstStart: options.firstStart });
@@ -74,7 +75,7 @@ export async function runServer(source: ConfigSource, options: ServerOptions = {
 export interface ServerOptions {
   readonly stopsWithStdin?: boolean;
   readonly joinTokenFile?: string | undefined;
-  /** Configures a new cluster on its founding node. Runs after every start until the root token is revoked. */
+  /** Configures a new cluster. Runs on every node, and again after each start, until the root token is revoked. */
   readonly firstStart?: ((cluster: NewCluster) => Promise<void>) | undefined;
 }
 
@@ -92,12 +93,12 @@ async function begin(
   { gathering, isJoining, clusterId, http: { host, tls } }: NodeConfig,
   { log, firstStart }: { readonly log: Log; readonly firstStart: (cluster: NewCluster) => Promise<void> },
 ): Promise<void> {
-  if (gathering === undefined || isJoining) return;
+  if (gathering === undefined) return;
   const rootToken = firstRootToken(gathering, clusterId);
   const ownHost = host === '0.0.0.0' || host === '::' ? '127.0.0.1' : host;
   const address = `${tls === undefined ? 'http' : 'https'}://${ownHost.includes(':') ? `[${ownHost}]` : ownHost}:${node.httpPort}`;
   try {
-    await node.initialise(rootToken);
+    if (!isJoining) await node.initialise(rootToken);
     await firstStart({ address, rootToken, log });
   } catch (error) {
     log.error('first-start-failed', faultFields(error));

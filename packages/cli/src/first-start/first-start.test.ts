@@ -1,11 +1,17 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { pipeline } from 'node:stream';
 import { rootCertificates } from 'node:tls';
 import { fileURLToPath } from 'node:url';
+import { Secret } from '@lockstep/contract/secret';
 import { anyBasePort, pickPorts } from '@lockstep/server/dev/free-ports';
+import { firstRootToken } from '@lockstep/server/members/gathering/first-root-token';
+import { gatheringKeys } from '@lockstep/server/members/gathering/gathering';
+import { IdentityFolder } from '@lockstep/server/members/node-identity';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { stringify } from 'yaml';
 import { run } from '../program.ts';
@@ -102,7 +108,27 @@ const everything = `
     path "*" { capabilities = ["create", "read", "update", "delete", "list", "sudo"] }
 `;
 
-test('a founder killed half-way goes on where it stopped, and the rest finds it', { timeout: withinMs }, async () => {
+test('a stranger who relays the other nodes’ ports to the first node makes it found nothing', {
+  timeout: withinMs,
+}, async () => {
+  const portOf = (name: Name): number => Number(new URL(addresses.get(name) ?? '').port);
+  const relays = names
+    .slice(1)
+    .map((name) =>
+      createServer((socket) => pipeline(socket, connect(portOf('node-1'), '127.0.0.1'), socket, () => {})).listen(
+        portOf(name),
+        '127.0.0.1',
+      ),
+    );
+  writeFileSync(file, cluster);
+  start('node-1');
+  await until('it has its own answers', () => /founding|answers as/.test(logOf('node-1')));
+  await end('node-1');
+  for (const relay of relays) relay.close();
+  expect(logOf('node-1')).not.toContain('founding');
+});
+
+test('the other nodes finish the first start of a founder that is killed half-way', { timeout: withinMs }, async () => {
   // The last object can't be made yet.
   const early = example
     .replace('policies:\n', `policies:${everything}`)
@@ -114,10 +140,21 @@ test('a founder killed half-way goes on where it stopped, and the rest finds it'
   names.forEach(start);
   await until('the file is refused', () => logOf('node-1').includes('first-start-waits'));
   expect(logOf('node-1')).toMatch(/cluster\.yaml:\d+: sys\/quotas\/rate-limit\/logins/);
+  const { clusterId } = new IdentityFolder(join(home, 'node-1')).read() ?? expect.unreachable();
+  const keys = gatheringKeys(Secret.fromText(readFileSync(join(home, 'secret'), 'utf8')));
+  const rootToken = firstRootToken({ nodes: [], keys }, clusterId).revealText();
+  expect((await lockstep('node-1', 'login', rootToken)).code).toBe(0);
+  await until('all vote', allVote);
   await end('node-1');
   writeFileSync(file, `${cluster}${early}`);
+  await until('it is done', () => names.some((name) => logOf(name).includes('first-start-done')));
+  expect((await lockstep('node-2', 'token', 'lookup')).err).toMatch(/permission denied/);
+  expect(names.map(logOf).join()).not.toContain(rootToken);
   start('node-1');
-  await until('it is done', () => logOf('node-1').includes('first-start-done'));
+  await until('node-1 serves', async () => (await lockstep('node-1', 'status')).code === 0);
+  // The same refusal holds from the moment that a node listens.
+  for (const name of names)
+    expect((await lockstep(name, 'write', '-force', 'sys/init')).err).toMatch(/initializes itself/);
 });
 
 test('all of the file is there, on each node, for whom the file lets in', { timeout: withinMs }, async () => {
@@ -135,11 +172,13 @@ test('all of the file is there, on each node, for whom the file lets in', { time
     'BEGIN CERTIFICATE',
   );
   expect(await lockstep('node-2', 'drift', '-f', file)).toEqual({ code: 0, out: 'Nothing differs.\n', err: '' });
-  await until('all vote', async () => {
-    const { out } = await lockstep('node-1', 'cluster', 'members');
-    return names.every((name) => new RegExp(`${name} +voter`).test(out));
-  });
+  await until('all vote', allVote);
 });
+
+async function allVote(): Promise<boolean> {
+  const { out } = await lockstep('node-1', 'cluster', 'members');
+  return names.every((name) => new RegExp(`${name} +voter`).test(out));
+}
 
 test('a change by hand is found, and mended', { timeout: withinMs }, async () => {
   await lockstep('node-1', 'delete', 'pki/roles/web');

@@ -1,7 +1,7 @@
-import { readFileSync } from 'node:fs';
 import type { JsonObject } from '@lockstep/client/client';
-import { parseDocument } from 'yaml';
 import { isObject } from '../api.ts';
+import { readText } from '../declared/read-file.ts';
+import { strictYaml } from '../declared/strict-yaml.ts';
 import { localFailure } from '../failure.ts';
 
 const ports = { http: 8200, peer: 8201, grpc: 8202 } as const;
@@ -19,7 +19,7 @@ export function nodeFromFile(file: string, asked: string | undefined, hostname: 
   const refuse = (name: string, rule: string): never => {
     throw localFailure(`${file}: ${name} ${rule}`);
   };
-  const content: unknown = parsed(file);
+  const content: unknown = strictYaml(file, readText(file)).document.toJS();
   const cluster = isObject(content) ? content['cluster'] : undefined;
   if (!isObject(cluster))
     return refuse('cluster', 'must say who the nodes are: nodes: { node-1: node-1.example.com, … }');
@@ -49,14 +49,6 @@ export function nodeFromFile(file: string, asked: string | undefined, hostname: 
     node: { name: node.name },
     gather: { nodes: all.map(({ own }) => urlOf(own)), secret_file: secretFile },
   };
-}
-
-function parsed(file: string): unknown {
-  try {
-    return parseDocument(readFileSync(file, 'utf8')).toJS();
-  } catch (cause) {
-    throw localFailure(`cannot read ${file}: ${cause instanceof Error ? cause.message : String(cause)}`);
-  }
 }
 
 function listeners(host: string): JsonObject {

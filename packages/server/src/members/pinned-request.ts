@@ -107,6 +107,8 @@ async function post(
         'Content-Length': Buffer.byteLength(text),
       },
       createConnection: () => socket,
+      // For the whole response: a server that sends it byte by byte never trips the idle timeout.
+      signal: AbortSignal.timeout(2 * joinAnswerMs),
     });
     sent.setTimeout(joinAnswerMs, () => sent.destroy(new Error('it does not answer')));
     sent.on('error', (error) => fail(error.message));

@@ -153,12 +153,16 @@ async function join(waiting: Waiting, { data, requestId }: DoorRequest): Promise
 }
 
 /** Tells who has the same secret that this node belongs to no cluster: then one may be founded. */
-function answerWaiting({ config: { gathering } }: Waiting, { data, requestId }: DoorRequest): DoorReply {
+function answerWaiting({ config: { gathering, advertised } }: Waiting, { data, requestId }: DoorRequest): DoorReply {
   if (gathering === undefined) throw new LockstepError('not-initialized', notJoined);
   const { question } = parseFields({ question: questionField }, data).values;
   const { nonce } = openQuestion(gathering.keys, question);
   return replyTo(requestId, {
-    answer: sealAnswer(gathering.keys, { nonce, answer: { is: 'waiting' }, random: randomBytes }),
+    answer: sealAnswer(gathering.keys, {
+      nonce,
+      answer: { is: 'waiting', address: advertised.api },
+      random: randomBytes,
+    }),
   });
 }
 

@@ -59,6 +59,8 @@ export interface NodeConfig {
   readonly incarnation: number | undefined;
   /** With whom it founds a cluster or joins one by itself; see docs/membership.md. */
   readonly gathering?: Gathering | undefined;
+  /** Started with the cluster's file: `sys/init` is refused, since whoever called it first would get the root token. */
+  readonly initialisesItself?: boolean;
   /** By which it unseals itself; none where operators do it. */
   readonly seals: readonly ConfiguredSeal[];
   readonly audit: readonly AuditDeviceConfig[];

@@ -34,6 +34,8 @@ export async function initialiseNode(
   seals: readonly SealChoice[],
   readers: InitReaders,
 ): Promise<JsonObject> {
+  if (node.config.initialisesItself === true && node.keeper.autoSeals.length > 0)
+    throw new LockstepError('failed-precondition', 'this cluster initializes itself from its file');
   return await initReply(await found(node, { seals }), readers);
 }
 

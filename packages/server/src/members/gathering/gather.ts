@@ -84,6 +84,8 @@ async function ask(
     const data = body['data'];
     const sealed = typeof data === 'object' && data !== null && 'answer' in data ? data.answer : undefined;
     const answer = status === 200 && typeof sealed === 'string' ? openAnswer(keys, question.nonce, sealed) : undefined;
+    if (answer?.is === 'waiting' && answer.address !== address)
+      return { address, answer: 'silent', why: ` (answers as ${answer.address})` };
     if (answer !== undefined) return { address, answer };
     return { address, answer: 'silent', why: ` (${whyOf(status, body)})` };
   } catch (error) {

@@ -37,9 +37,9 @@ export interface Question {
   readonly address: string;
 }
 
-/** `waiting`: the other belongs to no cluster either. */
+/** `waiting`: the other belongs to no cluster either. It names itself, so that nobody can pass one node's answer off as another's. */
 export type Answer =
-  | { readonly is: 'waiting' }
+  | { readonly is: 'waiting'; readonly address: string }
   | { readonly is: 'member'; readonly clusterId: string; readonly pin: string; readonly expiresMs: number };
 
 /** The invitation for whoever asked with this nonce. Both sides derive it, so a question that is heard twice makes one. */
@@ -74,8 +74,8 @@ export function sealAnswer(
 
 /** Undefined where it was sealed by another secret, or answers another question. */
 export function openAnswer(keys: GatheringKeys, nonce: string, letter: string): Answer | undefined {
-  const { is, clusterId, pin, expiresMs } = open(keys, `answer ${nonce}`, letter) ?? {};
-  if (is === 'waiting') return { is };
+  const { is, address, clusterId, pin, expiresMs } = open(keys, `answer ${nonce}`, letter) ?? {};
+  if (is === 'waiting' && typeof address === 'string') return { is, address };
   if (is !== 'member' || typeof clusterId !== 'string' || typeof pin !== 'string' || typeof expiresMs !== 'number')
     return undefined;
   return { is, clusterId, pin, expiresMs };
