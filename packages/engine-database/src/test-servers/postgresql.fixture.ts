@@ -18,6 +18,8 @@ export interface RealPostgresql {
     sql: string,
     values?: readonly unknown[],
   ) => Promise<readonly { readonly [column: string]: unknown }[]>;
+  /** Rejects unless the server lets this user in. */
+  readonly logIn: (user: string, password: string) => Promise<void>;
   readonly process: ServerProcess;
   readonly stop: () => Promise<void>;
 }
@@ -75,6 +77,7 @@ export async function startPostgresql(tls?: ServerTls): Promise<RealPostgresql> 
     connectionUrl: `postgresql://{{username}}:{{password}}@127.0.0.1:${port}/postgres`,
     admin: { username: 'lockstep', password: 'admin-password' },
     query: async (sql, values = []) => (await pool.query(sql, [...values])).rows,
+    logIn: (user, password) => logIn({ port, user, password }),
     process: server,
     stop: async () => {
       await pool.end();
@@ -82,6 +85,12 @@ export async function startPostgresql(tls?: ServerTls): Promise<RealPostgresql> 
       rmSync(folder, { recursive: true, force: true });
     },
   };
+}
+
+async function logIn(account: pg.ClientConfig): Promise<void> {
+  const client = new pg.Client({ host: '127.0.0.1', database: 'postgres', ...account });
+  await client.connect();
+  await client.end();
 }
 
 /** Where the package from npm has the server. */
