@@ -25,7 +25,7 @@ import {
 import { outsideCallsRefused } from '../apply/outside-calls.ts';
 import type { Host } from '../request/host.ts';
 import { askVault } from './ask-vault.ts';
-import { journalRoutes, readAfter } from './journal.ts';
+import { journalRoutes, requireCaughtUp } from './journal.ts';
 import {
   forwardedMountsMax,
   forwardTimeoutSeconds,
@@ -157,8 +157,7 @@ function mountRoutes(): readonly Route<ForwardingFact>[] {
       handle: ({ state }, fields) => {
         const mount = mountPath(fields.path);
         if (fields.held_until !== undefined) requireHeld(state, mount, fields.held_until);
-        if (fields.cursor !== undefined && readAfter(state, mount, fields.cursor).paths.length > 0)
-          throw new LockstepError('failed-precondition', `${mount} was written after this cursor`);
+        if (fields.cursor !== undefined) requireCaughtUp(state, mount, fields.cursor);
         return {
           facts: [{ type: 'mountMoved', path: mount }],
           expects: [

@@ -76,8 +76,13 @@ export function journalRoutes(): readonly Route<ForwardingFact>[] {
   ];
 }
 
+export function requireCaughtUp(state: ReadableState, mount: string, cursor: string): void {
+  if (readAfter(state, mount, cursor).paths.length > 0)
+    throw new LockstepError('failed-precondition', `${mount} was written after this cursor`);
+}
+
 /** Throws `failed-precondition` if the journal can't list every write after the cursor. */
-export function readAfter(
+function readAfter(
   state: ReadableState,
   mount: string,
   cursor: string,
