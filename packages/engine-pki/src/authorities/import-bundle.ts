@@ -80,6 +80,13 @@ async function importBlocks(call: Call, blocks: readonly PemBlock[]): Promise<De
   refuseMoreThan(issuersMax - blocks.length, before);
   const added = issuers.flatMap(({ id, added: record }) => (record === undefined ? [] : [{ id, record }]));
   const signer = issuers.find((issuer) => issuer.keyId !== '' && issuer.added !== undefined);
+  // A certificate that came before its key can sign from now on.
+  const known = before.issuers.map((one) => {
+    const { record, certificate } = one.issuer;
+    const key = keys.find(({ publicKey }) => record.keyId === '' && isSameKey(publicKey, certificate.publicKey));
+    return key === undefined ? one : { ...one, issuer: { ...one.issuer, record: { ...record, keyId: key.id } } };
+  });
+  const linked = known.filter((one) => !before.issuers.includes(one));
   const firstKey = keys.find((key) => key.added !== undefined);
   const facts: readonly PkiFact[] = [
     ...keys.flatMap(({ id, added: key }): readonly PkiFact[] =>
@@ -88,7 +95,8 @@ async function importBlocks(call: Call, blocks: readonly PemBlock[]): Promise<De
     ...(firstKey !== undefined && call.state.get(defaultKeyKey) === undefined
       ? [{ type: 'defaultKeyChosen', keyId: firstKey.id } as const]
       : []),
-    ...issuerFacts(before.issuers, added),
+    ...linked.map(({ id, issuer }): PkiFact => ({ type: 'issuerUpdated', issuerId: id, issuer: issuer.record })),
+    ...issuerFacts(known, added),
     ...(signer === undefined ? [] : defaultFacts(call, signer.id)),
   ];
   return {
