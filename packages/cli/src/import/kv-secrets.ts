@@ -127,7 +127,7 @@ async function importVersions(
   for (const version of missing) {
     const { number, created, deletion, isDestroyed } = version;
     const data = isDestroyed ? undefined : await contentOf(move.from, { mount, path }, number);
-    if (!isDestroyed && data === undefined)
+    if (!isDestroyed && data === undefined && (await hasVersion(move.from, { mount, path }, number)))
       report.find(
         `${mount}${path}`,
         'incomplete',
@@ -194,6 +194,11 @@ function deletionsToFollow(theirs: readonly Version[], ours: JsonObject | undefi
 /** With `delete_version_after`, a readable version has a deletion time too. */
 function isDeleted({ deletion }: Version): boolean {
   return Date.parse(deletion) <= Date.now();
+}
+
+/** A client may have removed it, or written so many newer ones that it was dropped, since it was listed. */
+async function hasVersion(side: Side, { mount, path }: SecretPlace, version: number): Promise<boolean> {
+  return versionsOf((await side.ask('GET', `${mount}metadata/${path}`)) ?? {}).some(({ number }) => number === version);
 }
 
 async function contentOf(side: Side, { mount, path }: SecretPlace, version: number): Promise<JsonObject | undefined> {
