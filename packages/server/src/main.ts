@@ -49,7 +49,12 @@ export async function runServer(source: ConfigSource, options: ServerOptions = {
     log.info('stopping', { reason });
     setTimeout(() => process.exit(0), drainMs).unref();
     waiting.abort();
-    if (node !== undefined) void node.close().then(() => process.exit(0));
+    // Leadership first: one slow client can use up all the time for draining.
+    if (node !== undefined)
+      void node
+        .stepDown()
+        .then(node.close)
+        .then(() => process.exit(0));
   };
   // By default SIGUSR1 opens a debugger to every local user. Other programs use this signal to reopen their logs.
   process.on('SIGUSR1', () => log.info('signal-ignored', { signal: 'SIGUSR1' }));

@@ -54,6 +54,9 @@ describe('tell', () => {
     'vault_core_unsealed',
     'vault_core_active',
     'vault_core_handle_request_count',
+    'vault_core_handle_request{quantile="0.99"}',
+    'vault_runtime_alloc_bytes',
+    'vault_runtime_sys_bytes',
     'vault_raft_state_leader',
     'vault_raft_peers',
     'vault_raft_apply',
@@ -89,6 +92,31 @@ describe('tell', () => {
     expect(grown('lockstep_log_sync_seconds_bucket{le="+Inf"}')).toBe(grown('lockstep_log_syncs_total'));
     expect(grown('lockstep_requests_total{operation="write",door="http",code="ok"}')).toBe(5);
   });
+});
+
+test('count tokens and entities, beyond one read of keys, and omit them while sealed', {
+  timeout: 60_000,
+}, async () => {
+  const own = await openRealNode();
+  try {
+    for (let batch = 0; batch < 20; batch++)
+      await Promise.all(Array.from({ length: 50 }, () => own.call('POST', 'auth/token/create-orphan', { body: {} })));
+    await own.call('POST', 'identity/entity', { body: { name: 'ann' } });
+    const usage = async (): Promise<unknown> => {
+      const { status, text } = await own.call('GET', 'sys/metrics?format=prometheus', { token: own.metricsToken });
+      return [status, ...(text.match(/^vault_(expire|token|identity)_.*/gm) ?? [])];
+    };
+    expect(await usage()).toEqual([
+      200,
+      'vault_expire_num_leases 0',
+      'vault_token_count 1001',
+      'vault_identity_num_entities 1',
+    ]);
+    await own.call('POST', 'sys/seal');
+    expect(await usage()).toEqual([200]);
+  } finally {
+    await own.close();
+  }
 });
 
 test('tell how many certificates end soon, over all mounts', async () => {

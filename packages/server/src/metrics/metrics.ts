@@ -8,6 +8,8 @@ import { version } from '../node/version.ts';
 const requestBuckets = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 /** From a fast flash disk to one that costs a leader its office. */
 const syncBuckets = [0.0005, 0.001, 0.002, 0.004, 0.008, 0.016, 0.032, 0.064, 0.128, 0.256, 0.512, 1, 2];
+/** Vault's quantiles are taken from this many of the latest requests. */
+const recentRequestsMax = 1_024;
 
 /** One node's metrics, and Vault's names for those that dashboards know. Labels hold no path, name or secret: only closed sets. */
 export class Metrics {
@@ -16,6 +18,7 @@ export class Metrics {
   readonly #duration: Histogram<'operation'>;
   readonly #syncs: Histogram;
   readonly #sealCalls: Histogram<'seal' | 'operation' | 'outcome'>;
+  readonly #recentMs = new Float64Array(recentRequestsMax);
   #underWay = 0;
   #answered = 0;
   #answeredMs = 0;
@@ -63,7 +66,10 @@ export class Metrics {
     this.#gauge([
       ['lockstep_requests_under_way', 'Requests between their door and their reply', () => this.#underWay],
       ['vault_core_in_flight_requests', 'As lockstep_requests_under_way', () => this.#underWay],
+      ['vault_runtime_alloc_bytes', 'Heap in use', () => process.memoryUsage().heapUsed],
+      ['vault_runtime_sys_bytes', 'Resident memory', () => process.memoryUsage.rss()],
     ]);
+    this.#watchQuantiles();
   }
 
   /** Once the parts are there that it tells of. */
@@ -97,6 +103,7 @@ export class Metrics {
     readonly code: string;
     readonly seconds: number;
   }): void {
+    this.#recentMs[this.#answered % recentRequestsMax] = request.seconds * 1000;
     this.#answered += 1;
     this.#answeredMs += request.seconds * 1000;
     this.#requests.inc({ operation: request.operation, door: request.door, code: request.code });
@@ -114,6 +121,20 @@ export class Metrics {
 
   sealAsked({ seal, operation, outcome, seconds }: SealCall): void {
     this.#sealCalls.observe({ seal, operation, outcome }, seconds);
+  }
+
+  #watchQuantiles(): void {
+    const gauge: Gauge<'quantile'> = new Gauge({
+      name: 'vault_core_handle_request',
+      help: 'Duration of the latest requests in milliseconds',
+      labelNames: ['quantile'],
+      registers: [this.registry],
+      collect: () => {
+        const sorted = this.#recentMs.subarray(0, this.#answered).toSorted();
+        for (const quantile of [0.5, 0.9, 0.99])
+          gauge.set({ quantile }, sorted[Math.floor(quantile * sorted.length)] ?? Number.NaN);
+      },
+    });
   }
 
   #count(rows: readonly Row[]): void {

@@ -21,6 +21,8 @@ import { founderAuthorityOf } from '../members/open-members.ts';
 import type { MetricsSource } from '../metrics/metric-rows.ts';
 import { Metrics } from '../metrics/metrics.ts';
 import { watchMounts } from '../metrics/mount-gauges.ts';
+import { watchUsage } from '../metrics/usage-gauges.ts';
+import { stepDown } from './step-down.ts';
 import { listen } from './listen.ts';
 import { initialiseByItself } from './initialise-node.ts';
 import type { NodeContext } from './node-context.ts';
@@ -53,6 +55,8 @@ export interface OpenNode {
   readonly createRootToken: () => Promise<Secret>;
   /** Initializes the cluster with this root token, where nobody has. */
   readonly initialise: (rootToken: Secret) => Promise<void>;
+  /** Transfers leadership, if this node has it. */
+  readonly stepDown: () => Promise<void>;
   readonly close: () => Promise<void>;
 }
 
@@ -285,6 +289,7 @@ async function openDoors(parts: DoorParts): Promise<OpenNode> {
   const { sweeper, due } = leadersWork({ keeper, consensus, host, log, opened });
   metrics.watch(measured({ ...parts, audit, offload, sweeper, due }));
   watchMounts(metrics.registry, { keeper, host, wallMs });
+  watchUsage(metrics.registry, { keeper, host, wallMs }, () => reportsUsage(parts));
   const node: NodeContext = {
     config,
     keeper,
@@ -314,8 +319,13 @@ async function openDoors(parts: DoorParts): Promise<OpenNode> {
     reopenAudit: () => audit.reopen(),
     createRootToken: () => recordRootToken(host, wallMs()),
     initialise: async (rootToken) => await initialiseByItself(node, rootToken),
+    stepDown: () => stepDown(consensus, log),
     close: () => opened.disposeAsync(),
   };
+}
+
+function reportsUsage({ consensus, state }: DoorParts): boolean {
+  return consensus.status().raft.role === 'leader' && state.integrity.damage === undefined;
 }
 
 function openTraces({ config, log, wallMs, metrics, opened }: DoorParts): Traces | undefined {

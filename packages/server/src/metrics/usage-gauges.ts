@@ -1,0 +1,61 @@
+import { entityPrefix } from '@lockstep/auth/identity/keys';
+import { tokenPrefix } from '@lockstep/auth/token/keys';
+import type { ReadableState } from '@lockstep/contract/state';
+import { countLeases } from '@lockstep/engine-system/leases/read-leases';
+import { Gauge, type Registry } from 'prom-client';
+import type { MountGaugesSource } from './mount-gauges.ts';
+
+/** Counting reads every key, so a result is reused. Vault's `usage_gauge_period` has the same default. */
+const countEveryMs = 10 * 60_000;
+/** A scrape must stay well below Prometheus's timeout. Larger counts are reported as this number. */
+const countedMax = 250_000;
+const keysPerRead = 1_000;
+
+/** Vault's gauges of what the cluster stores. Only the leader reports them, since dashboards sum over all nodes. */
+export function watchUsage(registry: Registry, source: MountGaugesSource, isReporting: () => boolean): void {
+  const { host, keeper, wallMs } = source;
+  const rows = [
+    ['vault_expire_num_leases', 'Leases of secrets', async () => countLeases(host.state(host.mounts.lease))],
+    ['vault_token_count', 'Stored tokens', cached(() => countKeys(host.state(host.mounts.token), tokenPrefix), wallMs)],
+    [
+      'vault_identity_num_entities',
+      'Entities',
+      cached(() => countKeys(host.state(host.mounts.identity), entityPrefix), wallMs),
+    ],
+  ] as const;
+  for (const [name, help, read] of rows) {
+    const gauge: Gauge = new Gauge({
+      name,
+      help,
+      registers: [registry],
+      collect: async () => {
+        if (isReporting() && !keeper.isSealed) gauge.set(await read());
+        else gauge.remove();
+      },
+    });
+  }
+}
+
+function cached(count: () => Promise<number>, wallMs: () => number): () => Promise<number> {
+  let last: { readonly atMs: number; readonly count: Promise<number> } | undefined;
+  return async () => {
+    if (last === undefined || Math.abs(wallMs() - last.atMs) >= countEveryMs) last = { atMs: wallMs(), count: count() };
+    try {
+      return await last.count;
+    } catch (error) {
+      last = undefined;
+      throw error;
+    }
+  };
+}
+
+async function countKeys(state: ReadableState, prefix: string): Promise<number> {
+  let from = prefix;
+  for (let count = 0; count < countedMax; count += keysPerRead) {
+    const keys = await state.keys({ prefix, from, limit: keysPerRead + 1 });
+    const next = keys[keysPerRead];
+    if (next === undefined) return count + keys.length;
+    from = next;
+  }
+  return countedMax;
+}

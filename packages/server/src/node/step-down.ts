@@ -1,0 +1,15 @@
+import type { ConsensusNode } from '@lockstep/core/node';
+import type { Log } from './log.ts';
+
+/** A transfer takes one round trip and one election. It gets no answer when all nodes stop at once. */
+const waitMsMax = 1_000;
+
+/** Transfers leadership before a node stops. Never rejects: the node stops whether or not another one takes over. */
+export async function stepDown(consensus: ConsensusNode, log: Log): Promise<void> {
+  if (consensus.status().raft.role !== 'leader') return;
+  const outcome = await new Promise<string>((resolve) => {
+    setTimeout(resolve, waitMsMax, 'timed-out').unref();
+    consensus.handOver(undefined, ({ kind }) => resolve(kind));
+  });
+  log.info('leadership-transfer', { outcome });
+}
