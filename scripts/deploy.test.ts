@@ -1,75 +1,92 @@
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { readStart } from '@lockstep/server/node/config';
-import { describe, expect, it } from 'vitest';
-import { parse } from 'yaml';
+import { describe, expect, it, type TestContext } from 'vitest';
+import { parseAllDocuments } from 'yaml';
 import { filesWith, root } from './source-tree.ts';
 
+// Each file in deploy/, checked by its own tool. `npm run check-install` also runs the containers.
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');
+const unit = 'deploy/systemd/lockstep.service';
+const chart = 'deploy/helm/lockstep';
 
-it('systemd finds no fault with the unit, and calls it safe', (context) => {
-  const unit = join(root, 'deploy/systemd/lockstep.service');
-  if (spawnSync('systemd-analyze', ['--version']).status !== 0) context.skip('systemd is not installed');
-  const verified = spawnSync('systemd-analyze', ['verify', unit], { encoding: 'utf8' });
+function run(
+  context: TestContext,
+  command: string,
+  input = '',
+): { status: number | null; stdout: string; stderr: string } {
+  const [tool = '', ...args] = command.split(' ');
+  const ran = spawnSync(tool, args, { cwd: root, encoding: 'utf8', input });
+  if (ran.error !== undefined && 'code' in ran.error && ran.error.code === 'ENOENT')
+    context.skip(`${tool} is not installed`);
+  return ran;
+}
+
+it.for([
+  // An exposure of at most 1.5, on a scale of 10.
+  `systemd-analyze security --offline=true --threshold=15 ${unit}`,
+  'hadolint --failure-threshold style deploy/container/Dockerfile',
+  'docker-compose -f deploy/container/compose.yaml config',
+  `helm lint --strict ${chart}`,
+  `helm lint --strict ${chart} -f ${chart}/ci/vault-values.yaml`,
+  'promtool check rules deploy/monitoring/alerts.yaml',
+  'promtool test rules deploy/monitoring/alerts.test.yaml',
+])('%s', (command, context) => {
+  const { status, stdout, stderr } = run(context, command);
+  expect(status, stdout + stderr).toBe(0);
+});
+
+it('systemd finds no fault with the unit', (context) => {
+  const { stderr } = run(context, `systemd-analyze verify ${unit}`);
   // That the program is not installed here is no fault of the unit.
-  const faults = verified.stderr.split('\n').filter((line) => line !== '' && !/is not executable/.test(line));
-  expect(faults).toEqual([]);
+  expect(stderr.split('\n').filter((line) => line !== '' && !/is not executable/.test(line))).toEqual([]);
 });
 
-it.each([1, 2, 3])('the configuration of node-%i is one', (n) => {
-  const start = readStart(join(root, `deploy/container/node-${n}.json`));
-  expect([start.kind, start.kind === 'kept' && start.config.name]).toEqual(['kept', `node-${n}`]);
-});
+describe('the chart', () => {
+  const template = `helm template x ${chart}`;
 
-it('helm takes the chart, with what is off by default too', (context) => {
-  if (spawnSync('helm', ['version']).status !== 0) context.skip('helm is not installed');
-  const chart = join(root, 'deploy/helm/lockstep');
-  expect(spawnSync('helm', ['lint', '--strict', chart], { encoding: 'utf8' }).stdout).toContain('0 chart(s) failed');
-  const settings = {
-    server: {
-      declared: { auth: { userpass: { type: 'userpass' } } },
-      extraVolumes: [{ type: 'secret', name: 'seal-key' }],
-    },
-    serverTelemetry: { serviceMonitor: { enabled: true } },
-  };
-  const made = spawnSync('helm', ['template', 'x', chart, '--values', '-'], {
-    encoding: 'utf8',
-    input: JSON.stringify(settings),
+  it("renders every value of a file written for Vault's chart", (context) => {
+    const values = read(`${chart}/ci/vault-values.yaml`);
+    const { stdout, stderr, status } = run(context, `${template} -f -`, values);
+    expect(status, stderr).toBe(0);
+    expect(parseAllDocuments(stdout).flatMap(({ errors }) => errors)).toEqual([]);
+    const markers = (text: string): ReadonlySet<string> => new Set(text.match(/\bmy-[a-z]+/g));
+    expect(markers(stdout)).toEqual(markers(values));
   });
-  const documents = made.stdout.split(/^---\n/m).map((text): { readonly [name: string]: unknown } => parse(text) ?? {});
-  expect([made.status, documents.filter(({ kind }) => kind !== undefined).length]).toEqual([0, 9]);
-  const data = documents.find(({ kind }) => kind === 'ConfigMap')?.['data'] as { readonly [file: string]: string };
-  expect(data['start.sh']).toContain('--config /tmp/node.json -f /etc/lockstep/cluster.yaml');
-  expect(parse(data['cluster.yaml'] ?? '')).toEqual(settings.server.declared);
-  // As the first pod reads it.
-  const folder = mkdtempSync(join(tmpdir(), 'lockstep-chart-'));
-  writeFileSync(join(folder, 'secret'), 'x'.repeat(43));
-  const config = (data['node.json'] ?? '').replaceAll('POD', 'x-0').replace('/run/gather/', '');
-  writeFileSync(join(folder, 'node.json'), config);
-  const start = readStart(join(folder, 'node.json'));
-  rmSync(folder, { recursive: true });
-  expect(start.kind === 'kept' && start.config.gathering?.nodes).toHaveLength(3);
-});
 
-describe('what is watched', () => {
-  const code = filesWith(['.ts'], ['packages/server/src/metrics']).map(read).join('\n');
+  it.for([
+    'server.ha.raft.config=x',
+    'server.ha.enabled=false',
+    'server.dev.enabled=true',
+    'server.auditStorage.enabled=false',
+    'server.service.active.enabled=true',
+    'server.replicas=5',
+    'global.tlsDisable=true',
+    'injector.enabled=true',
+  ])('refuses %s', (value, context) => {
+    const { status, stderr } = run(context, `${template} --set ${value}`);
+    expect([status, stderr]).toEqual([
+      1,
+      expect.stringMatching(new RegExp(`schema.*${value.split(/[.=]/).at(-2)}`, 's')),
+    ]);
+  });
 
-  it.each(['deploy/monitoring/alerts.yaml', 'deploy/monitoring/dashboard.json'])(
-    '%s asks for metrics that there are',
-    (path) => {
-      const asked = new Set(read(path).match(/lockstep_[a-z_]+/g));
-      const missing = [...asked].filter((name) => !code.includes(name.replace(/_(bucket|sum|count)$/, '')));
-      expect(missing).toEqual([]);
-    },
-  );
-
-  it('promtool takes the alerts', (context) => {
-    if (spawnSync('promtool', ['--version']).status !== 0) context.skip('promtool is not installed');
-    const checked = spawnSync('promtool', ['check', 'rules', join(root, 'deploy/monitoring/alerts.yaml')], {
-      encoding: 'utf8',
-    });
-    expect([checked.status, checked.stdout]).toEqual([0, expect.stringContaining('10 rules found')]);
+  it('scrapes each pod once, with the values of docs/monitoring.md', (context) => {
+    const values = /```yaml\n(.*?)```/s.exec(read('docs/monitoring.md'))?.[1];
+    const objects = parseAllDocuments(run(context, `${template} -f -`, values).stdout).map((one) => one.toJS());
+    const wanted = Object.entries(objects.find(({ kind }) => kind === 'ServiceMonitor').spec.selector.matchLabels);
+    const scraped = objects.filter(
+      ({ kind, metadata }) => kind === 'Service' && wanted.every(([label, value]) => metadata.labels[label] === value),
+    );
+    expect(scraped.map(({ metadata }) => metadata.name)).toEqual(['x-internal']);
   });
 });
+
+it.each(['deploy/monitoring/alerts.yaml', 'deploy/monitoring/dashboard.json'])(
+  '%s queries only metrics that exist',
+  (path) => {
+    const code = filesWith(['.ts'], ['packages/server/src/metrics']).map(read).join('\n');
+    const asked = new Set(read(path).match(/lockstep_[a-z_]+/g));
+    expect([...asked].filter((name) => !code.includes(name.replace(/_(bucket|sum|count)$/, '')))).toEqual([]);
+  },
+);

@@ -1,21 +1,28 @@
-# Alerts for Prometheus: what somebody must look at, and where the page is that helps.
+# Alerts for Prometheus: see docs/monitoring.md.
 groups:
   - name: lockstep
     rules:
+      - alert: LockstepDown
+        expr: up == 0 and on (job) last_over_time(lockstep_unsealed[1d])
+        for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: '{{ $labels.instance }} cannot be scraped'
+          description: 'Check that the node runs, and that Prometheus has its CA and metrics token: docs/monitoring.md.'
       - alert: LockstepSealed
         expr: lockstep_unsealed == 0
         for: 2m
         labels: { severity: page }
         annotations:
-          summary: '{{ $labels.instance }} is sealed: it stores and votes, and answers nobody'
-          description: 'Unseal it with `lockstep operator unseal`, or look why its seal did not open it (`unseal-failed` in its log).'
+          summary: '{{ $labels.instance }} is sealed and serves no requests'
+          description: 'Unseal it with `lockstep operator unseal`, or find out why auto-unseal failed (`unseal-failed` in its log).'
       - alert: LockstepSealFails
         expr: increase(lockstep_seal_call_seconds_count{outcome!="ok"}[30m]) > 2
         for: 30m
         labels: { severity: ticket }
         annotations:
-          summary: 'seal {{ $labels.seal }} would not open {{ $labels.instance }} again: {{ $labels.outcome }}'
-          description: 'It serves, until it is started anew. `seal-failing` in its log says why; docs/seals.md.'
+          summary: 'seal {{ $labels.seal }} fails on {{ $labels.instance }}: {{ $labels.outcome }}'
+          description: 'The node may stay sealed after a restart. `seal-failing` in its log says why; docs/seals.md.'
       - alert: LockstepNoLeader
         expr: sum by (job) (lockstep_raft_is_leader) == 0
         for: 1m
@@ -34,8 +41,8 @@ groups:
         expr: increase(lockstep_audit_sink_failures_total[5m]) > 0
         labels: { severity: page }
         annotations:
-          summary: 'the audit of {{ $labels.instance }} does not take every line'
-          description: 'Where no sink takes a line, nothing is answered. Look at the space and the rights of its files.'
+          summary: 'an audit device of {{ $labels.instance }} fails'
+          description: 'Requests are refused if all devices fail. Check disk space and file permissions.'
       - alert: LockstepDiskFills
         expr: lockstep_disk_free_bytes < lockstep_disk_warn_bytes
         for: 5m
@@ -47,15 +54,15 @@ groups:
         expr: lockstep_state_damaged == 1 or lockstep_quarantined == 1
         labels: { severity: page }
         annotations:
-          summary: '{{ $labels.instance }} has found its own data wrong, and takes no part'
-          description: 'It mends itself from the others where it can: docs/disk.md.'
+          summary: '{{ $labels.instance }} has damaged data and is out of service'
+          description: 'It repairs itself from other nodes if it can: docs/disk.md.'
       - alert: LockstepLeavesThingsBehind
         expr: increase(lockstep_due_failed_total[30m]) > 10
         for: 30m
         labels: { severity: ticket }
         annotations:
-          summary: 'what leases gave out cannot be taken back'
-          description: '`lockstep lease stuck` shows which, and what stands in the way.'
+          summary: 'leases cannot be revoked'
+          description: '`lockstep lease stuck` shows which, and why.'
       - alert: LockstepClockOff
         expr: abs(lockstep_raft_clock_off_seconds) > 10
         for: 10m
@@ -67,5 +74,5 @@ groups:
         expr: increase(lockstep_peer_forgeries_total[10m]) > 0
         labels: { severity: page }
         annotations:
-          summary: 'somebody speaks for a member without the cluster''s keys'
+          summary: 'a peer uses a member''s identity without the cluster''s keys'
           description: 'Its disk may have been stolen: SECURITY.md, "A stolen disk". Remove that member.'

@@ -1,49 +1,118 @@
-# Names are those of Vault's chart, where it has the same thing.
+# Names follow Vault's chart. values.schema.json refuses unsupported values; docs/kubernetes.md lists what replaces them.
+global:
+  imagePullSecrets: []
+fullnameOverride: ''   # default: the release's name
+
 server:
-  image:
-    repository: lockstep
-    tag: ''            # the chart's appVersion
-    pullPolicy: IfNotPresent
-  ha:
-    replicas: 3        # an odd number: one of three may fail, two of five
-  # The pods find each other by a secret. This one's key `secret` has it; without a name, the chart makes one and keeps it.
-  gatherSecretName: ''
-  seal:                # as in node.json; shamir asks for key shares after each start
-    type: shamir
-  # What the cluster shall have, as in docs/one-file.md: its first start makes it so. Needs a seal that opens by itself.
+  # These seven values are Lockstep's own.
+  # One seal or a list (docs/seals.md). Without one, operators unseal each pod with key shares after each start.
+  seal: null
+  # Applied at the cluster's first start (docs/one-file.md). Requires auto-unseal.
   declared: {}
-  extraEnvironmentVars: {}
-  # Names of secrets whose keys become environment variables: credentials of a KMS, for instance.
-  extraSecretEnvironmentVars: []   # - { envName: AWS_SECRET_ACCESS_KEY, secretName: kms, secretKey: secret }
-  # Secrets and config maps, each mounted at /vault/userconfig/NAME: a seal's key, a login method's certificate.
-  extraVolumes: []     # - { type: secret, name: seal-key }
-  resources: {}
-  dataStorage:
-    size: 10Gi
-    storageClass: ''
-  # As "rotate" in docs/audit.md. Old files are compressed, and kept until keep_files or keep_for is given.
+  # A Secret whose key `secret` lets pods join. Default: the chart generates one. Set it if you deploy with `helm template` or Argo CD.
+  gatherSecretName: ''
+  # A Secret with tls.crt, tls.key and ca.crt for the client listeners. Default: certificates from the cluster's own CA.
+  tlsSecretName: ''
+  # "rotate" in docs/audit.md. Old files are compressed, and kept unless keep_files or keep_for is set.
   auditRotation:
     max_age: 24h
-  auditStorage:
-    size: 10Gi
-    storageClass: ''
-  service:
-    type: ClusterIP
+  # The hash of a token that may only read metrics (docs/monitoring.md).
+  metricsTokenSha256: ''
+  # Merged into each node's configuration, for example { ui: false }.
+  extraConfig: {}
+
+  image:
+    repository: lockstep   # no image is published: build and push your own
+    tag: ''                # default: the chart's appVersion
+    pullPolicy: IfNotPresent
+  ha:
+    replicas: 3            # one of three may fail, or two of five
+    disruptionBudget:
+      enabled: true
+      maxUnavailable: null # default: as many as leave a quorum
+  updateStrategyType: OnDelete   # RollingUpdate suits clusters with auto-unseal
+  resources: {}
+  dataStorage: { size: 10Gi, storageClass: null, accessMode: ReadWriteOnce, annotations: {}, labels: {} }
+  auditStorage: { size: 10Gi, storageClass: null, accessMode: ReadWriteOnce, annotations: {}, labels: {} }
+
+  extraEnvironmentVars: {}
+  extraSecretEnvironmentVars: []   # - { envName: AWS_SECRET_ACCESS_KEY, secretName: kms, secretKey: secret }
+  extraVolumes: []                 # - { type: secret, name: seal-key }, mounted at /vault/userconfig/seal-key
+  volumes: []
+  volumeMounts: []
+  extraContainers: []
+  extraInitContainers: []
+
+  readinessProbe:
+    enabled: true
+    path: /v1/sys/health?standbyok=true
+    periodSeconds: 3
+    timeoutSeconds: 3
+  # This path also returns 200 on a pod that is sealed or waits to join. An empty path checks only the TCP port.
+  livenessProbe:
+    enabled: true
+    path: /v1/sys/seal-status
+    initialDelaySeconds: 60
+    timeoutSeconds: 5
+    failureThreshold: 6
+  # Time for Services to drop the pod before it gets SIGTERM.
+  preStopSleepSeconds: 5
+  terminationGracePeriodSeconds: 30
+
+  service: { type: ClusterIP, port: 8200, nodePort: null, annotations: {} }
+  # The backend speaks HTTPS: tell your ingress controller so with an annotation.
+  ingress:
+    enabled: false
+    ingressClassName: ''
     annotations: {}
-  serviceAccount:
-    annotations: {}
-  # Lets the cluster ask this Kubernetes who a pod is (docs/auth-kubernetes.md).
+    pathType: Prefix
+    hosts: []   # - { host: vault.example.com, paths: [/] }
+    tls: []
+  # The pods can always reach each other. If you set egress, allow DNS.
+  networkPolicy:
+    enabled: false
+    ingress:
+      - from: [{ namespaceSelector: {} }]
+        ports: [{ port: 8200 }, { port: 8202 }]
+    egress: []
+  serviceAccount: { create: true, name: '', annotations: {} }
+  # Lets Lockstep review the tokens of pods (docs/auth-kubernetes.md).
   authDelegator:
     enabled: true
-  affinity: spread     # spread (one pod for each host) or none
+
+  # One pod per host. Set it to '' on a single-host cluster.
+  affinity: |
+    podAntiAffinity:
+      requiredDuringSchedulingIgnoredDuringExecution:
+        - topologyKey: kubernetes.io/hostname
+          labelSelector:
+            matchLabels: {{- include "lockstep.selector" . | nindent 10 }}
+  topologySpreadConstraints: []
   tolerations: []
   nodeSelector: {}
-  metricsTokenSha256: ''
+  priorityClassName: ''
+  annotations: {}
+  extraLabels: {}
+  statefulSet:
+    annotations: {}
+    securityContext:
+      pod:
+        runAsNonRoot: true
+        runAsUser: 1000
+        runAsGroup: 1000
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: { type: RuntimeDefault }
+      container:
+        allowPrivilegeEscalation: false
+        readOnlyRootFilesystem: true
+        capabilities: { drop: [ALL] }
+
+# An additional Service, NAME-ui. The main Service also serves the console.
+ui: { enabled: false, serviceType: ClusterIP, externalPort: 8200, annotations: {} }
+
+# For the Prometheus Operator (docs/monitoring.md). `selectors` are the labels that your Prometheus selects by.
 serverTelemetry:
-  serviceMonitor:
-    enabled: false
-    interval: 30s
-    # Holds the metrics token under `token`.
-    tokenSecret: ''
-  prometheusRules:
-    enabled: false
+  serviceMonitor: { enabled: false, selectors: {}, interval: 30s, scrapeTimeout: 10s, tlsConfig: {}, authorization: {} }
+  # `rules` are added to the chart's own alerts.
+  prometheusRules: { enabled: false, selectors: {}, rules: [] }

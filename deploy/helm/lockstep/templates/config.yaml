@@ -4,24 +4,13 @@ metadata:
   name: {{ include "lockstep.name" . }}
   labels: {{- include "lockstep.labels" . | nindent 4 }}
 data:
-  # POD is each pod's own name.
   node.json: |
-    {
-      "node": { "name": "POD" },
-      "data_dir": "/var/lib/lockstep",
-      "http": { "address": "0.0.0.0:8200", "advertise": "POD.{{ include "lockstep.name" . }}-internal.{{ .Release.Namespace }}.svc:8200" },
-      "grpc": { "address": "0.0.0.0:8202", "advertise": "POD.{{ include "lockstep.name" . }}-internal.{{ .Release.Namespace }}.svc:8202" },
-      "peer": { "address": "0.0.0.0:8201", "advertise": "POD.{{ include "lockstep.name" . }}-internal.{{ .Release.Namespace }}.svc:8201" },
-      "gather": { "nodes": {{ include "lockstep.nodes" . }}, "secret_file": "/run/gather/secret" },
-      "seal": {{ .Values.server.seal | toJson }},
-      {{- with .Values.server.metricsTokenSha256 }}
-      "metrics_token_sha256": {{ . | quote }},
-      {{- end }}
-      "audit": [{ "type": "file", "path": "/var/log/lockstep/audit.log", "rotate": {{ .Values.server.auditRotation | toJson }} }]
-    }
+    {{- include "lockstep.config" . | nindent 4 }}
   start.sh: |
     set -eu
-    sed "s/POD/$HOSTNAME/g" /etc/lockstep/node.json > /tmp/node.json
+    # For fsGroup, the kubelet may open a volume's files to the group. A node refuses such an audit file.
+    find /var/lib/lockstep /var/log/lockstep -mindepth 1 -name lost+found -prune -o -user "$(id -u)" -perm /077 -exec chmod go= {} +
+    sed "s/@POD@/$POD_NAME/g" /etc/lockstep/node.json > /tmp/node.json
     exec lockstep server --config /tmp/node.json {{- if .Values.server.declared }} -f /etc/lockstep/cluster.yaml {{- end }}
   {{- with .Values.server.declared }}
   cluster.yaml: |
