@@ -31,6 +31,8 @@ beforeAll(async () => {
     'other-ca.pem': certificate,
     'other-token': await api.accounts.token('kube-system/reviewer'),
     'web-token': await api.accounts.token('shop/web'),
+    'issuer-token': await api.accounts.token('cert-manager/lockstep-issuer', { audience: 'vault://lockstep' }),
+    kubectl: '#!/bin/sh\ncat issuer-token\n',
     'provider-ca.pem': certificate,
     'client-secret': client.secret,
     ...pipeline(),
@@ -38,7 +40,7 @@ beforeAll(async () => {
     'xdg-open': '#!/bin/sh\nexec curl -sSkL -o /dev/null --cookie-jar jar "$1"\n',
   };
   for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
-  chmodSync(join(folder, 'xdg-open'), 0o755);
+  for (const program of ['xdg-open', 'kubectl']) chmodSync(join(folder, program), 0o755);
   const pod = { KUBERNETES_SERVICE_HOST: hostname, KUBERNETES_SERVICE_PORT: port, LOCKSTEP_POD_FILES: podFiles };
   node = await openRealNode({ change: (config) => ({ ...config, environment: pod }) });
   environment = {
@@ -86,6 +88,7 @@ function pipeline(): { readonly [file: string]: string } {
 /** Each page begins with a node that has none of its logins. */
 afterEach(async () => {
   await node.call('DELETE', 'sys/auth/userpass');
+  await node.call('DELETE', 'sys/auth/kubernetes');
 });
 
 async function run(page: string, more: { readonly [name: string]: string } = {}): Promise<string> {
@@ -119,6 +122,11 @@ test('docs/auth-kubernetes.md', { timeout: withinMs }, async () => {
   const printed = await run('auth-kubernetes.md', { LOCKSTEP_POD_FILES: join(folder, 'pod-of-web') });
   expect(printed).toMatch(/^token_meta_service_account_name +web$/m);
   expect(printed).toMatch(/"client_token":"hvs\./);
+});
+
+test('docs/cert-manager.md', { timeout: withinMs }, async () => {
+  await run('cert-manager.md');
+  expect(readFileSync(join(folder, 'shop.pem'), 'utf8')).toContain('BEGIN CERTIFICATE');
 });
 
 test('docs/auth-jwt.md', { timeout: withinMs }, async () => {

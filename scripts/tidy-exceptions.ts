@@ -79,6 +79,7 @@ export const entryPoints: readonly { readonly path: RegExp; readonly because: st
   },
   { path: /^scripts\/clients\//, because: 'scripts/clients.ts starts it' },
   { path: /^packages\/console\/vite\.config\.ts$/, because: 'vite reads it' },
+  { path: /^scripts\/package\/vitest\.config\.ts$/, because: 'npm run check-install names it' },
   { path: /^scripts\/postgresql\.ts$/, because: 'npm start, the demo and chaos start it as a process of its own' },
   { path: /^scripts\/unit-tests\.ts$/, because: 'scripts/test.ts starts it as a process of its own' },
   { path: /^scripts\/grpc\.ts$/, because: 'scripts/grpc starts it' },

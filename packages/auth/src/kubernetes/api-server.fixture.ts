@@ -47,7 +47,12 @@ export async function startApiServer(nowMs: () => number): Promise<ApiServer> {
 
 class ServiceAccounts {
   readonly #nowMs: () => number;
-  readonly #uids = new Map(['shop/web', 'shop/db', reviewer].map((account) => [account, randomUUID() as string]));
+  readonly #uids = new Map(
+    ['shop/web', 'shop/db', 'cert-manager/lockstep-issuer', reviewer].map((account) => [
+      account,
+      randomUUID() as string,
+    ]),
+  );
   #key: ({ readonly id: string } & Awaited<ReturnType<typeof generateKeyPair>>) | undefined;
 
   constructor(nowMs: () => number) {

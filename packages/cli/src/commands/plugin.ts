@@ -37,7 +37,10 @@ export function pluginCommand(terminal: Terminal, exitWith: (code: number) => vo
   return plugin;
 }
 
-const example = createRequire(import.meta.url).resolve('@lockstep/database-plugin/example/ledger');
+/** An installed package resolves to JavaScript, and has the source beside it. */
+const example = createRequire(import.meta.url)
+  .resolve('@lockstep/database-plugin/example/ledger')
+  .replace(/\.js$/, '.ts');
 
 function writeStart(folder: string): string {
   if (existsSync(folder)) throw localFailure(`${folder} is there already`);

@@ -288,8 +288,7 @@ async function openDoors(parts: DoorParts): Promise<OpenNode> {
   tellHeads(host);
   const { sweeper, due } = leadersWork({ keeper, consensus, host, log, opened });
   metrics.watch(measured({ ...parts, audit, offload, sweeper, due }));
-  watchMounts(metrics.registry, { keeper, host, wallMs });
-  watchUsage(metrics.registry, { keeper, host, wallMs }, () => reportsUsage(parts));
+  watchState(host, parts);
   const node: NodeContext = {
     config,
     keeper,
@@ -324,8 +323,10 @@ async function openDoors(parts: DoorParts): Promise<OpenNode> {
   };
 }
 
-function reportsUsage({ consensus, state }: DoorParts): boolean {
-  return consensus.status().raft.role === 'leader' && state.integrity.damage === undefined;
+function watchState(host: Host, { metrics, keeper, wallMs, consensus, state }: DoorParts): void {
+  const isReporting = (): boolean => consensus.status().raft.role === 'leader' && state.integrity.damage === undefined;
+  watchMounts(metrics.registry, { keeper, host, wallMs });
+  watchUsage(metrics.registry, { keeper, host, wallMs }, isReporting);
 }
 
 function openTraces({ config, log, wallMs, metrics, opened }: DoorParts): Traces | undefined {

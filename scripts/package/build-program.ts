@@ -1,0 +1,123 @@
+import { execFileSync } from 'node:child_process';
+import { cpSync, existsSync, globSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { findPackageJSON, stripTypeScriptTypes } from 'node:module';
+import { dirname, join } from 'node:path';
+import { filesWith, importsOf, isTest, root, sourceFile } from '../source-tree.ts';
+import { installedIn, readManifest, type Versions, writeManifest } from './manifests.ts';
+
+const pnpm = ['--yes', '--prefer-offline', 'pnpm@12.21.0'];
+/** `lockstep plugin new` copies an example from these packages and points editors at their types. */
+const withTypes = ['packages/contract', 'packages/database-plugin'];
+
+/**
+ * Builds what the archive, the npm package and the image have in common: `bin/lockstep`, a `node_modules` without links that holds
+ * our packages and the locked versions of their dependencies, and an SBOM. `folder` must not exist. No install script runs.
+ */
+export function buildProgram(folder: string, isMinimal: boolean): void {
+  mkdirSync(folder);
+  const workspace = join(folder, 'workspace');
+  installDependencies(workspace, isMinimal);
+  renameSync(join(workspace, 'node_modules'), join(folder, 'node_modules'));
+  for (const member of membersNeeded()) {
+    const target = join(folder, 'node_modules', readManifest(join(root, member)).name);
+    cpSync(join(workspace, member), target, { recursive: true });
+    copyCode(member, target);
+  }
+  rmSync(workspace, { recursive: true });
+  for (const installed of installedIn(folder)) adaptManifest(installed, isMinimal);
+  cpSync(join(import.meta.dirname, 'lockstep.sh'), join(folder, 'bin/lockstep'));
+  cpSync(join(root, 'LICENSE'), join(folder, 'LICENSE'));
+  const { name, license, description } = readManifest(root);
+  const { version } = readManifest(join(root, 'packages/cli'));
+  writeManifest(folder, {
+    name,
+    version,
+    license,
+    description,
+    private: true,
+    bin: { lockstep: 'bin/lockstep' },
+    dependencies: { '@lockstep/cli': version },
+    bundleDependencies: ['@lockstep/cli'],
+  });
+  // npm reads the installed tree, and fails if a dependency is missing or has the wrong version.
+  const sbom = ['sbom', '--sbom-format', 'cyclonedx', '--sbom-type', 'application'];
+  writeFileSync(join(folder, 'sbom.cdx.json'), execFileSync('npm', sbom, { cwd: folder, maxBuffer: 2 ** 26 }));
+}
+
+function installDependencies(workspace: string, isMinimal: boolean): void {
+  const manifests = globSync(['package.json', 'pnpm-*.yaml', '{packages/*,protos,benchmarks}/package.json'], {
+    cwd: root,
+  });
+  for (const file of manifests) cpSync(join(root, file), join(workspace, file));
+  const install = ['install', '--prod', '--frozen-lockfile', '--ignore-scripts', '--prefer-offline'];
+  // Copies, not hard links: manifests are edited afterwards, and pnpm's store must not change.
+  const layout = ['--config.node-linker=hoisted', '--config.package-import-method=copy'];
+  execFileSync('npx', [...pnpm, ...install, ...layout, ...(isMinimal ? ['--no-optional'] : [])], {
+    cwd: workspace,
+    stdio: ['ignore', 'ignore', 'inherit'],
+  });
+  for (const path of globSync('**/node_modules/{.*,@lockstep,node-linux-*}', { cwd: workspace }))
+    rmSync(join(workspace, path), { recursive: true, force: true });
+}
+
+/** The folders of the command line and of the workspace packages that it depends on. */
+function membersNeeded(): ReadonlySet<string> {
+  const members = new Set(['packages/cli']);
+  for (const member of members) {
+    for (const name of Object.keys(readManifest(join(root, member)).dependencies ?? {})) {
+      if (name === '@lockstep/protos') members.add('protos');
+      else if (name.startsWith('@lockstep/')) members.add(name.replace('@lockstep', 'packages'));
+    }
+  }
+  return members;
+}
+
+function copyCode(member: string, target: string): void {
+  for (const path of filesWith(['.ts', '.proto'], [member]).filter((file) => !isTest(file))) {
+    const text = readFileSync(join(root, path), 'utf8');
+    const copy = join(target, path.slice(member.length));
+    mkdirSync(dirname(copy), { recursive: true });
+    if (path.endsWith('.ts')) writeFileSync(copy.replace(/\.ts$/, '.js'), toJavaScript(path, text));
+    if (path.endsWith('.proto') || withTypes.includes(member)) writeFileSync(copy, text);
+  }
+  const site = join(root, member, 'dist/site');
+  if (existsSync(site)) cpSync(site, join(target, 'dist/site'), { recursive: true });
+}
+
+/** Node strips no types below node_modules. Lines and columns stay as they are, so stack traces match the source. */
+function toJavaScript(path: string, text: string): string {
+  let code = stripTypeScriptTypes(text);
+  for (const { specifier } of importsOf(sourceFile(path, text)))
+    code = code.replaceAll(`'${specifier}'`, `'${specifier.replace(/\.ts$/, '.js')}'`);
+  return code;
+}
+
+function adaptManifest(folder: string, isMinimal: boolean): void {
+  const manifest = readManifest(folder);
+  const { name, version, license, type, description, scripts } = manifest;
+  // This script only prints advice on version ranges. A checkout does not run it either (allowBuilds).
+  if (name === 'protobufjs') writeManifest(folder, { ...manifest, scripts: { ...scripts, postinstall: undefined } });
+  if (!name.startsWith('@lockstep/')) return;
+  writeManifest(folder, {
+    name,
+    version,
+    license,
+    type,
+    description,
+    exports: JSON.parse(JSON.stringify(manifest['exports']).replaceAll('.ts"', '.js"')),
+    dependencies: installedVersions(folder, {
+      ...manifest.dependencies,
+      ...(isMinimal ? {} : manifest.optionalDependencies),
+    }),
+  });
+}
+
+/** npm does not understand `workspace:` and `catalog:`. */
+function installedVersions(folder: string, wanted: Versions): Versions {
+  const versions = Object.keys(wanted).map((name) => {
+    const file = findPackageJSON(name, join(folder, 'package.json'));
+    if (file === undefined) throw new Error(`${name} is not installed for ${folder}`);
+    return [name, readManifest(dirname(file)).version];
+  });
+  return Object.fromEntries(versions);
+}
