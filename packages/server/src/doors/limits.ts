@@ -32,8 +32,8 @@ export const segmentsMax = 64;
 /** Query parameters, or fields of a form: more than any route has. */
 export const parametersMax = 128;
 
-/** A token or wrapped token: ours have 95 characters, a batch token of Vault's below 400. */
-export const tokenBytesMax = 512;
+/** As `batchTokenLengthMax`: a batch token contains its policies and metadata. */
+export const tokenBytesMax = 8_192;
 /** An idempotency key: a UUID needs 36; it is kept for each remembered request. */
 export const idempotencyKeyBytesMax = 128;
 /** Other headers that we pass on (namespace, wrap TTL). */

@@ -1,3 +1,4 @@
+import { tokenBytesMax } from '../../doors/limits.ts';
 import { text } from './text.fixture.ts';
 import type { Advisory, Place } from './place.fixture.ts';
 
@@ -71,7 +72,7 @@ export const tokenAdvisories: readonly Advisory[] = [
     name: 'an accessor, a wrapping token and what is no token open nothing (B11, B64)',
     outcome: async (place) => {
       const accessor = text(await place.must('POST', 'auth/token/create', { ttl: '1m' }), 'accessor');
-      const tokens = [accessor, await wrapped(place, '60s'), 'hvs.a b', 'hvs.a,b', 'x'.repeat(600)];
+      const tokens = [accessor, await wrapped(place, '60s'), 'hvs.a b', 'hvs.a,b', 'x'.repeat(tokenBytesMax + 1)];
       return await Promise.all(tokens.map((token) => place.status('GET', 'secret/data/any', { token })));
     },
     expected: [403, 403, 400, 400, 400],
