@@ -1,6 +1,7 @@
-import { defineConfig } from 'vitest/config';
+import type { ViteUserConfig } from 'vitest/config';
 
 /** `npm run check-install`: too slow for `npm test`, and it needs a registry. */
-export default defineConfig({
+const config: ViteUserConfig = {
   test: { include: ['scripts/package/*.test.ts'], testTimeout: 400_000, hookTimeout: 400_000, reporters: 'verbose' },
-});
+};
+export default config;
