@@ -250,8 +250,9 @@ test(
       return await Promise.all(both);
     };
     expect(await served()).toEqual([200, 200]);
-    const strangers = ['secret/data/a', 'there/a'].flatMap((path) =>
-      Array.from({ length: 600 }, (_, n) => node.call('GET', path, { token: `hvs.made-up-${n}` })),
+    // Each overflows its queue. Together they stay below strangerConnectionsMax, above which the listener resets connections.
+    const strangers = Object.entries({ 'secret/data/a': 400, 'there/a': 600 }).flatMap(([path, length]) =>
+      Array.from({ length }, (_, n) => node.call('GET', path, { token: `hvs.made-up-${n}` })),
     );
     await node.call('PUT', 'auth/token/revoke-self', { token: good, body: {} });
     expect(await served()).toEqual([200, 200]);
