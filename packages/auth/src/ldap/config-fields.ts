@@ -70,7 +70,11 @@ const ownFields: FieldsOf<Own> = {
   tls_max_version: textField({ description: 'The newest', oneOf: tlsVersions }),
   connection_timeout: durationField({ description: 'How long to wait for a server before the next is asked' }),
   request_timeout: durationField({ description: 'How long to wait for an answer' }),
-  max_page_size: integerField({ description: 'Groups in one answer; 0 is all at once', max: pageSizeMax }),
+  max_page_size: integerField({
+    description: 'Groups in one answer; 0 or -1 is all at once',
+    min: -1,
+    max: pageSizeMax,
+  }),
   dereference_aliases: textField({
     description: 'When aliases in the directory are followed',
     oneOf: ['never', 'finding', 'searching', 'always'],

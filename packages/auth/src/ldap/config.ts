@@ -35,6 +35,7 @@ export function findConfig(call: Pick<Call, 'state'>): { readonly config: LdapCo
 /** Changes what is given, and leaves the rest. */
 export function writeConfig(call: Call, given: GivenConfig): Decision<LdapFact> {
   const before = findConfig(call).config;
+  const pageSize = given.max_page_size ?? writtenPageSize(before);
   const config: LdapConfig = {
     urls: given.url ?? before.urls,
     userDn: given.userdn ?? before.userDn,
@@ -57,7 +58,8 @@ export function writeConfig(call: Call, given: GivenConfig): Decision<LdapFact> 
     tlsMax: given.tls_max_version ?? before.tlsMax,
     connectSeconds: given.connection_timeout ?? before.connectSeconds,
     requestSeconds: given.request_timeout ?? before.requestSeconds,
-    pageSize: given.max_page_size ?? before.pageSize,
+    pageSize: Math.max(pageSize, 0),
+    isPagingDisabled: pageSize === -1 && call.factVersion >= 3,
     dereferences: given.dereference_aliases ?? before.dereferences,
     isCaseSensitive: given.case_sensitive_names ?? before.isCaseSensitive,
     typedNameIsAlias: given.username_as_alias ?? before.typedNameIsAlias,
@@ -70,6 +72,8 @@ export function writeConfig(call: Call, given: GivenConfig): Decision<LdapFact> 
     reply: isReadable(config) ? { warnings: ['passwords travel unencrypted: set starttls, or use ldaps://'] } : {},
   };
 }
+
+const writtenPageSize = (config: LdapConfig): number => (config.isPagingDisabled ? -1 : config.pageSize);
 
 function requireConsistent(config: LdapConfig): void {
   for (const url of config.urls)
@@ -121,7 +125,7 @@ export function readConfig(call: Call): Decision<LdapFact> {
     groupdn: config.groupDn,
     groupfilter: config.groupFilter,
     insecure_tls: config.trustsAnyServer,
-    max_page_size: config.pageSize,
+    max_page_size: writtenPageSize(config),
     request_timeout: config.requestSeconds,
     starttls: config.startsTls,
     tls_max_version: config.tlsMax,

@@ -179,10 +179,21 @@ describe('a configuration', () => {
     [{ groupfilter: '{{range .}}' }, 'groupfilter may name'],
     [{ certificate: 'none' }, 'certificate must be PEM'],
     [{ tls_min_version: 'tls13' }, "'tls_max_version' must be greater"],
+    [{ max_page_size: -2 }, 'max_page_size must be from -1'],
     [{ request_timeout: 0 }, 'request_timeout must be from 1s'],
     [{ token_policies: 'root' }, 'no login gives a root token'],
   ])('is refused with %j', async (fields, message) => {
     await expect(trial().request('write', 'config', fields)).rejects.toThrow(message);
+  });
+
+  it("returns max_page_size -1, the default of Terraform's provider, until it is changed", async () => {
+    const tried = trial();
+    const sizes: unknown[] = [];
+    for (const fields of [{ max_page_size: -1 }, { userattr: 'uid' }, { max_page_size: 0 }]) {
+      await tried.request('write', 'config', fields);
+      sizes.push((await tried.request('read', 'config')).data?.['max_page_size']);
+    }
+    expect(sizes).toEqual([-1, -1, 0]);
   });
 
   it('is read without its secrets, and changed in parts', async () => {

@@ -43,6 +43,8 @@ export interface LdapConfig {
   readonly requestSeconds: number;
   /** 0 is all at once. */
   readonly pageSize: number;
+  /** The page size was written as -1. It works like 0, but Terraform must read back what it wrote. */
+  readonly isPagingDisabled: boolean;
   /** never, finding, searching or always. */
   readonly dereferences: string;
   readonly isCaseSensitive: boolean;
@@ -101,6 +103,7 @@ export const ldapConfig: MessageCodec<LdapConfig> = message({
   isCaseSensitive: bool(24),
   typedNameIsAlias: bool(25),
   terms: embed(26, storedTokenTerms),
+  isPagingDisabled: bool(27),
 });
 export const ldapUser: MessageCodec<LdapUser> = message({
   name: text(1),
