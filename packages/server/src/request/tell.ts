@@ -5,6 +5,7 @@ import type { Lease } from '@lockstep/engine-system/leases/facts';
 import { readLease } from '@lockstep/engine-system/leases/read-leases';
 import type { DoorRequest } from '../doors/door.ts';
 import { promptAnswerMs } from '../limits.ts';
+import { withCubbyholeResponse } from '../wrapping/cubbyhole-response.ts';
 import { wrapReply, wrapSecondsOf } from '../wrapping/wrap-reply.ts';
 import type { Admitted } from './admit.ts';
 import type { AuditedRequestLines } from './audited-requests.ts';
@@ -27,7 +28,7 @@ export async function tell(
   { reply, leased }: { readonly reply: Reply; readonly leased: Lease | undefined },
 ): Promise<Reply> {
   try {
-    const told = await wrapped(host, of, reply);
+    const told = await wrapped(host, of, withCubbyholeResponse(of.request, of.admitted.token, reply));
     await of.audited.response(told);
     const leaseId = leased?.id ?? reply.lease?.id;
     if (performance.now() - of.begunMs > promptAnswerMs) {

@@ -72,3 +72,24 @@ test('a cubbyhole is its token\u2019s alone, and goes with it', async () => {
   await node.call('POST', 'auth/token/revoke-self', { token, body: {} });
   await until(async () => (await swept()) > before);
 });
+
+// The Ruby gem's `logical.unwrap` works this way.
+test('cubbyhole/response returns the wrapped response as JSON text, once', async () => {
+  const { token } = await wrap('POST', 'auth/token/create', { body: { policies: ['default'] } });
+  const { body } = await node.call('GET', 'cubbyhole/response', { token });
+  expect(body['data']).toEqual({ response: expect.any(String) });
+  const { auth } = JSON.parse((body['data'] as { response: string }).response);
+  expect((await node.call('GET', 'auth/token/lookup-self', { token: auth.client_token })).status).toBe(200);
+  expect((await node.call('GET', 'cubbyhole/response', { token })).status).toBe(403);
+  expect((await unwrap({ body: { token } })).status).toBe(400);
+});
+
+test('an ordinary token that writes cubbyhole/response does not become a wrapping token', async () => {
+  const made = await node.call('POST', 'auth/token/create', { body: { policies: ['default'], num_uses: 2 } });
+  const token = (made.body['auth'] as { client_token: string }).client_token;
+  const forged = { raw: { contentType: 'text/html', body: 'forged' } };
+  expect((await node.call('POST', 'cubbyhole/response', { token, body: forged })).status).toBe(204);
+  const { status, text } = await unwrap({ body: { token } });
+  expect([status, text]).toEqual([400, expect.stringContaining('wrapping token is not valid')]);
+  expect((await node.call('GET', 'cubbyhole/response', { token })).body['data']).toEqual(forged);
+});

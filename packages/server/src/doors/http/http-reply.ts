@@ -47,7 +47,7 @@ function json(status: number, body: JsonObject, headers: readonly string[] = [])
 }
 
 /** Every member is always there: clients tell replies apart by which are null. */
-function envelopeOf(answer: Extract<DoorReply, { kind: 'reply' }>): JsonObject {
+export function envelopeOf(answer: Extract<DoorReply, { kind: 'reply' }>): JsonObject {
   const { data, auth, warnings, wrapped, refreshSeconds = 0 } = answer.reply;
   return {
     request_id: answer.requestId,
