@@ -53,7 +53,8 @@ export async function waitForToken(
       log.error('door-fault', { request: requestId, ...faultFields(fault) }),
   };
   const passing = await passingTls(config, wallMs());
-  const http = await openHttpDoor({ ...common, ...listenerOf(config.http, passing) });
+  const { requiresTls13 } = config.http;
+  const http = await openHttpDoor({ ...common, ...listenerOf(config.http, passing), requiresTls13 });
   opened.defer(() => http.close());
   const grpc = await openGrpcDoor({
     ...common,

@@ -8,6 +8,8 @@ import type { DiskConfig, KeptListener, Listener, MemberConfig } from './config.
 import { whyUnusable } from './door-certificate.ts';
 import { ballastBytes, ballastBytesMax, stopFreeBytes, stopFreeBytesMin, warnFreeBytes } from '../disk/limits.ts';
 
+const listenerKeys = ['address', 'tls_cert_file', 'tls_key_file', 'tls_min_version', 'tls_disable'];
+
 /** Reads the values of one configuration file, and refuses each by its name and rule. */
 export class ConfigReader {
   readonly parsed: unknown;
@@ -94,11 +96,11 @@ export class ConfigReader {
     name: string,
     isDev: boolean,
   ): { readonly listener: KeptListener; readonly advertise: unknown } {
-    const given = this.object(raw, name, ['address', 'advertise', 'tls_cert_file', 'tls_key_file', 'tls_disable']);
+    const given = this.object(raw, name, [...listenerKeys, 'advertise']);
     const { advertise, ...rest } = given;
     const hasTls = ['tls_cert_file', 'tls_key_file', 'tls_disable'].some((key) => rest[key] !== undefined);
     if (hasTls) return { listener: this.listener(rest, name, isDev), advertise };
-    return { listener: { ...this.address(rest['address'], `${name}.address`), tls: 'node-certificate' }, advertise };
+    return { listener: { ...this.#listening(rest, name), tls: 'node-certificate' }, advertise };
   }
 
   /** host:port where others reach what listens there. */
@@ -118,8 +120,8 @@ export class ConfigReader {
   }
 
   listener(raw: unknown, name: string, isDev: boolean): Listener {
-    const listener = this.object(raw, name, ['address', 'tls_cert_file', 'tls_key_file', 'tls_disable']);
-    const address = this.address(listener['address'], `${name}.address`);
+    const listener = this.object(raw, name, listenerKeys);
+    const address = this.#listening(listener, name);
     if (listener['tls_disable'] === true) {
       const isLoopback = address.host === 'localhost' || address.host === '::1' || address.host.startsWith('127.');
       if (!isDev || !isLoopback) return this.refuse(`${name}.tls_disable`, 'is only for dev on a loopback address');
@@ -131,6 +133,16 @@ export class ConfigReader {
     };
     const why = whyUnusable(tls);
     return why === undefined ? { ...address, tls } : this.refuse(`${name}.tls_cert_file`, why);
+  }
+
+  #listening(listener: { readonly [key: string]: unknown }, name: string): Omit<Listener, 'tls'> {
+    const address = this.address(listener['address'], `${name}.address`);
+    const version = listener['tls_min_version'];
+    if (version === undefined) return address;
+    const offered = name === 'http' ? ['tls12', 'tls13'] : ['tls13'];
+    if (!offered.some((one) => one === version))
+      this.refuse(`${name}.tls_min_version`, `must be ${offered.join(' or ')}`);
+    return { ...address, requiresTls13: version === 'tls13' };
   }
 
   member(raw: unknown, name: string): MemberConfig {

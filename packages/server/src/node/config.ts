@@ -16,6 +16,8 @@ export interface Listener {
   readonly port: number;
   /** Undefined: plain text, which only a `dev` node on loopback may offer. */
   readonly tls: { readonly certPem: string; readonly keyPem: string } | undefined;
+  /** From `tls_min_version`. The gRPC listener always requires TLS 1.3. */
+  readonly requiresTls13?: boolean;
 }
 
 export interface MemberConfig {
@@ -94,9 +96,7 @@ export interface KeptNodeConfig
   readonly joinTokenFile: string | undefined;
 }
 
-export interface KeptListener {
-  readonly host: string;
-  readonly port: number;
+export interface KeptListener extends Omit<Listener, 'tls'> {
   readonly tls: Listener['tls'] | 'node-certificate';
 }
 

@@ -28,7 +28,15 @@ export async function listen(
   const { pendingWrites } = node;
   const stateIndex = { clusterId: config.clusterId, applied: () => pendingWrites.appliedIndex };
   const contextFor = joinContextOf(node);
-  const http = await openHttpDoor({ ...common, ...listenerOf(config.http), contextFor, pages, stateIndex });
+  const { requiresTls13 } = config.http;
+  const http = await openHttpDoor({
+    ...common,
+    ...listenerOf(config.http),
+    requiresTls13,
+    contextFor,
+    pages,
+    stateIndex,
+  });
   const closing = [http.close];
   // All at once: each waits for what is under way.
   opened.defer(async () => void (await Promise.all(closing.map((close) => close()))));

@@ -392,11 +392,12 @@ describe('replies', () => {
     });
   });
 
-  test('nothing to say is 204 without a body', async () => {
+  test('nothing to say is 204 without a body, with the type that Vault Proxy needs to see a revocation', async () => {
     for (const method of ['POST', 'DELETE']) {
       const got = await send(method, '/v1/a', { reply: reply({}) });
       expect(got).toMatchObject({ status: 204, body: '' });
-      expect(got.head).not.toContain('content-type');
+      expect(got.head).toContain('content-type: application/json');
+      expect(got.head).not.toContain('content-length');
     }
   });
 

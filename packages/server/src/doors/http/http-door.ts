@@ -1,5 +1,5 @@
 // START HERE for the HTTP door: Vault's API under /v1/, over HTTP/1.1.
-import { randomUUID } from 'node:crypto';
+import { constants, randomUUID } from 'node:crypto';
 import { createServer, type IncomingMessage, type Server, ServerResponse } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import { Socket } from 'node:net';
@@ -52,6 +52,8 @@ export interface HttpDoorOptions {
   readonly port: number;
   /** PEM. Without it the door speaks plain HTTP, which only `dev` on loopback may ask for. */
   readonly tls?: { readonly key: string | Buffer; readonly cert: string | Buffer } | undefined;
+  /** Without it TLS 1.2 is accepted too, as in Vault. The Java driver needs that. */
+  readonly requiresTls13?: boolean | undefined;
   /** Another certificate for who asks for that name in the TLS handshake; undefined where the usual one will do. */
   readonly contextFor?: (serverName: string) => Promise<SecureContext | undefined>;
   readonly handle: Handle;
@@ -232,8 +234,9 @@ async function bodyBound(
 
 function send(door: OpenDoor, response: ServerResponse, reply: HttpReply): void {
   const headers: (string | number)[] = ['Cache-Control', 'no-store'];
-  if (reply.body !== undefined)
-    headers.push('Content-Type', reply.contentType, 'Content-Length', Buffer.byteLength(reply.body));
+  // Vault Agent and Proxy notice a revocation only if its 204 has the JSON type. Otherwise they keep serving the revoked secret.
+  if (reply.body !== undefined || reply.status === 204) headers.push('Content-Type', reply.contentType);
+  if (reply.body !== undefined) headers.push('Content-Length', Buffer.byteLength(reply.body));
   headers.push(...reply.headers);
   if (reply.status === 405) headers.push('Allow', methodsServed);
   const namespace = response.req.headers['x-vault-namespace'];
@@ -264,7 +267,10 @@ function createServerFor(options: HttpDoorOptions, limits: HttpLimits): Server {
           ...common,
           key: options.tls.key,
           cert: options.tls.cert,
-          minVersion: 'TLSv1.3',
+          minVersion: options.requiresTls13 === true ? 'TLSv1.3' : 'TLSv1.2',
+          // For TLS 1.2: only forward secrecy with authenticated encryption, and one handshake for each connection.
+          ciphers: 'ECDHE+AESGCM:ECDHE+CHACHA20',
+          secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
           // Asked for, and never demanded: who logs in by one shows it.
           requestCert: true,
           rejectUnauthorized: false,

@@ -24,7 +24,7 @@ let plain: HttpDoor;
 let tls: HttpDoor;
 beforeAll(async () => {
   plain = await openHttpDoor(options);
-  tls = await openHttpDoor({ ...options, tls: testCertificate });
+  tls = await openHttpDoor({ ...options, tls: testCertificate, requiresTls13: true });
 });
 afterAll(async () => {
   await Promise.all([plain.close(), tls.close()]);
@@ -139,7 +139,7 @@ test.each([
   talk.end();
 });
 
-test('LIST over TLS, and TLS below 1.3 is refused', async () => {
+test('LIST over TLS, and TLS below 1.3 is refused where the listener requires 1.3', async () => {
   const list = (maxVersion: 'TLSv1.2' | 'TLSv1.3'): Promise<string> =>
     new Promise((resolve, reject) => {
       const sent = httpsRequest(
