@@ -1,5 +1,4 @@
-// What programs in Go do through HashiCorp's module, which Vault's agents, Terraform's provider and External Secrets stand on, against the
-// cluster that VAULT_ADDR, VAULT_CACERT and VAULT_TOKEN name.
+// Checks with HashiCorp's Go module, against the server in VAULT_ADDR, VAULT_CACERT and VAULT_TOKEN.
 package main
 
 import (

@@ -1,0 +1,122 @@
+// What every client finds: an engine and an auth method of each common type at its default path, each with a role `app`, and the
+// services behind them. Credentials are files in the folder $FIXTURES. LDAP_URL and POSTGRES_URL are empty if that service can't run.
+import { createPublicKey } from 'node:crypto';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { client, startProvider } from '@lockstep/auth/jwt/provider.fixture';
+import { startApiServer } from '@lockstep/auth/kubernetes/api-server.fixture';
+import { startDirectory } from '@lockstep/auth/ldap/slapd.fixture';
+import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
+import { isObject } from '@lockstep/contract/fields';
+import { adminCall } from '@lockstep/server/dev/admin-call';
+import { startDevPostgresql } from '@lockstep/server/dev/dev-postgresql';
+import type { Place, Server } from './servers.ts';
+
+type Fields = { readonly [name: string]: unknown };
+
+interface Setup extends Place {
+  /** Returns the response's `data`. */
+  readonly write: (path: string, body: Fields) => Promise<Fields>;
+  readonly save: (files: Fields) => void;
+}
+
+const policy = ['kv1/*', 'kv2/*', 'transit/*', 'pki/issue/*', 'database/creds/*', 'sys/leases/revoke']
+  .map((path) => `path "${path}" { capabilities = ["create", "read", "update", "patch", "delete", "list"] }`)
+  .join('\n');
+const grant = { token_policies: 'app', token_ttl: '1h' };
+const password = 'ann-password';
+
+/** Returns the clients' environment variables. */
+export async function prepareFixtures(server: Server, place: Place): Promise<NodeJS.ProcessEnv> {
+  const folder = join(place.directory, 'fixtures');
+  mkdirSync(folder);
+  const setup: Setup = {
+    ...place,
+    write: async (path, body) => {
+      const answer = await adminCall({ ...server, method: 'POST', path, body, withinMs: 60_000 });
+      if (answer.status >= 300) throw new Error(`${path} returned ${answer.status}: ${answer.text}`);
+      return isObject(answer.body['data']) ? answer.body['data'] : {};
+    },
+    save: (files) => {
+      for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), String(text));
+    },
+  };
+  await mountAll(setup);
+  await localLogins(setup);
+  const provider = await startProvider();
+  place.stops.push(provider.close);
+  setup.save({ 'oidc-client-id': client.id, 'oidc-client-secret': client.secret, 'service-ca.pem': certificate });
+  const services = {
+    OIDC_URL: provider.url,
+    KUBERNETES_URL: await kubernetes(setup),
+    LDAP_URL: await ldap(setup),
+    POSTGRES_URL: await postgresql(setup),
+  };
+  // Last, because OpenBao refuses writes for a moment after a KV version 2 engine is mounted.
+  await setup.write('kv1/app', { password: 'one' });
+  await setup.write('kv2/data/app', { data: { password: 'two' } });
+  const { address, caFile, token } = server;
+  return { ...services, FIXTURES: folder, VAULT_ADDR: address, VAULT_CACERT: caFile, VAULT_TOKEN: token };
+}
+
+async function mountAll({ write }: Setup): Promise<void> {
+  for (const version of ['1', '2']) await write(`sys/mounts/kv${version}`, { type: 'kv', options: { version } });
+  for (const type of ['transit', 'pki', 'database']) await write(`sys/mounts/${type}`, { type });
+  for (const type of ['approle', 'userpass', 'cert', 'jwt', 'kubernetes', 'ldap'])
+    await write(`sys/auth/${type}`, { type });
+  await write('sys/policies/acl/app', { policy });
+  await write('transit/keys/app', {});
+}
+
+async function localLogins({ write, save }: Setup): Promise<void> {
+  await write('auth/userpass/users/ann', { ...grant, password });
+  await write('auth/approle/role/app', { ...grant, role_id: 'app' });
+  const secretId = await write('auth/approle/role/app/secret-id', {});
+  save({ password, 'role-id': 'app', 'secret-id': secretId['secret_id'] });
+  await write('pki/root/generate/internal', { common_name: 'Root', key_type: 'ec', ttl: '700h' });
+  await write('pki/roles/app', { allow_any_name: true, ttl: '2h' });
+  const issued = await write('pki/issue/app', { common_name: 'app.example.com', private_key_format: 'pkcs8' });
+  await write('auth/cert/certs/app', { ...grant, certificate: issued['issuing_ca'] });
+  save({ 'client.pem': issued['certificate'], 'client.key': issued['private_key'], 'ca.pem': issued['issuing_ca'] });
+}
+
+/** One service account token logs in to both `kubernetes` and `jwt`. */
+async function kubernetes({ write, save, stops }: Setup): Promise<string> {
+  const { url, accounts, close } = await startApiServer(() => Date.now());
+  stops.push(close);
+  const reviewer = await accounts.token('kube-system/reviewer');
+  const key = createPublicKey({ key: { ...(await accounts.publicKey()) }, format: 'jwk' });
+  const pem = key.export({ type: 'spki', format: 'pem' });
+  save({ jwt: await accounts.token('shop/web'), 'reviewer-jwt': reviewer, 'jwt-key.pem': pem });
+  const config = { kubernetes_host: url, kubernetes_ca_cert: certificate, token_reviewer_jwt: reviewer };
+  await write('auth/kubernetes/config', config);
+  const account = { bound_service_account_names: 'web', bound_service_account_namespaces: 'shop' };
+  await write('auth/kubernetes/role/app', { ...grant, ...account });
+  await write('auth/jwt/config', { jwt_validation_pubkeys: [pem] });
+  const audience = 'https://kubernetes.default.svc.cluster.local';
+  await write('auth/jwt/role/app', { ...grant, role_type: 'jwt', user_claim: 'sub', bound_audiences: audience });
+  return url;
+}
+
+async function ldap({ write, stops }: Setup): Promise<string> {
+  const directory = await startDirectory();
+  if (directory === undefined) return '';
+  stops.push(directory.stop);
+  const { url, admin } = directory;
+  await write('auth/ldap/config', { ...grant, ...admin, url, userdn: 'ou=people,dc=example,dc=com', userattr: 'uid' });
+  return url;
+}
+
+async function postgresql({ write, save, stops, basePort }: Setup): Promise<string> {
+  const database = await startDevPostgresql(basePort + 50);
+  if ('missing' in database) return '';
+  stops.push(database.stop);
+  const url = `postgresql://{{username}}:{{password}}@127.0.0.1:${database.port}/postgres?sslmode=disable`;
+  const connection = { plugin_name: 'postgresql-database-plugin', connection_url: url, allowed_roles: '*' };
+  await write('database/config/app', { ...connection, ...database.login });
+  const statement = `CREATE ROLE "{{name}}" LOGIN PASSWORD '{{password}}' VALID UNTIL '{{expiration}}'`;
+  for (const [name, ttl] of Object.entries({ app: '1h', short: '8s' }))
+    await write(`database/roles/${name}`, { db_name: 'app', creation_statements: statement, default_ttl: ttl });
+  save({ 'postgres-password': database.login.password, 'create-role.sql': statement });
+  return url;
+}

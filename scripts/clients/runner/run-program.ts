@@ -1,0 +1,21 @@
+import { type SpawnOptions, spawn } from 'node:child_process';
+
+export type Command = readonly [string, ...string[]];
+
+export interface Ended {
+  readonly status: number;
+  /** Standard output, then standard error. */
+  readonly output: string;
+}
+
+/** Never rejects: a program that can't start has status 127, and one that is killed has status 1. */
+export function runProgram([command, ...args]: Command, options: SpawnOptions): Promise<Ended> {
+  return new Promise((resolve) => {
+    const child = spawn(command, args, { ...options, stdio: ['ignore', 'pipe', 'pipe'] });
+    let [out, errors] = ['', ''];
+    child.stdout.setEncoding('utf8').on('data', (text: string) => (out += text));
+    child.stderr.setEncoding('utf8').on('data', (text: string) => (errors += text));
+    child.on('error', (error) => resolve({ status: 127, output: error.message }));
+    child.on('close', (code) => resolve({ status: code ?? 1, output: `${out}\n${errors}` }));
+  });
+}

@@ -1,0 +1,77 @@
+// The servers that the clients run against. Both use TLS, Raft storage and a file audit device.
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
+import { certificate, privateKey } from '@lockstep/auth/signed-token/tls-server.fixture';
+import { adminCall } from '@lockstep/server/dev/admin-call';
+import { DevCluster } from '@lockstep/server/dev/dev-cluster';
+import { pickPorts } from '@lockstep/server/dev/free-ports';
+import { install, installed, openBao } from './install.ts';
+
+/** OpenBao's first election takes seconds, and much longer on a busy machine. */
+const withinMs = 120_000;
+
+export interface Server {
+  readonly address: string;
+  readonly caFile: string;
+  readonly token: string;
+}
+
+export interface Place {
+  readonly directory: string;
+  readonly basePort: number;
+  /** Whatever is started adds the function that stops it. */
+  readonly stops: (() => Promise<void>)[];
+}
+
+/** Returns a follower's address if there is one. */
+export async function startLockstep({ directory, basePort, stops }: Place, nodes: number): Promise<Server> {
+  const choice = { directory: join(directory, 'lockstep'), nodes, basePort, plainHttp: false };
+  const cluster = await DevCluster.start(choice, { report: () => undefined });
+  stops.push(() => cluster.stop());
+  const leader = await cluster.waitForLeader();
+  const { http } = cluster.nodes.find((node) => node !== leader) ?? leader;
+  return { address: http, caFile: cluster.files.caFile, token: cluster.rootToken };
+}
+
+export async function startOpenBao({ directory, basePort, stops }: Place): Promise<Server> {
+  await install(openBao);
+  const cwd = join(directory, 'openbao');
+  const [ports] = await pickPorts(1, basePort);
+  const [api, peer] = [`127.0.0.1:${ports?.http}`, `127.0.0.1:${ports?.peer}`];
+  const config = `
+    api_addr = "https://${api}"
+    cluster_addr = "https://${peer}"
+    storage "raft" { path = ".", performance_multiplier = 1 }
+    listener "tcp" { address = "${api}", cluster_address = "${peer}", tls_cert_file = "tls.pem", tls_key_file = "tls.key" }
+    audit "file" "file" { options { file_path = "audit.log" } }`;
+  mkdirSync(cwd);
+  for (const [name, text] of Object.entries({ 'config.hcl': config, 'tls.pem': certificate, 'tls.key': privateKey }))
+    writeFileSync(join(cwd, name), text);
+  const bao = join(installed, openBao.name, 'bin', 'bao');
+  const child = spawn(bao, ['server', '-config=config.hcl'], { cwd, stdio: 'ignore' });
+  const exited = once(child, 'exit');
+  stops.push(async () => {
+    child.kill('SIGKILL');
+    await exited;
+  });
+  const at = { address: `https://${api}`, caFile: join(cwd, 'tls.pem'), withinMs };
+  await waitForHealth(at, 501);
+  const shares = { secret_shares: 1, secret_threshold: 1 };
+  const { body } = await adminCall({ ...at, method: 'PUT', path: 'sys/init', body: shares });
+  await adminCall({ ...at, method: 'PUT', path: 'sys/unseal', body: { key: String(body['keys']) } });
+  await waitForHealth(at, 200);
+  return { ...at, token: String(body['root_token']) };
+}
+
+async function waitForHealth(at: Omit<Server, 'token'>, status: number): Promise<void> {
+  const deadline = performance.now() + withinMs;
+  while (performance.now() < deadline) {
+    const answer = await adminCall({ ...at, method: 'GET', path: 'sys/health' }).catch(() => undefined);
+    if (answer?.status === status) return;
+    await setTimeout(100);
+  }
+  throw new Error(`OpenBao's health check did not return ${status} in ${withinMs / 1000} s`);
+}
