@@ -196,6 +196,12 @@ describe('a configuration', () => {
     expect(sizes).toEqual([-1, -1, 0]);
   });
 
+  it('stores max_page_size -1 as 0 until the upgrade is finished', async () => {
+    const tried = tryEngine(ldap, { factVersion: 2 });
+    await tried.request('write', 'config', { max_page_size: -1 });
+    expect((await tried.request('read', 'config')).data?.['max_page_size']).toBe(0);
+  });
+
   it('is read without its secrets, and changed in parts', async () => {
     const tried = trial();
     const { warnings } = await tried.request('write', 'config', { url: 'ldap://ldap.example.com', bindpass: 'hidden' });
