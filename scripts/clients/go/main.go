@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"runtime/debug"
 	"strings"
 
@@ -33,7 +34,9 @@ func main() {
 		{"token create and renew", token}, {"token's lifetime watcher", watch}, {"approle login", appRole}, {"wrapping", wrapping},
 		{"health and seal status", health}, {"snapshot", snapshot}, {"capabilities", capabilities}, {"read your writes", readYourWrites},
 	} {
-		if err := one.run(client); err != nil {
+		if one.name == "read your writes" && os.Getenv("SERVER") == "openbao" {
+			fmt.Println("skip read your writes: OpenBao 2.6 sends no X-Vault-Index")
+		} else if err := one.run(client); err != nil {
 			fmt.Printf("FAIL %s: %s\n", one.name, strings.ReplaceAll(err.Error(), "\n", " "))
 		} else {
 			fmt.Println("ok", one.name)
@@ -202,7 +205,7 @@ func readYourWrites(client *api.Client) error {
 		return err
 	}
 	if len(states) == 0 || states[0] == "" {
-		return errors.New("the write did not tell its place")
+		return errors.New("the write returned no X-Vault-Index")
 	}
 	if _, err := api.ParseReplicationState(states[0], nil); err != nil {
 		return err
