@@ -197,7 +197,7 @@ describe('a configuration', () => {
   });
 
   it('stores max_page_size -1 as 0 until the upgrade is finished', async () => {
-    const tried = tryEngine(ldap, { factVersion: 2 });
+    const tried = tryEngine(ldap, { random: randomBytes, factVersion: 2 });
     await tried.request('write', 'config', { max_page_size: -1 });
     expect((await tried.request('read', 'config')).data?.['max_page_size']).toBe(0);
   });
