@@ -47,16 +47,14 @@ function statusText(data: JsonObject): string {
     program === '' ? 'silent' : spelled(program),
     program === '' ? '' : spelled(speaks),
   ]);
-  return `${grid(['Id', 'Name', 'Runs', 'Speaks'], rows)}\n${outlook(data)}\n`;
+  return `${grid(['Id', 'Name', 'Version', 'Fact version'], rows)}\n${outlook(data)}\n`;
 }
 
 function outlook(data: JsonObject): string {
   const [inForce, next] = [spelled(data['fact_version']), spelled(data['next_fact_version'])];
-  if (inForce === next) return `The cluster goes by version ${inForce}. Nothing is to be finished.`;
+  if (inForce === next) return `The cluster uses fact version ${inForce}. No upgrade is pending.`;
   const isReady = data['can_finish'] === true;
-  return `The cluster goes by version ${inForce}, and may go by ${next}${
-    isReady
-      ? ': lockstep upgrade finish. Until then there is a way back.'
-      : ` once this is so: ${spelled(data['hindrance'])}.`
+  return `The cluster uses fact version ${inForce} and can move to ${next}${
+    isReady ? ': lockstep upgrade finish. Until then you can downgrade.' : `, but ${spelled(data['hindrance'])}.`
   }`;
 }

@@ -97,7 +97,7 @@ export function applyTransaction(
 
 export function requireKnownVersion(factVersion: number, mount: MountId): void {
   if (factVersion > newestFactVersion)
-    throw new OutdatedBuild(`mount ${mount} goes by facts of version ${factVersion}, not ${newestFactVersion}`);
+    throw new OutdatedBuild(`mount ${mount} uses fact version ${factVersion}, not ${newestFactVersion}`);
 }
 
 /** The host's facts reach more than one mount's state. */

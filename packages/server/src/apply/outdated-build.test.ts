@@ -52,7 +52,7 @@ function apply(writer: EntryWriter, facts: readonly FactRecord[]): TransactionRe
 const unknownFact = Buffer.from([0xfa, 0x0f, 0x00]);
 
 test.each<readonly [string, readonly FactRecord[], RegExp]>([
-  ['of a later version', [record(rootMounts.policy, policy, newestFactVersion + 1)], /goes by facts of version/],
+  ['of a later version', [record(rootMounts.policy, policy, newestFactVersion + 1)], /uses fact version/],
   ['of an unknown number', [record(rootMounts.policy, unknownFact)], /unknown fact number 255/],
   [
     'of a mount whose kind is unknown',

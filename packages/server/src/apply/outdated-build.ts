@@ -10,7 +10,7 @@ export class OutdatedBuild extends LockstepError {
   constructor(what: string, options: { readonly cause?: unknown } = {}) {
     super(
       'failed-precondition',
-      `${what}: this build of Lockstep (${version}) is older than what its cluster goes by. nothing is lost: install the build that the other nodes run, and start this node again`,
+      `${what}: this build of Lockstep (${version}) is too old for its cluster. nothing is lost: install the build that the other nodes run, and start this node again`,
       options,
     );
   }

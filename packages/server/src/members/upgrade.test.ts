@@ -42,13 +42,13 @@ test.each<readonly [string, number, readonly (Build | undefined)[], object]>([
     'waits for a voter that runs the build of before',
     next - 1,
     [now, before],
-    { can_finish: false, hindrance: `node node-2 runs 1.0.0, which speaks version ${next - 1}: update it` },
+    { can_finish: false, hindrance: `node node-2 runs 1.0.0, which supports fact version ${next - 1}: update it` },
   ],
   [
     'waits for a learner that is silent',
     next - 1,
     [now, now, undefined],
-    { can_finish: false, hindrance: 'node node-3 is silent: start it, or remove it' },
+    { can_finish: false, hindrance: 'node node-3 is unreachable: start it, or remove it' },
   ],
   ['has no end where there is nothing newer', next, [now, now, undefined], { can_finish: false, hindrance: '' }],
   [
@@ -70,7 +70,7 @@ test('a cluster of an earlier version goes by this build’s once its operator h
     const ask = async (operation: 'read' | 'write', data = {}): Promise<unknown> =>
       (await node.ask({ operation, path: 'sys/cluster/upgrade', data, token })).data;
     // The log has taken in a node that is not there.
-    await expect(ask('write')).rejects.toThrow('node 2 is silent: start it, or remove it');
+    await expect(ask('write')).rejects.toThrow('node 2 is unreachable: start it, or remove it');
     await node.ask({ operation: 'write', path: 'sys/cluster/remove', data: { node: '2' }, token });
     expect(await ask('read')).toMatchObject({ fact_version: 1, next_fact_version: next, can_finish: true });
     expect(await ask('write', { dry_run: true })).toMatchObject({ fact_version: 1 });

@@ -44,8 +44,8 @@ export function upgradeOf(
 function whyNotYet({ id, name, build }: Upgrade['members'][number]): string {
   const who = `node ${name === '' ? id : name}`;
   return build === undefined
-    ? `${who} is silent: start it, or remove it`
-    : `${who} runs ${build.program}, which speaks version ${build.speaks}: update it`;
+    ? `${who} is unreachable: start it, or remove it`
+    : `${who} runs ${build.program}, which supports fact version ${build.speaks}: update it`;
 }
 
 export function upgradeReply({ inForce, next, members, hindrance }: Upgrade): JsonObject {

@@ -64,7 +64,7 @@ async function word(node: DevNode, said?: string): Promise<unknown> {
 test('until every node is upgraded nothing new is used, and there is a way back', { timeout: timeoutMs }, async () => {
   await restart(nodeAt(0), newer);
   await restart(nodeAt(1), newer);
-  const hindrance = `node node-3 runs 0.1.0, which speaks version ${newestFactVersion}: update it`;
+  const hindrance = `node node-3 runs 0.1.0, which supports fact version ${newestFactVersion}: update it`;
   await untilHindranceIs(hindrance);
   expect(await upgrade('status')).toContain(hindrance);
   expect(await upgrade('finish')).toContain(hindrance);
@@ -79,8 +79,8 @@ test('once it is finished, the new build’s engine works on every node', { time
   await restart(nodeAt(1), newer);
   await restart(nodeAt(2), newer);
   await untilHindranceIs('');
-  expect(await upgrade('status')).toContain('Until then there is a way back');
-  expect(await upgrade('finish')).toContain(`goes by version ${newestFactVersion + 1}. Nothing is to be finished`);
+  expect(await upgrade('status')).toContain('Until then you can downgrade');
+  expect(await upgrade('finish')).toContain(`uses fact version ${newestFactVersion + 1}. No upgrade is pending`);
   const enabled = await cluster.call(nodeAt(0), 'POST', 'sys/mounts/tomorrow', { type: 'tomorrow' });
   expect([enabled.status, enabled.text]).toEqual([204, '']);
   expect(await word(nodeAt(1), 'hello')).toBe(204);
@@ -93,9 +93,7 @@ test('the build of before ends with a word on what to do; the new one goes on', 
   const ended = new Promise((resolve) => node.process.onUnexpectedExit(resolve));
   node.process.start();
   expect(await ended).toBe(exitOutdated);
-  expect(readFileSync(node.logFile, 'utf8')).toMatch(
-    /older than what its cluster goes by\. nothing is lost: install the build/,
-  );
+  expect(readFileSync(node.logFile, 'utf8')).toMatch(/too old for its cluster\. nothing is lost: install the build/);
   expect(await word(nodeAt(0), 'again')).toBe(204);
   node.process.start({ nodeArguments: newer });
   await cluster.waitUntilReady(node);
