@@ -17,6 +17,16 @@ export const tidyExceptions: readonly TidyException[] = [
     because: 'a node process inherits the environment of the command that starts it',
   },
   {
+    rule: 'environment',
+    path: 'packages/server/src/dev/free-ports.ts',
+    because: 'test workers are told their number by the environment',
+  },
+  {
+    rule: 'module-state',
+    path: 'packages/server/src/dev/free-ports.ts',
+    because: 'ports belong to the whole process: two calls must not return the same',
+  },
+  {
     rule: 'clock-and-chance',
     path: 'packages/client/src/grpc-channel.ts',
     because: 'grpc-js takes deadlines by the wall clock',

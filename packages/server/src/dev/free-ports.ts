@@ -4,11 +4,16 @@ import { createServer } from 'node:net';
 const host = '127.0.0.1';
 
 /** Below the ports that a system gives out by itself, so that a node which starts again finds its own free. */
-const basePorts = { least: 10_000, most: 30_000 } as const;
+const basePorts = { least: 10_000, ranges: 10, width: 2_000, ofOneCluster: 100 } as const;
 
-/** For what runs side by side with others of its kind: they hardly ever meet. */
+let offset = randomInt(basePorts.width - basePorts.ofOneCluster);
+
+/** The next base port. Each test worker has its own range, because a port looks free while its node starts or restarts. */
 export function anyBasePort(): number {
-  return randomInt(basePorts.least, basePorts.most);
+  const { least, ranges, width, ofOneCluster } = basePorts;
+  const range = Number(process.env['VITEST_POOL_ID'] ?? randomInt(ranges)) % ranges;
+  offset = (offset + ofOneCluster) % (width - ofOneCluster);
+  return least + range * width + offset;
 }
 
 /** Ports for `count` nodes: base, base+1, base+2 for HTTP, peers and gRPC, ten apart; where one is taken, free ones instead. */
