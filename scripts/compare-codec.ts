@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { Secret } from '@lockstep/contract/secret';
 import protobuf from 'protobufjs';
 
 /** A codec of `@lockstep/contract/wire`, as far as comparing needs it. */
@@ -147,6 +148,7 @@ function filledIn(value: unknown, type: protobuf.Type): Plain {
 }
 
 function comparable(value: unknown): unknown {
+  if (value instanceof Secret) return comparable(value.reveal());
   if (value instanceof Uint8Array) return `hex:${Buffer.from(value).toString('hex')}`;
   if (Array.isArray(value)) return value.map(comparable);
   if (!isPlain(value)) return value;

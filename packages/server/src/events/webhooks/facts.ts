@@ -1,8 +1,10 @@
+import { Secret } from '@lockstep/contract/secret';
 import {
   bytes,
   type Codec,
   embed,
   facts,
+  type Field,
   type MessageCodec,
   message,
   repeatedText,
@@ -14,7 +16,7 @@ export interface Webhook {
   readonly name: string;
   readonly url: string;
   /** The HMAC key. */
-  readonly key: Uint8Array;
+  readonly key: Secret;
   /** PEM. Empty for the system's authorities. */
   readonly ca: string;
   readonly types: string;
@@ -54,7 +56,7 @@ export type WebhookFact =
 export const webhook: MessageCodec<Webhook> = message({
   name: text(1),
   url: text(2),
-  key: bytes(3),
+  key: secretBytes(3),
   ca: text(4),
   types: text(5),
   below: text(6),
@@ -86,3 +88,13 @@ export const webhookFacts: Codec<WebhookFact> = facts({
   webhookDeleted: [2, message({ name: text(1) })],
   webhookAdvanced: [3, message({ name: text(1), progress: embed(2, progress) })],
 });
+
+function secretBytes(number: number): Field<Secret> {
+  const plain = bytes(number);
+  return {
+    ...plain,
+    initial: () => new Secret(Buffer.alloc(0)),
+    write: (out, value) => plain.write(out, value.reveal()),
+    read: (from, wireType, before) => new Secret(Buffer.from(plain.read(from, wireType, before.reveal()))),
+  };
+}

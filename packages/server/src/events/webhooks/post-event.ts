@@ -15,7 +15,7 @@ export async function postEvent(
   const id = `${at.clusterId}_${event.id}`;
   const timestamp = String(Math.floor(at.nowMs / 1000));
   const body = JSON.stringify(cloudEvent(event));
-  const signature = createHmac('sha256', webhook.key).update(`${id}.${timestamp}.${body}`).digest('base64');
+  const signature = createHmac('sha256', webhook.key.reveal()).update(`${id}.${timestamp}.${body}`).digest('base64');
   const headers = {
     'content-type': 'application/json',
     'webhook-id': id,

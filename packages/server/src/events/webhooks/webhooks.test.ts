@@ -2,6 +2,7 @@ import { createHmac } from 'node:crypto';
 import type { ServerResponse } from 'node:http';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { openRealNode, type RealNode } from '../../node/real-node.fixture.ts';
+import { keptBytesMax } from '../limits.ts';
 import { listen } from '../listener.fixture.ts';
 import { responseBytesMax, webhooksMax } from './limits.ts';
 import { key, openReceiver } from './receiver.fixture.ts';
@@ -98,6 +99,11 @@ test('bad receivers fail within bounds and delay no other webhook', async () => 
     ['in time', () => undefined, { timeout: 1 }],
     ['status 307', (response) => response.writeHead(307, { location: good.fields.url }).end()],
     ['more than', (response) => response.end(Buffer.alloc(responseBytesMax + 1))],
+    ['in time', (response) => response.write('never ends'), { timeout: 1 }],
+    ['no answer', (response) => response.writeHead(101, { connection: 'upgrade', upgrade: 'a' }).end()],
+    ['status that is none', (response) => response.writeHead(999).end()],
+    ['HPE_', (response) => response.socket?.end('HTTP/1.1 200 OK\r\na: \0\r\n\r\n')],
+    ['HPE_HEADER_OVERFLOW', (response) => response.writeHead(200, { a: 'a'.repeat(100_000) }).end()],
     ['SELF_SIGNED', (response) => response.end(), { ca_cert: '' }],
   ];
   await write(`${hooks}/hanging`, { ...opened.use(await openReceiver(() => undefined)).fields, timeout: 60 });
@@ -146,3 +152,20 @@ test('a restore ends subscriptions, and pauses webhooks until an operator resume
   await expectStatus('a', { state: 'active', delivered: 1, gaps: 1 });
   expect(receiver.names()).toEqual(['1']);
 });
+
+test('a webhook that falls behind the stored history counts a gap and continues', async () => {
+  await using receiver = await openReceiver();
+  await write('sys/mounts/noisy', { type: 'kv', options: { version: '2' } });
+  await write('noisy/data/a', { data: { a: 'b' } });
+  await write(`${hooks}/a`, { ...unused, path: 'secret' });
+  await put('lost');
+  await expectStatus('a', { state: 'failing' });
+  // The event lists these, so few requests fill the history.
+  const versions = Array.from({ length: 1000 }, (_, at) => 10 ** 14 + at).with(0, 1);
+  for (let bytes = 0; bytes < keptBytesMax; bytes += 50 * JSON.stringify(versions).length)
+    await Promise.all(Array.from({ length: 50 }, () => write('noisy/delete/a', { versions })));
+  await put('kept');
+  await write(`${hooks}/a`, receiver.fields);
+  await expectStatus('a', { state: 'active', delivered: 1, gaps: expect.toSatisfy((gaps: number) => gaps > 0) });
+  expect(receiver.names()).toEqual(['kept']);
+}, 120_000);

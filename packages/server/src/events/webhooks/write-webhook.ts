@@ -3,6 +3,7 @@ import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
 import { assert, fieldError, LockstepError } from '@lockstep/contract/errors';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { durationField, type FieldsOf, integerField, textField } from '@lockstep/contract/fields';
+import { Secret } from '@lockstep/contract/secret';
 import type { Host } from '../../request/host.ts';
 import { pathLengthMax, typesLengthMax } from '../limits.ts';
 import type { Webhook, WebhookFact } from './facts.ts';
@@ -87,9 +88,9 @@ function settingsOf(values: Values, before: Webhook | undefined): Omit<Webhook, 
   };
 }
 
-function keyOf(secret: string): Uint8Array {
+function keyOf(secret: string): Secret {
   const key = Buffer.from(/^whsec_([A-Za-z0-9+/]+={0,2})$/.exec(secret.trim())?.[1] ?? '', 'base64');
-  if (key.length >= limits.keyBytesMin && key.length <= limits.keyBytesMax) return key;
+  if (key.length >= limits.keyBytesMin && key.length <= limits.keyBytesMax) return new Secret(key);
   throw fieldError('secret', `must be whsec_ and ${limits.keyBytesMin} to ${limits.keyBytesMax} bytes in base64`);
 }
 
