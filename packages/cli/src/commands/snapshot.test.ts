@@ -7,6 +7,7 @@ import {
   readFileSync,
   rmSync,
   statSync,
+  utimesSync,
   writeFileSync,
 } from 'node:fs';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
@@ -90,6 +91,16 @@ test('keep saves into a folder, and removes all but the newest; other files stay
     expect.stringMatching(/^lockstep-20\d{6}T\d{6}Z\.snapshot$/),
     'mine.snapshot',
   ]);
+});
+
+test("keep deletes neither the new snapshot after a clock was ahead, nor another program's partial file", async () => {
+  const others = ['lockstep-29990101T000000Z.snapshot', 'lockstep-linux.tar.gz.part'];
+  for (const name of others) {
+    writeFileSync(join(folder, name), '');
+    utimesSync(join(folder, name), 0, 0);
+  }
+  expect((await lockstep(['snapshot', 'keep', '--last=1', folder], await node(giving(sample)))).code).toBe(0);
+  expect(readdirSync(folder)).toEqual([expect.stringMatching(/^lockstep-20.*snapshot$/), ...others]);
 });
 
 /** Where there is a server with S3's protocol: kept there, proven from there, listed, and looked at. */

@@ -101,7 +101,7 @@ function keep(connect: Connect, terminal: Terminal): Command {
     }
     const removed = await told(async () => {
       await place.clean(Date.now() - abandonedMs);
-      return await removeOld(place, options.last);
+      return await removeOld(place, options.last, name);
     });
     for (const old of removed) terminal.print(`removed ${place.at}/${old}\n`);
   });

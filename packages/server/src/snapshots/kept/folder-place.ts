@@ -2,6 +2,7 @@ import { createReadStream } from 'node:fs';
 import { access, type FileHandle, open, readdir, rename, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { LockstepError } from '@lockstep/contract/errors';
+import { isOwnName } from './own-name.ts';
 import type { KeptFile, Place, Take } from './place.ts';
 
 const partial = '.part';
@@ -26,7 +27,7 @@ export function folderPlace(folder: string): Place {
     remove: async (name) => await rm(join(folder, name), { force: true }),
     clean: async (beforeMs) => {
       for (const name of await readdir(folder)) {
-        if (!/^lockstep-.*\.part$/.test(name)) continue;
+        if (!name.endsWith(partial) || !isOwnName(name.slice(0, -partial.length))) continue;
         const file = join(folder, name);
         if ((await stat(file)).mtimeMs < beforeMs) await rm(file, { force: true });
       }

@@ -53,7 +53,7 @@ async function retains(place: Place): Promise<void> {
   for (const name of [...names, 'mine.snapshot']) await place.add(name, async (take) => await take(Buffer.from('a')));
   await markProven(place, names[0] ?? '');
   await markProven(place, names[1] ?? '');
-  expect(await removeOld(place, 2)).toEqual([names[0], names[2]]);
+  expect(await removeOld(place, 2, names[4] ?? '')).toEqual([names[0], names[2]]);
   expect((await keptIn(place)).map(({ name, isProven }) => [name, isProven])).toEqual([
     [names[1], true],
     [names[3], false],
@@ -71,7 +71,7 @@ async function retains(place: Place): Promise<void> {
 test('a folder shows what is whole, and what is too old goes', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'lockstep-kept-'));
   try {
-    writeFileSync(join(folder, 'lockstep-crashed.snapshot.part'), 'half');
+    writeFileSync(join(folder, 'lockstep-20250101T000000Z.snapshot.part'), 'half');
     const place = await openPlace(folder, {});
     await keepsWhole(place);
     expect(readdirSync(folder)).toEqual([]);

@@ -34,9 +34,10 @@ export function tooOld(kept: readonly KeptSnapshot[], last: number): readonly Ke
   return kept.slice(0, Math.max(0, kept.length - last)).filter((one) => one !== newestProven);
 }
 
-/** Removes what is too old. Answers the names. */
-export async function removeOld(place: Place, last: number): Promise<readonly string[]> {
-  const old = tooOld(await keptIn(place), last);
+/** Deletes old snapshots and returns their names. Names after `newest` come from a wrong clock: they stay, and are not counted. */
+export async function removeOld(place: Place, last: number, newest: string): Promise<readonly string[]> {
+  const kept = (await keptIn(place)).filter(({ name }) => name <= newest);
+  const old = tooOld(kept, last);
   for (const { name, isProven } of old) {
     // The mark first: it must not outlive what it speaks of.
     if (isProven) await place.remove(name + provenMark);

@@ -4,6 +4,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { Secret } from '@lockstep/contract/secret';
 import { optionalPackage } from '@lockstep/seal/optional-package';
 import { keptNamesMax, s3ConnectMs, s3IdleMs, uploadPartBytes, uploadPartsMax } from './limits.ts';
+import { isOwnName } from './own-name.ts';
 import type { KeptFile, Place, Take } from './place.ts';
 
 /** What is not given comes from where AWS's own tools look: the environment, a profile, the role of the machine or pod. */
@@ -206,6 +207,7 @@ async function abortOld(place: Bucket, beforeMs: number): Promise<void> {
   const command = new s3.ListMultipartUploadsCommand({ Bucket: bucket, Prefix: `${below}lockstep-` });
   const { Uploads: uploads = [] } = await asked(place, '', client.send(command));
   for (const { Key, UploadId, Initiated } of uploads) {
+    if (!isOwnName(Key?.slice(below.length) ?? '')) continue;
     if (Initiated === undefined || Initiated.getTime() >= beforeMs) continue;
     await asked(place, '', client.send(new s3.AbortMultipartUploadCommand({ Bucket: bucket, Key, UploadId })));
   }
