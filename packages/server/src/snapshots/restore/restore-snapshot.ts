@@ -1,9 +1,11 @@
+import { randomBytes } from 'node:crypto';
 import { rm } from 'node:fs/promises';
 import { LockstepError } from '@lockstep/contract/errors';
 import { newestFactVersion } from '@lockstep/contract/fact-version';
 import { LogIndex } from '@lockstep/contract/ids';
 import type { ConsensusNode } from '@lockstep/core/node';
 import type { PullSnapshot } from '@lockstep/core/peers/snapshot-transfer';
+import { Barrier } from '@lockstep/seal/barrier';
 import { openRootKey } from '@lockstep/seal/open-root-key';
 import { decodeSealConfiguration, type SealConfiguration, sharesOf } from '@lockstep/seal/seal-configuration';
 import { encodeControlEntry } from '../../apply/control-entry.ts';
@@ -89,8 +91,9 @@ export class Restorer {
     of: { readonly id: string } & Pick<RestoreAsked, 'force' | 'signal'>,
   ): Promise<SealConfiguration | undefined> {
     await this.#parts.folder.requireSpace(restoreCopies * saved.bytes);
-    const seal = of.force ? await this.#foreignSeal(saved) : undefined;
-    if (seal === undefined) await this.#requireOpens(of.id);
+    const seal = of.force ? this.#foreignSeal(saved) : undefined;
+    if (seal === undefined) await this.#requireOpens(of.id, this.#parts.keeper.barrier);
+    else await this.#requireOpensBySeal(of.id, seal);
     await this.#spread(of.id, of.signal);
     this.#requireReady();
     return seal;
@@ -125,31 +128,46 @@ export class Restorer {
   }
 
   /** The seal that comes into force with a file that this cluster's keys needn't open. */
-  async #foreignSeal(saved: SavedSnapshot): Promise<SealConfiguration> {
+  #foreignSeal(saved: SavedSnapshot): SealConfiguration {
     const { clusterId, keeper, consensus } = this.#parts;
     const found = decodeSealConfiguration(saved.seal);
     const version = Math.max(found.version, keeper.configuration?.version ?? 0) + 1;
     // Its newest key version seals from here on, in this cluster's log.
     const keyFromIndex = consensus.status().raft.lastIndex;
-    const seal = { ...found, version, restoredInto: clusterId, keyFromIndex };
-    if (sharesOf(found) !== undefined) return seal;
-    // Otherwise no node could ever be unsealed again.
-    try {
-      (await openRootKey(seal, keeper.autoSeals, AbortSignal.timeout(requestDeadlineMs))).wipe();
-    } catch (cause) {
+    return { ...found, version, restoredInto: clusterId, keyFromIndex };
+  }
+
+  /** A forced restore discards the cluster's keys, so a file that doesn't decrypt would leave nothing to serve. */
+  async #requireOpensBySeal(id: string, seal: SealConfiguration): Promise<void> {
+    const { clusterId, keeper } = this.#parts;
+    const signal = AbortSignal.timeout(requestDeadlineMs);
+    const rootKey = await openRootKey(seal, keeper.autoSeals, signal).catch((cause: unknown) => {
+      // Key shares are entered after the restore, so such a file can't be checked here.
+      if (sharesOf(seal) !== undefined) return undefined;
       throw new LockstepError(
         'failed-precondition',
-        `the file's keys are guarded by seals that this node can't open (${found.seals.map(({ name }) => name).join(', ')}); give the nodes one of them first`,
+        `the file's keys are guarded by seals that this node can't open (${seal.seals.map(({ name }) => name).join(', ')}); give the nodes one of them first`,
         { cause },
       );
+    });
+    if (rootKey === undefined) return;
+    const barrier = new Barrier({ clusterId, random: randomBytes });
+    try {
+      barrier.unseal(seal, rootKey);
+      await this.#requireOpens(id, barrier);
+    } catch (cause) {
+      if (!(cause instanceof LockstepError)) throw cause;
+      throw new LockstepError('invalid-input', "the file was modified: its own keys don't decrypt it", { cause });
+    } finally {
+      barrier.seal();
+      rootKey.wipe();
     }
-    return seal;
   }
 
   /** Opens the whole file once, so that what is ordered can be put in place by every node that has the keys. */
-  async #requireOpens(id: string): Promise<void> {
-    const { folder, keeper } = this.#parts;
-    const sealer = keeper.barrier.snapshots();
+  async #requireOpens(id: string, barrier: Barrier): Promise<void> {
+    const { folder } = this.#parts;
+    const sealer = barrier.snapshots();
     if (sealer === undefined) throw new LockstepError('sealed', 'Vault is sealed');
     const target = `${folder.openedPath(id)}.check`;
     try {

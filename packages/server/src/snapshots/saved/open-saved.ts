@@ -63,7 +63,7 @@ function openChunk(sealer: RecordSealer, place: Uint8Array, sealed: Uint8Array):
     if (!(cause instanceof LockstepError)) throw cause;
     throw new LockstepError(
       'failed-precondition',
-      'the file is not sealed by keys of this cluster, or somebody changed it: restore it by force where its unseal keys are still there',
+      'the file is not sealed by keys of this cluster, or somebody changed it: test it in a new cluster before you restore it by force',
       { cause },
     );
   }
