@@ -1,15 +1,16 @@
-import { createReadStream, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { dirname, join, resolve } from 'node:path';
-import type { Json, JsonObject } from '@lockstep/client/client';
+import { randomUUID } from 'node:crypto';
+import { createReadStream, mkdirSync, readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import type { JsonObject } from '@lockstep/client/client';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { Secret } from '@lockstep/contract/secret';
+import { Secret } from '@lockstep/contract/secret';
 import type { OpenNode } from '@lockstep/server/node/open-node';
 import { type Api, isObject, openApi } from '../api.ts';
 import { exitRemote, Failure, localFailure } from '../failure.ts';
 import { spelled } from '../output.ts';
 import { readSettings, type Settings } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
+import { withTemporaryFolder } from './temporary-folder.ts';
 
 const withinMs = 180_000;
 const askEveryMs = 100;
@@ -21,41 +22,38 @@ export type Opener =
   | { readonly by: 'seals'; readonly configFile: string }
   | { readonly by: 'shares'; readonly nextShare: (given: number, needed: number) => Promise<string> };
 
-/** A node that holds what the file held, and nothing that is newer. */
-export interface Aside {
-  readonly settings: Settings;
-  /** Whoever opened the file may read all that is in it. */
-  readonly createRootToken: () => Promise<Secret>;
-}
-
 /**
- * Restores a saved snapshot into a node that is thrown away when `use` has ended: in this process, on loopback, and without a call to any
- * other system, as after every restore into another cluster. Throws where it can't be opened, or doesn't serve.
+ * Restores a snapshot into a temporary node in this process, and gives `use` its address and a root token. The node listens on loopback,
+ * serves no other client, and calls no system except its seals. Throws if the snapshot can't be decrypted or served.
  */
 export async function restoreAside<T>(
   terminal: Terminal,
   of: { readonly file: string; readonly opener: Opener },
-  use: (aside: Aside) => Promise<T>,
+  use: (settings: Settings) => Promise<T>,
 ): Promise<T> {
-  const folder = mkdtempSync(join(tmpdir(), 'lockstep-proof-'));
-  const { address, ...throwAway } = await openThrowAway(folder, of.opener);
-  try {
-    const caFile = join(folder, 'data', 'identity', 'ca.pem');
-    const settings = readSettings({ address, caCert: caFile }, { ...terminal, environment: {} });
-    const api = openApi({ ...settings, token: undefined });
-    await fill(api, of, throwAway.requireSound);
-    return await use({ settings, createRootToken: throwAway.node.createRootToken });
-  } finally {
-    await throwAway.node.close();
-    rmSync(folder, { recursive: true, force: true });
-  }
+  return await withTemporaryFolder('lockstep-proof-', async (folder) => {
+    const throwAway = await openThrowAway(folder, of.opener);
+    const { address, node, allow } = throwAway;
+    try {
+      const caFile = join(folder, 'data', 'identity', 'ca.pem');
+      const environment = { LOCKSTEP_TOKEN: allow(randomUUID()) };
+      const settings = readSettings({ address, caCert: caFile }, { ...terminal, environment });
+      const api = openApi(settings);
+      await fill(api, of, throwAway);
+      const token = allow((await node.createRootToken()).revealText());
+      await api.withToken(token).call('read', 'sys/mounts');
+      return await use({ ...settings, token });
+    } finally {
+      await node.close();
+    }
+  });
 }
 
-/** Until it serves what the file holds. */
+/** Resolves when the snapshot's state is in place. */
 async function fill(
   api: Api,
   { file, opener }: { readonly file: string; readonly opener: Opener },
-  requireSound: () => string,
+  { requireSound, allow }: ThrowAway,
 ): Promise<void> {
   const until = async (what: string, isSo: () => Promise<boolean>): Promise<void> => {
     const deadline = performance.now() + withinMs;
@@ -75,7 +73,7 @@ async function fill(
   const { data = {} } = await api.call('write', 'sys/init', shares);
   const [share] = Array.isArray(data['keys']) ? data['keys'] : [];
   if (share !== undefined) await api.call('write', 'sys/unseal', { key: share });
-  const mine = api.withToken(spelled(data['root_token']));
+  const mine = api.withToken(allow(spelled(data['root_token'])));
   await until('it leads', async () => (await read(mine, 'sys/leader'))?.['is_self'] === true);
   await until('it serves', () => answers(mine, 'sys/mounts'));
   await upload(mine, file);
@@ -84,7 +82,7 @@ async function fill(
   if (opener.by === 'shares') await unseal(api, opener.nextShare);
   await until('the node unseals and serves requests', async () => {
     const health = await read(api, 'sys/health');
-    return health?.['sealed'] === false && health['state'] === 'sound' && !(await answers(mine, 'sys/mounts'));
+    return health?.['sealed'] === false && health['state'] === 'sound' && (await isDenied(mine));
   });
 }
 
@@ -116,6 +114,8 @@ async function unseal(api: Api, nextShare: (given: number, needed: number) => Pr
 interface ThrowAway {
   readonly node: OpenNode;
   readonly address: string;
+  /** Lets requests with this token reach the node. Returns the token. */
+  readonly allow: (token: string) => string;
   /** Throws where it ended by itself; tells the end of its log otherwise. */
   readonly requireSound: () => string;
 }
@@ -126,10 +126,15 @@ async function openThrowAway(folder: string, opener: Opener): Promise<ThrowAway>
   const { readStart } = await import('@lockstep/server/node/config');
   const { openLog } = await import('@lockstep/server/node/log');
   const { openNode } = await import('@lockstep/server/node/open-node');
-  const configFile = join(folder, 'node.json');
-  const given = opener.by === 'seals' ? readConfig(opener.configFile) : {};
+  const given = opener.by === 'seals' ? readSeals(opener.configFile) : { seal: { type: 'shamir' } };
   const { config, address } = await throwAwayConfig(folder, given);
-  writeFileSync(configFile, JSON.stringify(config), { mode: 0o600 });
+  // Not written to disk, because a seal may have credentials. Its paths stay relative to the original file.
+  const source = { file: opener.by === 'seals' ? opener.configFile : folder, content: config };
+  const onlyTokens: Secret[] = [];
+  const allow = (token: string): string => {
+    onlyTokens.push(Secret.fromText(token));
+    return token;
+  };
   const wallMs = (): number => Date.now();
   let logged = '';
   const write = (line: string): void => {
@@ -143,46 +148,35 @@ async function openThrowAway(folder: string, opener: Opener): Promise<ThrowAway>
       logged.trim(),
     );
   try {
-    await foundCluster(configFile, { nowMs: wallMs(), isDryRun: false });
+    await foundCluster(source, { nowMs: wallMs(), isDryRun: false });
     const log = openLog({ node: 'proof', wallMs, write });
-    const own = await enterCluster(readStart(configFile), { log, wallMs, signal: new AbortController().signal });
+    const own = await enterCluster(readStart(source), { log, wallMs, signal: new AbortController().signal });
     if (own === 'stopping') throw localFailure('the node did not start');
-    const node = await openNode(own, log, (error) => {
+    // The environment may name a collector.
+    const node = await openNode({ ...own, traces: undefined, onlyTokens }, log, (error) => {
       fault ??= error;
     });
     const requireSound = (): string => {
       if (fault !== undefined) throw failed(fault);
       return logged;
     };
-    return { node, address, requireSound };
+    return { node, address, allow, requireSound };
   } catch (cause) {
-    rmSync(folder, { recursive: true, force: true });
     throw cause instanceof LockstepError ? failed(cause) : cause;
   }
 }
 
-function readConfig(file: string): JsonObject {
+function readSeals(file: string): JsonObject {
   try {
     const config: unknown = JSON.parse(readFileSync(file, 'utf8'));
     if (isObject(config)) {
       const { seal, dev } = config;
-      return { ...(dev === undefined ? {} : { dev }), seal: absolute(seal, dirname(resolve(file))) };
+      return { ...(dev === undefined ? {} : { dev }), ...(seal === undefined ? {} : { seal }) };
     }
   } catch (cause) {
     throw localFailure(`cannot read ${file}: ${cause instanceof Error ? cause.message : String(cause)}`);
   }
   throw localFailure(`${file} is not a valid configuration: it must be a JSON object`);
-}
-
-/** Files that a seal names lie beside the node's own configuration. */
-function absolute(value: Json | undefined, folder: string): Json {
-  if (Array.isArray(value)) return value.map((one) => absolute(one, folder));
-  if (!isObject(value)) return value ?? null;
-  const own = Object.entries(value).map(([name, one]) => [
-    name,
-    typeof one === 'string' && /_file$|^credentials$|^tls_ca_cert$/.test(name) ? resolve(folder, one) : one,
-  ]);
-  return Object.fromEntries(own);
 }
 
 async function throwAwayConfig(
@@ -197,6 +191,8 @@ async function throwAwayConfig(
     ...given,
     node: { name: 'proof' },
     data_dir: join(folder, 'data'),
+    disk: { ballast_bytes: 0 },
+    ui: false,
     http: at(ports?.http),
     grpc: at(ports?.grpc),
     peer: at(ports?.peer),
@@ -216,4 +212,12 @@ async function read(api: Api, path: string): Promise<JsonObject | undefined> {
 
 async function answers(api: Api, path: string): Promise<boolean> {
   return (await read(api, path)) !== undefined;
+}
+
+/** Only the restored state denies the temporary root token. A timeout means that the restore is still running, or failing. */
+async function isDenied(api: Api): Promise<boolean> {
+  return await api.call('read', 'sys/mounts').then(
+    () => false,
+    (fault: unknown) => fault instanceof Failure && fault.status === 403,
+  );
 }

@@ -1,9 +1,6 @@
 import { once } from 'node:events';
-import { createWriteStream, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { PassThrough } from 'node:stream';
-import { finished } from 'node:stream/promises';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Place, Take } from '@lockstep/server/snapshots/kept/place';
 import type { InspectedSnapshot } from '@lockstep/server/snapshots/saved/inspect-saved';
@@ -11,6 +8,7 @@ import type { Command } from 'commander';
 import type { Api } from '../api.ts';
 import { exitLocal, exitRemote, Failure, localFailure } from '../failure.ts';
 import type { Terminal } from '../terminal.ts';
+import { withTemporaryFolder } from './temporary-folder.ts';
 
 export const snapshotRoute = 'sys/storage/raft/snapshot';
 
@@ -54,21 +52,12 @@ export async function withFile<T>(
 }
 
 export async function withCopy<T>(place: Place, name: string, use: (file: string) => Promise<T>): Promise<T> {
-  const folder = mkdtempSync(join(tmpdir(), 'lockstep-snapshot-'));
-  try {
+  const { writeWhole } = await import('@lockstep/server/snapshots/kept/folder-place');
+  return await withTemporaryFolder('lockstep-snapshot-', async (folder) => {
     const file = join(folder, name);
-    const copy = createWriteStream(file, { mode: 0o600 });
-    await told(async () => {
-      await place.read(name, async (data) => {
-        if (!copy.write(data)) await once(copy, 'drain');
-      });
-    });
-    copy.end();
-    await finished(copy);
+    await told(() => writeWhole(file, (take) => place.read(name, take)));
     return await use(file);
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
+  });
 }
 
 /** Takes a snapshot from a node, and checks every byte on its way: one that is cut or changed throws before it is whole anywhere. */

@@ -26,8 +26,8 @@ export async function restorePaths(terminal: Terminal, settings: Settings, wante
   const report = new Report((line) => terminal.printError(`${line}\n`));
   // Before anybody looks for his key shares.
   await to.ask('GET', 'auth/token/lookup-self').catch(refused);
-  await restoreAside(terminal, wanted, async ({ settings: aside, createRootToken }) => {
-    const from = sideOf({ ...aside, token: (await createRootToken()).revealText() }, 'LOCKSTEP_TOKEN');
+  await restoreAside(terminal, wanted, async (aside) => {
+    const from = sideOf(aside, 'LOCKSTEP_TOKEN');
     const { isDryRun, overwrites } = wanted;
     const rest = { parallel: parallelDefault, goesByTimes: false, given: new Map() };
     const move: Move = { from, to, report, isDryRun, overwrites, ...rest };

@@ -4,7 +4,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { NodeId } from '@lockstep/contract/ids';
 import { pinOf } from '@lockstep/core/peers/peer-pin';
 import { pem } from '@lockstep/x509/pem';
-import { type KeptNodeConfig, readStart } from '../node/config.ts';
+import { type KeptNodeConfig, type ConfigSource, readStart } from '../node/config.ts';
 import { issueNodeCertificate, makeAuthority, newNodeKey } from './authority.ts';
 import { hostsOf } from './hosts.ts';
 import { IdentityFolder, type NodeIdentity } from './node-identity.ts';
@@ -21,10 +21,11 @@ export interface Founded {
  * itself: a node that lost its disk must not found another cluster under the same addresses. Refuses a data directory that holds anything.
  */
 export async function foundCluster(
-  configFile: string,
+  source: ConfigSource,
   { nowMs, isDryRun }: { readonly nowMs: number; readonly isDryRun: boolean },
 ): Promise<Founded> {
-  const start = readStart(configFile);
+  const start = readStart(source);
+  const configFile = typeof source === 'string' ? source : source.file;
   if (start.kind === 'configured')
     throw new LockstepError(
       'failed-precondition',

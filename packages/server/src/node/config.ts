@@ -1,6 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import type { PluginFile } from '@lockstep/contract/plugin-file';
+import type { Secret } from '@lockstep/contract/secret';
 import type { NodeId } from '@lockstep/contract/ids';
 import type { ConfiguredSeal } from '@lockstep/seal/seal-kind';
 import { type AuditBounds, type AuditDeviceConfig, readAuditBounds, readAuditDevices } from '../audit/audit-config.ts';
@@ -42,6 +43,8 @@ export interface DiskConfig {
 
 /** One node's configuration, checked. */
 export interface NodeConfig {
+  /** For a node inside a command, never from a file: requests without one of these tokens are denied, on public paths too. */
+  readonly onlyTokens?: readonly Secret[];
   readonly clusterId: string;
   readonly node: { readonly id: NodeId; readonly name: string };
   readonly dataDirectory: string;

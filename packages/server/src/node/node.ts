@@ -103,6 +103,8 @@ async function inAudit(
 
 async function answer(node: NodeContext, request: DoorRequest, trace: RequestTrace | undefined): Promise<DoorReply> {
   try {
+    if (node.config.onlyTokens?.some((token) => request.token?.equals(token) === true) === false)
+      throw new LockstepError('denied', 'permission denied');
     refuseUnknownOptions(request);
     const local = nodeRoute(request);
     if (local !== undefined) {
