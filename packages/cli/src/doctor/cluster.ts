@@ -73,6 +73,6 @@ function auditFinding(audit: JsonObject): Finding {
     ? ok(`${devices} audit devices`)
     : warning(
         "only one audit device: requests fail whenever it can't write",
-        'lockstep audit enable -path=second file file_path=/var/log/lockstep/second.log',
+        'add a second device under "audit" in each node’s configuration, and restart the nodes one by one   (docs/audit.md)',
       );
 }

@@ -22,6 +22,8 @@ test.each([
   [{}, 'ok', /serves/, undefined],
   [{ health: undefined }, 'problem', /does not answer at https:\/\/node-1:8200/, /systemctl status/],
   [{ health: { sealed: true } }, 'problem', /is sealed/, /lockstep unseal -address=https:\/\/node-1:8200/],
+  [{ health: { sealed: true, initialized: false } }, 'problem', /not initialized/, /lockstep init/],
+  [{ health: { removed_from_cluster: true } }, 'problem', /no longer a member/, /join again/],
   [{ health: { quarantined: true } }, 'problem', /is quarantined/, /docs\/disk\.md/],
   [{ health: { state: 'damaged' } }, 'problem', /damaged state/, /restart/],
   [{ health: { disk: 'low' } }, 'warning', /disk is low/, /df -h/],
@@ -75,22 +77,30 @@ test('a key that others may read is named with the command that shuts it', () =>
     },
     { level: 'problem', what: `the audit directory ${home}/gone can't be read`, mend: `ls -ld ${home}/gone` },
   ]);
+  writeFileSync(config, JSON.stringify({ seal: [{ key_file: 'door.key' }] }));
+  expect(machineFindings(config)).toMatchObject([{ mend: `chmod go= ${home}/door.key` }]);
   rmSync(home, { recursive: true });
 });
 
-test('a running node is looked at', async () => {
+test('a node is diagnosed while it runs, denies the token, is sealed, and is down', async ({ onTestFinished }) => {
   const node = await openRealNode();
-  let out = '';
-  const code = await run(['doctor'], {
-    print: (line) => (out += line),
-    printError: (line) => (out += line),
-    readStdin: async () => '',
-    askHidden: undefined,
-    environment: { VAULT_ADDR: node.files.http, VAULT_TOKEN: node.rootToken },
-    homeDirectory: tmpdir(),
-  });
-  await node.close();
-  expect(out).toMatch(/^ok {7}\S+ serves/);
-  expect(out).toContain("can't tolerate a failure (voters: 1)");
-  expect(code).toBe(0);
+  onTestFinished(() => node.close());
+  const doctor = async (token = node.rootToken): Promise<string> => {
+    let out = '';
+    const code = await run(['doctor'], {
+      print: (line) => (out += line),
+      printError: (line) => (out += line),
+      readStdin: async () => '',
+      askHidden: undefined,
+      environment: { VAULT_ADDR: node.files.http, VAULT_TOKEN: token },
+      homeDirectory: tmpdir(),
+    });
+    return `${code} ${out}`;
+  };
+  expect(await doctor()).toMatch(/^0 ok {7}\S+ serves.*can't tolerate a failure \(voters: 1\)/s);
+  expect(await doctor('wrong')).toMatch(/^2 problem .*permission denied/);
+  await node.call('PUT', 'sys/seal');
+  expect(await doctor()).toMatch(/^2 problem .*is sealed\n.*lockstep unseal/);
+  await node.stop();
+  expect(await doctor()).toMatch(/^2 problem .*does not answer.*systemctl status/s);
 });

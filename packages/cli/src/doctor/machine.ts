@@ -33,6 +33,7 @@ function readConfig(file: string): JsonObject {
 function secretFiles(config: JsonObject): readonly string[] {
   const keys = (section: JsonObject): readonly string[] =>
     Object.entries(section).flatMap(([name, value]) => {
+      if (Array.isArray(value)) return value.filter(isObject).flatMap(keys);
       if (isObject(value)) return keys(value);
       return typeof value === 'string' && /^(tls_key_file|key_file|data_dir)$/.test(name) ? [value] : [];
     });

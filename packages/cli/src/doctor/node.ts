@@ -27,7 +27,18 @@ export function nodeFindings(node: NodeState, now: Date): readonly Finding[] {
     return [
       problem(`${name} does not answer at ${address}`, `on ${name}: systemctl status lockstep; journalctl -u lockstep`),
     ];
+  if (health['initialized'] === false)
+    return [
+      problem(`${name} is not initialized`, 'lockstep init   (for a new cluster; to join one, see docs/membership.md)'),
+    ];
   const found: Finding[] = [];
+  if (health['removed_from_cluster'] === true)
+    found.push(
+      problem(
+        `${name} is no longer a member`,
+        'stop it, and join again with an empty directory   (docs/membership.md)',
+      ),
+    );
   if (health['sealed'] === true) found.push(problem(`${name} is sealed`, `lockstep unseal -address=${address}`));
   if (health['quarantined'] === true)
     found.push(problem(`${name} is quarantined: its disk was rolled back`, 'see "A rolled-back disk" in docs/disk.md'));
@@ -86,8 +97,8 @@ const handshakeMs = 5_000;
 
 /** Read whoever signed it: `sys/health` was asked over a checked connection. */
 async function endOfCertificate(address: string): Promise<Date | undefined> {
-  const url = new URL(address);
-  if (url.protocol !== 'https:') return undefined;
+  const url = URL.parse(address);
+  if (url?.protocol !== 'https:') return undefined;
   return await new Promise((resolve) => {
     const host = url.hostname.replace(/^\[|\]$/g, '');
     const socket = connect({ host, port: Number(url.port || 443), rejectUnauthorized: false }, () => {
