@@ -8,6 +8,7 @@ import { filesWith, root } from './source-tree.ts';
 // Each file in deploy/, checked by its own tool. `npm run check-install` also runs the containers.
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');
 const unit = 'deploy/systemd/lockstep.service';
+const snapshots = 'deploy/systemd/lockstep-snapshot';
 const chart = 'deploy/helm/lockstep';
 
 function run(
@@ -37,7 +38,7 @@ it.for([
 });
 
 it('systemd finds no fault with the unit', (context) => {
-  const { stderr } = run(context, `systemd-analyze verify ${unit}`);
+  const { stderr } = run(context, `systemd-analyze verify ${unit} ${snapshots}.service ${snapshots}.timer`);
   // That the program is not installed here is no fault of the unit.
   expect(stderr.split('\n').filter((line) => line !== '' && !/is not executable/.test(line))).toEqual([]);
 });

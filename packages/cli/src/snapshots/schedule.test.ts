@@ -1,0 +1,76 @@
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { openRealNode, type RealNode } from '@lockstep/server/node/real-node.fixture';
+import { s3Servers, startS3 } from '@lockstep/server/snapshots/kept/s3-server.fixture';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { run } from '../program.ts';
+
+// The systemd unit's commands, and those of docs/snapshots.md that need auto-unseal or a bucket.
+const read = (path: string): string => readFileSync(join(import.meta.dirname, '../../../..', path), 'utf8');
+const all = (text: string, pattern: RegExp): string[] => [...text.matchAll(pattern)].map(([, found = '']) => found);
+const page = read('docs/snapshots.md');
+const commands = all(page, /^ {4}lockstep (.*)$/gm);
+const folder = mkdtempSync(join(tmpdir(), 'lockstep-schedule-'));
+let node: RealNode;
+let backupToken: string;
+
+beforeAll(async () => {
+  node = await openRealNode();
+  await node.call('PUT', 'sys/policies/acl/backup', { body: { policy: all(page, /^(path .*)$/gm).join('\n') } });
+  const [create] = all(page, /^lockstep (token create .*)$/gm);
+  backupToken = (await lockstep(`${create} -field=token`, node.rootToken)).trim();
+});
+afterAll(async () => {
+  vi.unstubAllEnvs();
+  await node.close();
+  rmSync(folder, { recursive: true });
+});
+
+async function lockstep(line: string, token = backupToken): Promise<string> {
+  const args = line
+    .split(' ')
+    .map((word) => (word.startsWith('/') ? mkdtempSync(join(folder, 'kept-')) : word))
+    .map((word) => word.replace('/etc/lockstep/node.json', node.files.configFile));
+  let out = '';
+  const code = await run(args, {
+    print: (text) => (out += text),
+    printError: (text) => (out += text),
+    readStdin: async () => '',
+    askHidden: undefined,
+    environment: { LOCKSTEP_ADDR: node.files.http, LOCKSTEP_TOKEN: token },
+    homeDirectory: folder,
+  });
+  expect(code, `${line}: ${out}`).toBe(0);
+  return out;
+}
+
+test('the unit renews the backup token without printing it, and saves a snapshot', async () => {
+  const unit = read('deploy/systemd/lockstep-snapshot.service');
+  const [defaults = ''] = all(unit, /"KEEP_ARGUMENTS=(.*)"/g);
+  let out = '';
+  for (const line of all(unit, /^ExecStart.*bin\/lockstep (.*)$/gm))
+    out += await lockstep(line.replace('$KEEP_ARGUMENTS', defaults));
+  expect(out).toMatch(/^\d.*saved /s);
+  expect(out).not.toContain(backupToken);
+});
+
+test("the page's command for a directory saves and tests a snapshot", async () => {
+  let out = '';
+  for (const line of commands.filter((one) => !one.includes('s3://'))) out += await lockstep(line);
+  expect(out).toMatch(/^saved .*\nproven/);
+}, 120_000);
+
+test("the page's commands for a bucket save, list and restore", async (context) => {
+  const server = await startS3(...s3Servers[0]);
+  if (server === undefined) return context.skip('moto is not installed');
+  context.onTestFinished(server.close);
+  for (const [name, value] of Object.entries(server.environment)) vi.stubEnv(name, value);
+  let out = '';
+  for (const line of commands.filter((one) => one.includes('s3://'))) {
+    const [saved = ''] = all(out, /^saved (.*)$/gm);
+    const local = line.replace(/https:\S+/, server.options.endpoint).replace(/s3:\S+\.snapshot/, saved);
+    out += await lockstep(local, node.rootToken);
+  }
+  expect(out).toMatch(/saved .*\d+ bytes.*snapshot_index/s);
+}, 120_000);
