@@ -4,6 +4,8 @@ export interface TemplateIdentity {
   readonly entity: TemplateEntity | undefined;
   /** All that the entity is in, through other groups too. */
   readonly groups: readonly TemplateGroup[];
+  /** A missing value may exist elsewhere, so a `deny` rule that needs it fails closed. */
+  readonly isPartial?: boolean;
 }
 
 export interface TemplateEntity {

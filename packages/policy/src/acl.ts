@@ -5,9 +5,9 @@ import { brokenDemand, type Given } from './demands.ts';
 import { matchesGlob } from '@lockstep/contract/glob';
 import type { TemplateIdentity } from '@lockstep/contract/identity-template';
 import { Matcher, moreSpecific } from './matcher.ts';
-import { canMatchBelow, joinPermissions, patternOf, type Permissions, type Rule } from './rule.ts';
+import { canMatchBelow, denied, joinPermissions, patternOf, type Permissions, type Rule } from './rule.ts';
 import { capabilityNames } from './rule-body.ts';
-import { fillIn } from './template.ts';
+import { fillIn, widestPath } from './template.ts';
 
 /** What the holder of some policies may do. Paths are those of the API: `secret/data/web`, without a leading slash. */
 export interface Acl {
@@ -77,9 +77,18 @@ function aclOfTables(tables: readonly RuleTable[], templates: readonly TemplateR
     deciding: (path) => deciding(tables, path, path.endsWith('/')),
     of: (identity) => {
       const rules = templates.flatMap((rule) => filledIn(rule, identity));
-      return rules.length === 0 ? aclOfTables(tables, []) : aclOfTables([...tables, new RuleTable(rules)], []);
+      const own = rules.length === 0 ? [] : [new RuleTable(rules)];
+      return aclOfTables([...tables, ...own, ...unresolvedDenies(templates, identity)], []);
     },
   };
+}
+
+function unresolvedDenies(templates: readonly TemplateRule[], identity: TemplateIdentity): readonly RuleTable[] {
+  if (identity.isPartial !== true) return [];
+  const rules = templates
+    .filter((rule) => rule.isDeny && filledIn(rule, identity).length === 0)
+    .map(({ template }) => ({ ...denied, pattern: patternOf(widestPath(template, identity)) }));
+  return rules.length === 0 ? [] : [new RuleTable(rules, { overrides: true })];
 }
 
 export function filledIn(rule: TemplateRule, identity: TemplateIdentity): readonly Rule[] {
@@ -101,9 +110,10 @@ function deciding(tables: readonly RuleTable[], path: string, isList: boolean): 
   const found = isList ? rulingList(tables, path) : ruling(tables, path);
   if (found === undefined || found.isDeny || !tables.some((table) => table.hasDeny)) return found;
   const spellings = isList ? [bareOf(path), `${bareOf(path)}/`] : [path];
+  const overriding = tables.find((table) => table.overrides);
   for (const spelling of spellings) {
     const rules = [isList ? ruling(tables, spelling) : undefined, rulingInSmallLetters(tables, spelling)];
-    const denial = rules.find((rule) => rule?.isDeny === true);
+    const denial = rules.find((rule) => rule?.isDeny === true) ?? overriding?.folded.wild(spelling.toLowerCase());
     if (denial !== undefined) return denial;
   }
   return found;
@@ -152,10 +162,13 @@ class RuleTable {
   readonly matcher: Matcher;
   readonly hasDeny: boolean;
   readonly hasCapitals: boolean;
+  /** It holds only denies, and they win over more specific rules too. */
+  readonly overrides: boolean;
   readonly #rules: readonly Rule[];
   #folded: Matcher | undefined;
 
-  constructor(rules: readonly Rule[]) {
+  constructor(rules: readonly Rule[], { overrides } = { overrides: false }) {
+    this.overrides = overrides;
     this.#rules = rules;
     this.matcher = new Matcher(rules);
     this.hasDeny = rules.some((rule) => rule.isDeny);

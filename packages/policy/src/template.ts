@@ -19,6 +19,12 @@ export function fillIn(
   return path.length > rulePathLengthMax ? undefined : path;
 }
 
+/** A pattern for every path that the template could stand for. A missing value may hold slashes, so nothing after it counts. */
+export function widestPath(template: Template, identity: TemplateIdentity): string {
+  const values = template.map((part) => (typeof part === 'string' ? part : part(identity)));
+  return `${values.slice(0, values.indexOf(undefined)).join('').slice(0, rulePathLengthMax)}*`;
+}
+
 function isPlain(value: string): boolean {
   return value !== '' && !/[*+/]/.test(value);
 }

@@ -156,3 +156,13 @@ test.each([
   expect((await written).status).toBe(status);
   if (!isSwitched) expect((await dataOf('GET', `${journal}?cursor=${cursor}`)).paths).toEqual(['slow']);
 });
+
+test('an unauthenticated client adds nothing to the journal but an ACME revocation', async () => {
+  await node.call('PUT', 'sys/mounts/pki', { body: { type: 'pki' } });
+  const { cursor } = await dataOf('PUT', 'sys/forwarding/journal/pki');
+  for (const path of ['ocsp', 'acme/new-account', 'acme/revoke-cert'])
+    expect((await node.call('POST', `pki/${path}`, { token: 'junk' })).status).toBe(200);
+  answer = (response) => response.writeHead(500).end();
+  expect((await node.call('PUT', 'pki/roles/a', { token: 'junk' })).status).toBe(500);
+  expect((await dataOf('GET', `sys/forwarding/journal/pki?cursor=${cursor}`)).paths).toEqual(['acme/revoke-cert']);
+});

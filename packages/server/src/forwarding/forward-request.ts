@@ -41,7 +41,7 @@ export async function forwardRequest(
     requireOperator(host, request, now);
     return undefined;
   }
-  if (to?.mount?.isHeld === true && changesMount(request, to))
+  if (to?.mount?.isHeld === true && changesMount(host, request, to))
     to = await whenMoved(host, request, { deadline, held: to });
   if (to === undefined) {
     // Who logs in may still send a token of before: a dead Vault must not keep him out.
@@ -55,7 +55,8 @@ export async function forwardRequest(
   await audited.request({ caller, mount: { engine: { kind: 'old-vault' }, view: { path: to.mount?.path ?? '' } } });
   if (token !== undefined) await host.recordFacts(host.tokenUse(asker?.token), deadline);
   const { vault } = to;
-  const reply = await host.forwarding.underWay.run(askingOf(host, request, to), async () => {
+  const asking = askingOf(host, request, to);
+  const reply = await host.forwarding.underWay.run(asking, async () => {
     try {
       return replyOf(await askVault(vault, targetOf(request), outsideRequest(request, token), request.signal));
     } catch (fault) {
@@ -72,7 +73,7 @@ export async function forwardRequest(
     );
   // Here at once, and on the other nodes within seconds.
   if (status < 300 && request.path.startsWith('auth/token/revoke')) host.forwarding.tokens.forget();
-  if (to.mount !== undefined && changesMount(request, to) && (status < 300 || status >= 500))
+  if (to.mount !== undefined && changesMount(host, request, to) && isJournaled(status, asking))
     await noteWrite(host, to.mount.path, request.path.slice(to.mount.path.length));
   await audited.response(reply);
   return { kind: 'reply', reply, requestId: request.requestId };
@@ -116,9 +117,15 @@ function isWrite({ operation }: DoorRequest): boolean {
   return !isReading(operation);
 }
 
-/** A login changes nothing that a switch copies. */
-function changesMount(request: DoorRequest, to: Destination): boolean {
-  return isWrite(request) && !isLogin(request, to);
+/** Logins, OCSP and other unauthenticated requests change nothing that a switch copies. An ACME revocation does. */
+function changesMount(host: Host, request: DoorRequest, to: Destination): boolean {
+  if (!isWrite(request) || isLogin(request, to)) return false;
+  return request.path.endsWith('/revoke-cert') || !isPublic(host, request);
+}
+
+/** A write that failed with 5xx may have been applied. It is not acknowledged, and unauthenticated clients must not fill the journal. */
+function isJournaled(status: number, { isKnown }: Asking): boolean {
+  return status < 300 || (status >= 500 && isKnown);
 }
 
 /** A write to a mount that is on its way waits until it has arrived, and is decided then. */

@@ -18,9 +18,10 @@ import {
   tokensRememberedMax,
 } from './limits.ts';
 import { Lines } from './line.ts';
+import { oldEntityFrom, type OldToken, textIn } from './old-identity.ts';
 
 interface Remembered {
-  readonly token: Token | undefined;
+  readonly token: OldToken | undefined;
   readonly atMs: number;
   /** Asked for again with every request: each look spends one of its uses. */
   readonly isCounted: boolean;
@@ -98,22 +99,27 @@ export class OldTokens {
     { now, signal, address }: Asked,
   ): Promise<Remembered> {
     const headers = { 'x-vault-token': presented.reveal().toString() };
-    // As it was when the question left: the answer may be long on its way.
-    let atMs = 0;
-    const answer = await this.#lines.run({ isKnown: this.#isFamiliar(key), address, signal }, async () => {
-      atMs = this.#nowMs();
-      return await askVault(vault, 'auth/token/lookup-self', { headers }, signal);
-    });
-    // Clients discard a token that is denied. A sealed or busy Vault has said nothing about it.
-    if (answer.status === 429 || answer.status > 500)
-      throw new LockstepError('unavailable', `the old Vault answers a token lookup with ${answer.status}`);
-    const body: unknown = answer.status === 200 ? await answer.json().catch(() => undefined) : undefined;
-    const about = isObject(body) && isObject(body['data']) ? body['data'] : undefined;
-    const token = about === undefined ? undefined : tokenFrom(about, key, now);
-    const found = { token, atMs, isCounted: Number(about?.['num_uses'] ?? 0) !== 0 };
+    const read = async (path: string) => await dataOf(await askVault(vault, path, { headers }, signal));
+    const found = await this.#lines.run(
+      { isKnown: this.#isFamiliar(key), address, signal },
+      async (): Promise<Remembered> => {
+        // As it was when the question left: the answer may be long on its way.
+        const atMs = this.#nowMs();
+        const about = await read('auth/token/lookup-self');
+        if (about === undefined) return { token: undefined, atMs, isCounted: false };
+        const token = tokenFrom(about, key, now);
+        const isCounted = Number(about['num_uses'] ?? 0) !== 0;
+        const id = textIn(about, 'entity_id');
+        if (id === '') return { token, atMs, isCounted };
+        // The `default` policy lets a token read its entity. That would spend another use of a counted token.
+        const entity = isCounted ? undefined : await read(`identity/entity/id/${encodeURIComponent(id)}`);
+        const oldEntity = entity?.['id'] === id ? oldEntityFrom(entity) : 'unreadable';
+        return { token: { ...token, oldEntity }, atMs, isCounted };
+      },
+    );
     this.#known.delete(key);
     // Who is refused is asked for again: it may have been the address that he came from.
-    if (token === undefined) return found;
+    if (found.token === undefined) return found;
     this.#remember(this.#known, key, found);
     this.#remember(this.#familiar, key, found.atMs);
     return found;
@@ -125,6 +131,14 @@ export class OldTokens {
     const [oldest] = among.keys();
     if (among.size > tokensRememberedMax && oldest !== undefined) among.delete(oldest);
   }
+}
+
+async function dataOf(answer: Response): Promise<{ readonly [name: string]: unknown } | undefined> {
+  // Clients discard a token that is denied. A sealed or busy Vault has said nothing about it.
+  if (answer.status === 429 || answer.status > 500)
+    throw new LockstepError('unavailable', `the old Vault answers a token lookup with ${answer.status}`);
+  const body: unknown = answer.status === 200 ? await answer.json().catch(() => undefined) : undefined;
+  return isObject(body) && isObject(body['data']) ? body['data'] : undefined;
 }
 
 function keyOf(presented: Secret): string {
@@ -165,9 +179,4 @@ function tokenFrom(about: { readonly [name: string]: unknown }, key: string, now
 
 function textsOf(value: unknown): readonly string[] {
   return Array.isArray(value) ? value.filter((one) => typeof one === 'string') : [];
-}
-
-function textIn(about: { readonly [name: string]: unknown }, name: string): string {
-  const value = about[name];
-  return typeof value === 'string' ? value : '';
 }

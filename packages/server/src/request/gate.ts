@@ -8,6 +8,7 @@ import { readMountTable } from '@lockstep/engine-system/mount-table';
 import type { Acl } from '@lockstep/policy/acl';
 import type { HostExpect } from '../apply/transaction.ts';
 import type { DoorRequest } from '../doors/door.ts';
+import { oldIdentity, type OldToken } from '../forwarding/old-identity.ts';
 import { type KnownIdentity, policyKeysOf } from './caller-acl.ts';
 import type { Host } from './host.ts';
 
@@ -68,7 +69,7 @@ export function rightsOf(host: Host, token: Token): Rights | undefined {
 }
 
 /** The same for a token's policies and entity alone, whether or not the token still exists. */
-export function grantsOf(host: Host, token: Pick<Token, 'policies' | 'entityId'>): Rights | undefined {
+export function grantsOf(host: Host, token: Pick<OldToken, 'policies' | 'entityId' | 'oldEntity'>): Rights | undefined {
   const whose = identityOfToken(host, token);
   if (whose === 'nobody') return undefined;
   const policies = host.state(host.mounts.policy);
@@ -78,12 +79,18 @@ export function grantsOf(host: Host, token: Pick<Token, 'policies' | 'entityId'>
   return {
     policies: names,
     identity: whose?.identity,
-    acl: own?.acl ?? general,
+    acl: own?.acl ?? withOldEntity(host, general, token.oldEntity),
     expects: [
       ...policyKeysOf(names).map((key): HostExpect => expected(host.mounts.policy, key, policies.version(key))),
       ...(whose === undefined ? [] : sameIdentity(host, whose, { hasAliases: own?.goesByAliases === true })),
     ],
   };
+}
+
+function withOldEntity(host: Host, general: Acl, entity: OldToken['oldEntity']): Acl {
+  if (entity === undefined) return general;
+  const { byPath } = readMountTable(host.state(host.mounts.system));
+  return general.of(oldIdentity(entity, (path) => byPath.get(path)?.accessor));
 }
 
 /** Who a token belongs to. `nobody`: an entity that is gone or disabled, so the token may do nothing. */
