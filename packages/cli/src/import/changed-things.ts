@@ -13,9 +13,11 @@ export interface Thing {
   readonly copy: (move: Move) => Promise<void>;
 }
 
-/** What a write to a path in the mount has changed. Undefined if it changes nothing that is copied, as `encrypt/KEY` or `issue/ROLE`. */
+/** What a write to a path in the mount has changed. Undefined if it changes nothing that is copied, as `decrypt/KEY` or `issue/ROLE`. */
 export function changedBy(mount: Mount, written: string): Thing | undefined {
   if (mount.type === 'kv') return secretAt(mount, written);
+  if (mount.type === 'pki' && /^issuer\/[^/]+\/revoke$|acme\/revoke-cert$/.test(written)) return issuersOf(mount);
+  if (/^users\/[^/]+\/password$|^rotate-root\//.test(written)) return changedPassword(`${mount.path}${written}`);
   const kind = kindsOf(mount).find(({ path }) => `${written}/`.startsWith(`${path}/`));
   if (kind !== undefined) {
     const segments = kind.path.split('/').length + (kind.is === 'many' ? 1 : 0);
@@ -27,9 +29,25 @@ export function changedBy(mount: Mount, written: string): Thing | undefined {
     return name === undefined
       ? { path: `${mount.path}keys`, copy: (move) => moveTransitKeys(move, mount.path) }
       : { path: `${mount.path}keys/${name}`, copy: (move) => moveTransitKey(move, mount.path, name) };
-  if (mount.type === 'pki' && /^(?:root|intermediate|issuers|config|revoke)/.test(first))
-    return { path: `${mount.path}issuers`, copy: (move) => moveIssuers(move, mount.path) };
+  if (mount.type === 'transit' && first === 'encrypt' && name !== undefined)
+    return { path: `${mount.path}${written}`, copy: (move) => moveKeyIfNew(move, mount.path, name) };
+  if (mount.type === 'pki' && /^(?:root|intermediate|issuers|config|revoke)/.test(first)) return issuersOf(mount);
   return undefined;
+}
+
+/** With their revocations. */
+function issuersOf({ path }: Mount): Thing {
+  return { path: `${path}issuers`, copy: (move) => moveIssuers(move, path) };
+}
+
+function changedPassword(path: string): Thing {
+  const why = 'a password changed during the switch, and Vault does not return it: set it here, then switch again';
+  return { path, copy: async ({ report }) => report.find(path, 'cannot-move', why) };
+}
+
+/** Encrypting with a key that does not exist creates it. */
+async function moveKeyIfNew(move: Move, mount: string, name: string): Promise<void> {
+  if ((await move.to.ask('GET', `${mount}keys/${name}`)) === undefined) await moveTransitKey(move, mount, name);
 }
 
 function secretAt(mount: Mount, written: string): Thing {

@@ -44,7 +44,12 @@ async function moveEntity(move: Move, name: string, accessors: ReadonlyMap<strin
       move.report.find(path, 'incomplete', `${textIn(alias, 'mount_path')}, by which it is known, is not here`);
       continue;
     }
-    const wanted = { name: textIn(alias, 'name'), mount_accessor: accessor, canonical_id: textIn(ours, 'id') };
+    const wanted = {
+      name: textIn(alias, 'name'),
+      mount_accessor: accessor,
+      canonical_id: textIn(ours, 'id'),
+      custom_metadata: alias['custom_metadata'] ?? {},
+    };
     if (!known.has(`${accessor} ${wanted.name}`)) await move.to.ask('POST', 'identity/entity-alias', wanted);
   }
 }

@@ -1,5 +1,6 @@
 import type { JsonObject } from '@lockstep/client/client';
 import { each, type Move, namesAt, removeHere } from './move.ts';
+import { moveRevocations } from './revocations.ts';
 import { textIn } from './side.ts';
 
 /** Keys of transit that may be backed up: with all versions, so that what they encrypted is decrypted here. */
@@ -51,13 +52,6 @@ export async function moveIssuers(move: Move, mount: string): Promise<void> {
     const ours = await to.ask('GET', `${mount}issuer/${id}`);
     hasKeyHere.set(pemOf(ours), textIn(ours, 'key_id') !== '');
   }
-  const { length: revoked } = await namesAt(from, `${mount}certs/revoked`);
-  if (revoked > 0)
-    report.find(
-      `${mount}certs/revoked`,
-      'incomplete',
-      `${revoked} revoked certificates are not on the CRL here: revoke them here too`,
-    );
   for (const id of await namesAt(from, at)) {
     const theirs = await from.ask('GET', `${mount}issuer/${id}`);
     const pem = pemOf(theirs);
@@ -86,6 +80,7 @@ export async function moveIssuers(move: Move, mount: string): Promise<void> {
     report.count(at, 'moved');
   }
   if (!move.isDryRun && (!hadDefault || move.overwrites)) await followDefault(move, mount);
+  await moveRevocations(move, mount);
 }
 
 /** Roles sign with the default issuer. Ids differ between the servers, so it is found by its certificate. */

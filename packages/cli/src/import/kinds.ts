@@ -43,7 +43,10 @@ export const loginKinds: { readonly [type: string]: readonly ObjectKind[] } = {
     { path: 'config', is: 'one', hidden: has('oidc_client_id', 'oidc_client_secret') },
     { path: 'role', is: 'many' },
   ],
-  cert: [{ path: 'certs', is: 'many' }],
+  cert: [
+    { path: 'certs', is: 'many' },
+    { path: 'crls', is: 'many', stays: 'Vault does not return a CRL, and the certificates on it could log in here' },
+  ],
   ldap: [
     { path: 'config', is: 'one', hidden: has('binddn', 'bindpass') },
     { path: 'groups', is: 'many' },

@@ -58,7 +58,11 @@ export function mountsIn(listed: JsonObject | undefined, prefix: string): readon
 }
 
 /** Whether there is a mount here that its content fits into. */
-async function prepareMount({ to, report, isDryRun }: Move, mount: Mount, here: Mount | undefined): Promise<boolean> {
+export async function prepareMount(
+  { to, report, isDryRun }: Move,
+  mount: Mount,
+  here: Mount | undefined,
+): Promise<boolean> {
   const { path, type, about } = mount;
   const isLogin = path.startsWith('auth/');
   const isKnown = isLogin

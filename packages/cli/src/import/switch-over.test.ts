@@ -4,10 +4,12 @@ import { openHttpNode } from '@lockstep/client/http-exchange';
 import { type OldVault, openOldVault } from '@lockstep/server/forwarding/old-vault.fixture';
 import { openRealNode, type RealNode } from '@lockstep/server/node/real-node.fixture';
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
+import { moveIdentity } from './identity.ts';
 import { moveMounts } from './mounts.ts';
 import type { Move } from './move.ts';
+import { movePolicies } from './policies.ts';
 import { Report } from './report.ts';
-import { openSide, type Side } from './side.ts';
+import { openSide, type Side, textIn } from './side.ts';
 import { switchOver } from './switch-over.ts';
 
 // A real OpenBao and a real node. Clients write at the worst moment: after the last copy, when the hold has run out.
@@ -44,7 +46,7 @@ async function forwarded(mount: string, type?: string): Promise<void> {
   await here.ask('POST', `sys/forwarding/mounts/${mount}`, {});
 }
 
-async function switched(mount: string, lastMoment: () => Promise<unknown>) {
+async function switched(mount: string, lastMoment: () => Promise<unknown>, more: Partial<Move> = {}) {
   let phase: 'copying' | 'held' | 'late' = 'copying';
   let readsUnderHold = 0;
   const to: Side['ask'] = async (method, path, body, query) => {
@@ -60,7 +62,7 @@ async function switched(mount: string, lastMoment: () => Promise<unknown>) {
     if (phase === 'held') readsUnderHold += 1;
     return await there.ask(...request);
   };
-  const move = moveWith({ to: { ...here, ask: to }, from: { ...there, ask: from } });
+  const move = moveWith({ to: { ...here, ask: to }, from: { ...there, ask: from }, ...more });
   await switchOver(move, mount, () => {});
   const findings = move.report.asJson(false)['findings'] as readonly JsonObject[];
   return { readsUnderHold, differing: findings.filter(({ kind }) => kind === 'differs').map(({ path }) => path) };
@@ -134,9 +136,128 @@ test('an issuer that was imported without its key stops the switch until the key
   const issue = (side: Side) => side.ask('POST', 'pki/issue/any', { common_name: 'b' });
   await there.ask('POST', 'pki/revoke', { serial_number: (await issue(there))?.['serial_number'] });
   await moveMounts(moveWith(), 'pki');
-  await expect(switchOver(moveWith(), 'pki', () => {})).rejects.toThrow(
-    /1 revoked cert.*private key can't be exported/s,
-  );
+  await expect(switchOver(moveWith(), 'pki', () => {})).rejects.toThrow(/private key can't be exported/);
   await switchOver(moveWith({ given: new Map([['pki/issuer/a', root ?? {}]]) }), 'pki', () => {});
+  expect((await here.ask('LIST', 'pki/certs/revoked'))?.['keys']).toHaveLength(1);
   expect(await issue(here)).toMatchObject({ issuing_ca: root?.['certificate'] });
+});
+
+async function authority(mount: string) {
+  await forwarded(mount, 'pki');
+  const root = await there.ask('POST', `${mount}/root/generate/exported`, {
+    common_name: 'a',
+    issuer_name: 'a',
+    key_type: 'ec',
+  });
+  await there.ask('POST', `${mount}/roles/any`, { allow_any_name: true, key_type: 'ec', ttl: 600 });
+  const revokeOne = async (): Promise<string> => {
+    const serial_number = textIn(await there.ask('POST', `${mount}/issue/any`, { common_name: 'b' }), 'serial_number');
+    await client.ask('POST', `${mount}/revoke`, { serial_number });
+    return serial_number.replaceAll(':', '');
+  };
+  return { revokeOne, given: new Map([[`${mount}/issuer/a`, root ?? {}]]) };
+}
+
+test('certificates that were revoked before and during the switch are on the CRL here', async () => {
+  const { revokeOne, given } = await authority('ca');
+  const serials = [await revokeOne()];
+  const { differing } = await switched('ca', async () => serials.push(await revokeOne()), { given });
+  const crl = Buffer.from(await (await fetch(`${node.files.http}/v1/ca/crl`)).arrayBuffer()).toString('hex');
+  expect([differing, serials.map((serial) => crl.includes(serial))]).toEqual([[], [true, true]]);
+});
+
+test('an issuer that is revoked during the switch is revoked here', async () => {
+  const { given } = await authority('leaked');
+  await switched('leaked', () => client.ask('POST', 'leaked/issuer/a/revoke', {}), { given });
+  expect(await here.ask('GET', 'leaked/issuer/a')).toMatchObject({ revoked: true });
+});
+
+test('a revocation that cannot be copied stops the switch', async () => {
+  await (await authority('orphan')).revokeOne();
+  await forwarded('auth/cert', 'cert');
+  await there.ask('POST', 'auth/cert/crls/a', {
+    crl: textIn(await there.ask('GET', 'orphan/cert/crl'), 'certificate'),
+  });
+  await expect(switchOver(moveWith(), 'auth/cert', () => {})).rejects.toThrow(/does not return a CRL/);
+  await there.ask('DELETE', 'orphan/issuer/a');
+  await expect(switchOver(moveWith(), 'orphan', () => {})).rejects.toThrow(/no issuer of this mount/);
+});
+
+test('a key that an encryption creates during the switch stops it', async () => {
+  await forwarded('upsert', 'transit');
+  const encrypt = () => client.ask('POST', 'upsert/encrypt/new', { plaintext: 'YQ==' });
+  await expect(switched('upsert', encrypt)).rejects.toThrow(/keys\/new +the key may not leave/);
+});
+
+async function user(mount: string): Promise<Pick<Move, 'given'>> {
+  await forwarded(`auth/${mount}`, 'userpass');
+  await there.ask('POST', `auth/${mount}/users/ann`, { password: 'first', token_policies: mount });
+  return { given: new Map([[`auth/${mount}/users/ann`, { password: 'first' }]]) };
+}
+
+test('a password that changes during the switch stops it', async () => {
+  const change = () => client.ask('POST', 'auth/staff/users/ann/password', { password: 'second' });
+  await expect(switched('auth/staff', change, await user('staff'))).rejects.toThrow(/a password changed/);
+});
+
+async function policyFindings(more: Partial<Move> = {}): Promise<unknown> {
+  const move = moveWith(more);
+  await movePolicies(move);
+  return move.report.asJson(false)['findings'];
+}
+
+const rule = (path: string, capability: string): string => `path "${path}" { capabilities = ["${capability}"] }\n`;
+
+test('edits to the default policy are named, and move with --overwrite', async () => {
+  const path = 'sys/policies/acl/default';
+  expect(await policyFindings()).toEqual([]);
+  const policy = textIn(await there.ask('GET', path), 'policy').replace(/path "cubbyhole[^}]+\}/, rule('hr/*', 'deny'));
+  await there.ask('POST', path, { policy });
+  expect(await policyFindings()).toEqual([
+    { path, kind: 'differs', why: expect.stringContaining('for hr/*, cubbyhole/*;') },
+  ]);
+  expect(await policyFindings({ overwrites: true })).toEqual([]);
+  expect(await here.ask('GET', path)).toMatchObject({ policy });
+});
+
+test('templates apply to old tokens and after the login has moved, and an unresolved deny fails closed', async () => {
+  const given = await user('people');
+  const alias = `identity.entity.aliases.${textIn(await there.ask('GET', 'sys/auth/people'), 'accessor')}`;
+  const path = 'sys/policies/acl/people';
+  const policy = [
+    rule(`t/own/{{${alias}.name}}`, 'read'),
+    rule('t/review/*', 'read'),
+    rule('t/review/blue', 'read'),
+    rule(`t/review/{{${alias}.custom_metadata.team}}`, 'deny'),
+  ].join('');
+  await there.ask('POST', path, { policy });
+  await here.ask('POST', 'sys/mounts/t', { type: 'kv' });
+  const logIn = async () =>
+    (await node.call('POST', 'auth/people/login/ann', { token: '', body: { password: 'first' } })).body[
+      'auth'
+    ] as JsonObject;
+  const allowed = async (auth: JsonObject): Promise<readonly string[]> => {
+    const found = [];
+    for (const name of ['own/ann', 'own/bob', 'review/red', 'review/blue'])
+      if ((await node.call('GET', `t/${name}`, { token: textIn(auth, 'client_token') })).status !== 403)
+        found.push(name);
+    return found;
+  };
+  const before = await logIn();
+  const [id] = ((await there.ask('LIST', 'identity/entity-alias/id'))?.['keys'] ?? []) as readonly string[];
+  await there.ask('POST', `identity/entity-alias/id/${id}`, { custom_metadata: { team: 'red' } });
+  expect(await policyFindings({ isDryRun: true })).toMatchObject([{ path, kind: 'incomplete' }]);
+  await policyFindings();
+  await moveIdentity(moveWith());
+  expect(await allowed(before)).toEqual(['own/ann', 'review/blue']);
+  await there.ask('POST', 'auth/people/users/ann', { token_num_uses: 9 });
+  expect(await allowed(await logIn())).toEqual([]);
+
+  for (const stale of [policy, rule('t/{{identity.entity.id}}', 'deny')]) {
+    await here.ask('POST', path, { policy: stale });
+    await expect(switchOver(moveWith(given), 'auth/people', () => {})).rejects.toThrow(/needs an id or accessor/);
+  }
+  await policyFindings({ overwrites: true });
+  await switchOver(moveWith(given), 'auth/people', () => {});
+  for (const auth of [before, await logIn()]) expect(await allowed(auth)).toEqual(['own/ann', 'review/blue']);
 });

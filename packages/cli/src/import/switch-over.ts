@@ -7,6 +7,7 @@ import { JournalReader } from './journal-reader.ts';
 import { catchUpRoundsMax, heldPathsMax, holdSeconds, settlesMs } from './limits.ts';
 import { type Mount, mountsThere, moveMounts } from './mounts.ts';
 import { each, type Move } from './move.ts';
+import { findLostDenies } from './policies.ts';
 import { Report } from './report.ts';
 import { Refusal } from './side.ts';
 
@@ -74,6 +75,7 @@ function digestsInto(digests: Digests): NonNullable<Move['onRead']> {
 async function copyAll(of: Switch): Promise<void> {
   const { move, mount } = of;
   await moveMounts(move, mount.path);
+  if (mount.path.startsWith('auth/')) await findLostDenies(move, mount);
   if (!move.report.isAllMoved) requireAll(of);
   const onlyHere = new Set<string>();
   for await (const path of pathsIn(move.to, mount)) onlyHere.add(path);
