@@ -83,6 +83,11 @@ describe('help', () => {
     expect(body['help']).toMatch(/allowed_domains \(list\)/);
   });
 
+  it('on a mount describes every operation of a path', async () => {
+    const { body } = await node.call('GET', 'team/pki/?help=1');
+    expect(body['help']).toMatch(/roles\/\{name\}\n( +(read|write|patch|delete) .*\n){4}/);
+  });
+
   it('on a mount lists its paths', async () => {
     expect((await node.call('GET', 'team/pki/?help=1')).body['help']).toContain('team/pki/issue/{role}');
   });

@@ -22,7 +22,7 @@ export function helpOnPath(mounted: string, routes: readonly Route<unknown>[]): 
 
 /** What it shows of a mount: every path. */
 export function helpOnMount({ path, engine }: DescribedMount): string {
-  const paths = new Map(engine.routes.map((route) => [route.path, route.summary]));
+  const paths = Map.groupBy(engine.routes, (route) => route.path);
   return [
     '## DESCRIPTION',
     '',
@@ -32,6 +32,9 @@ export function helpOnMount({ path, engine }: DescribedMount): string {
     '',
     ...[...paths]
       .toSorted(([a], [b]) => (a < b ? -1 : 1))
-      .map(([route, summary]) => `    ${templateOf(path, { path: route }).slice(1)}\n        ${summary}\n`),
+      .map(([route, operations]) => {
+        const lines = operations.map(({ operation, summary }) => `        ${operation.padEnd(8)}${summary}\n`);
+        return `    ${templateOf(path, { path: route }).slice(1)}\n${lines.join('')}`;
+      }),
   ].join('\n');
 }
