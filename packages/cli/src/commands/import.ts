@@ -6,10 +6,11 @@ import { readGiven } from '../import/given-secrets.ts';
 import { moveIdentity } from '../import/identity.ts';
 import { parallelDefault, parallelMax } from '../import/limits.ts';
 import { forwardMounts, moveMounts } from '../import/mounts.ts';
-import type { Move } from '../import/move.ts';
+import { type Move, told } from '../import/move.ts';
+import { moveObjects } from '../import/objects.ts';
 import { movePolicies } from '../import/policies.ts';
 import { checkUsedPaths } from '../import/used-paths.ts';
-import { switchOver } from '../import/switch-over.ts';
+import { findOnlyHere, switchOver } from '../import/switch-over.ts';
 import { Report } from '../import/report.ts';
 import { Refusal, sideOf } from '../import/side.ts';
 import { json } from '../output.ts';
@@ -82,7 +83,12 @@ async function carryOut(move: Move, options: ImportOptions, terminal: Terminal):
   else {
     if (options.mount === undefined) await movePolicies(move);
     await moveMounts(move, options.mount);
-    if (options.mount === undefined) await moveIdentity(move);
+    if (options.mount === undefined) {
+      await told(move.report, 'auth/token/roles', () =>
+        moveObjects(move, 'auth/token/', { path: 'roles', is: 'many' }),
+      );
+      await moveIdentity(move);
+    } else if (move.isDryRun) await findOnlyHere(move, options.mount);
   }
   if (options.used !== undefined) await checkUsedPaths(move, options.used);
 }

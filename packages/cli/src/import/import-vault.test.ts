@@ -52,6 +52,8 @@ async function fill({ call }: OldVault): Promise<void> {
       token_ttl: '1h',
       secret_id_ttl: '10m',
     });
+  await call('POST', 'auth/approle/role/older-names', { policies: 'team-1', period: '1h' });
+  await call('POST', 'auth/token/roles/jobs', { allowed_policies: 'team-1', orphan: true, period: '72h' });
   await call('POST', 'sys/auth/userpass', { type: 'userpass' });
   for (const name of ['ann', 'bob'])
     await call('POST', `auth/userpass/users/${name}`, { password: 'secret-of-old', token_policies: 'team-1' });
@@ -181,6 +183,8 @@ test(
     const middle = performance.now();
     expect(first.told.findings.filter(({ kind }) => kind === 'failed' || kind === 'differs')).toEqual([]);
     expect(first.code, first.errors).toBe(0);
+    expect(first.told.findings.filter(({ path }) => /older-names|auth\/token/.test(path))).toEqual([]);
+    await both('auth/token/roles/jobs', (role) => [role['allowed_policies'], role['orphan'], role['token_period']]);
     const second = await imported('--secrets', file);
     const seconds = [middle - started, performance.now() - middle].map((ms) => (ms / 1000).toFixed(1));
     if (process.env['IMPORTED_SECRETS'] !== undefined) process.stdout.write(`${seconds.join(' s, again ')} s\n`);
@@ -262,3 +266,20 @@ test.each([
   const { code, errors } = await imported('--from', 'http://127.0.0.1:1', '--from-token-file', '-', ...args);
   expect([code, errors]).toEqual([1, expect.stringMatching(says)]);
 });
+
+test(
+  'the dry run of one mount reports secrets that only this cluster has',
+  async (context) => {
+    if (old === undefined) return context.skip(noBao);
+    await old.call('POST', 'sys/mounts/back', { type: 'kv' });
+    expect((await imported('--mount', 'back', '--dry-run')).code).toBe(0);
+    await imported('--mount', 'back');
+    await node.call('POST', 'back/new/here', { body: { a: 'b' } });
+    const { code, told } = await imported('--mount', 'back', '--dry-run');
+    expect([code, told.findings]).toEqual([
+      2,
+      [{ path: 'back/new/here', kind: 'differs', why: 'only this cluster has it' }],
+    ]);
+  },
+  withinMs,
+);

@@ -1,5 +1,5 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { differences } from '../declared/compare.ts';
+import { differences, withOlderNames } from '../declared/compare.ts';
 import { spelled } from '../output.ts';
 import type { ObjectKind } from './kinds.ts';
 import { each, type Move, namesAt, removeHere } from './move.ts';
@@ -67,7 +67,9 @@ export async function putObject(move: Move, { path, wanted, given, asRead = (rea
     await to.ask('POST', path, { ...wanted, ...given });
     const after = await to.ask('GET', path);
     const kept = after === undefined ? {} : asRead(after);
-    const unknown = Object.keys(wanted).filter((field) => !Object.hasOwn(kept, field) && !isEmpty(wanted[field]));
+    const unknown = Object.keys(wanted).filter(
+      (field) => !Object.hasOwn(withOlderNames(kept), field) && !isEmpty(wanted[field]),
+    );
     if (unknown.length > 0 && after !== undefined)
       report.find(path, 'incomplete', `Lockstep doesn't know ${unknown.join(', ')}`);
     const others = changed(kept, wanted);

@@ -77,9 +77,7 @@ async function copyAll(of: Switch): Promise<void> {
   await moveMounts(move, mount.path);
   if (mount.path.startsWith('auth/')) await findLostDenies(move, mount);
   if (!move.report.isAllMoved) requireAll(of);
-  const onlyHere = new Set<string>();
-  for await (const path of pathsIn(move.to, mount)) onlyHere.add(path);
-  for await (const path of pathsIn(move.from, mount)) onlyHere.delete(path);
+  const onlyHere = await pathsOnlyHere(move, mount);
   if (move.overwrites) return await copyAgain(of, [...onlyHere]);
   for (const path of onlyHere)
     move.report.find(
@@ -87,6 +85,20 @@ async function copyAll(of: Switch): Promise<void> {
       'differs',
       'only this cluster has it; --overwrite deletes it',
     );
+}
+
+async function pathsOnlyHere({ from, to }: Move, mount: Mount): Promise<ReadonlySet<string>> {
+  const paths = new Set<string>();
+  for await (const path of pathsIn(to, mount)) paths.add(path);
+  for await (const path of pathsIn(from, mount)) paths.delete(path);
+  return paths;
+}
+
+/** Reports the secrets and roles that clients would miss if the mount were forwarded again. */
+export async function findOnlyHere(move: Move, named: string): Promise<void> {
+  for (const mount of await mountsThere({ ...move, report: new Report(() => {}) }, named))
+    for (const path of await pathsOnlyHere(move, mount))
+      move.report.find(changedBy(mount, path)?.path ?? path, 'differs', 'only this cluster has it');
 }
 
 async function copyAgain({ move, mount }: Switch, written: readonly string[]): Promise<void> {
