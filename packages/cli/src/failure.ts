@@ -21,3 +21,10 @@ export class Failure extends Error {
 export function localFailure(message: string, hint?: string): Failure {
   return new Failure(exitLocal, message, hint);
 }
+
+/** For a node configuration that can't be read or parsed. */
+export function configFailure(file: string, cause: unknown): Failure {
+  const hint = `A node configuration is JSON. To get one from a cluster file: lockstep server -f ${file} --print-config`;
+  const reason = cause instanceof Error ? cause.message : String(cause);
+  return localFailure(`cannot read ${file}: ${reason}`, /\.ya?ml$/.test(file) ? hint : undefined);
+}

@@ -5,6 +5,7 @@ import { carryOut, plan, type Step } from '../declared/plan.ts';
 import { readDeclared } from '../declared/read-file.ts';
 import { fileSchema } from '../declared/schema.ts';
 import { isSensitive } from '../declared/sensitive.ts';
+import { exitRemote, Failure, localFailure } from '../failure.ts';
 import { json, spelled } from '../output.ts';
 
 interface FileOptions {
@@ -18,41 +19,45 @@ const exitDrifted = 2;
 export function declaredCommands(connect: Connect): readonly Command[] {
   const make = (name: string, summary: string): Command =>
     command(name, summary, [`lockstep ${name} -f cluster.yaml`, `lockstep ${name} -f cluster.yaml --prune`])
-      .requiredOption('-f, --file <file>', 'what there shall be, in YAML')
+      .requiredOption('-f, --file <file>', 'the cluster file, in YAML')
       .option('--prune', 'delete what the file does not name beside what it names; never a secret');
   return [
     make('plan', 'show what apply would change').action(async (options: FileOptions, self: Command) => {
       const session = connect(self);
       show(session, await stepsOf(session, options));
     }),
-    make('drift', 'the same; exits with 2 where something differs').action(
+    make('drift', 'like plan, but exits with 2 if anything differs').action(
       async (options: FileOptions, self: Command) => {
         const session = connect(self);
-        const steps = await stepsOf(session, options);
+        const steps = await stepsOf(session, options).catch((fault: unknown) => {
+          // Exit code 2 means drift here, so a server's error must not use it.
+          throw fault instanceof Failure ? localFailure(fault.message, fault.hint) : fault;
+        });
         show(session, steps);
         if (steps.length > 0) session.exitWith(exitDrifted);
       },
     ),
-    make('apply', 'make what a file says; nothing is deleted without --prune').action(
+    make('apply', 'apply a cluster file; nothing is deleted without --prune').action(
       async (options: FileOptions, self: Command) => {
         const session = connect(self);
         const steps = await stepsOf(session, options);
         show(session, steps);
         await applySteps(session, steps);
+        await verifyChanges(session, steps);
       },
     ),
-    command('export', 'write the file that says what there is now, without secrets', [
+    command('export', 'print the current configuration as a cluster file, without secrets', [
       'lockstep export > cluster.yaml',
     ]).action(async (_: object, self: Command) => {
       const session = connect(self);
       session.terminal.print(await exported(session.api));
     }),
-    command('schema', 'a JSON Schema of such files, for editors', ['lockstep schema > cluster.schema.json']).action(
-      async (_: object, self: Command) => {
-        const session = connect(self);
-        session.terminal.print(json(await fileSchema(session.api)));
-      },
-    ),
+    command('schema', 'print a JSON Schema for cluster files, for editors', [
+      'lockstep schema > cluster.schema.json',
+    ]).action(async (_: object, self: Command) => {
+      const session = connect(self);
+      session.terminal.print(json(await fileSchema(session.api)));
+    }),
   ];
 }
 
@@ -71,6 +76,20 @@ export async function applySteps(
     await carryOut(api, step);
     terminal.printError(`${done[step.kind]} ${step.path}\n`);
   }
+}
+
+/** A write can succeed without effect, for example on a field that is fixed at creation. */
+async function verifyChanges({ api }: Session, steps: readonly Step[]): Promise<void> {
+  const changed = steps.flatMap(({ kind, declared }) =>
+    kind === 'change' && declared !== undefined ? [declared] : [],
+  );
+  const lines = (await plan(api, changed, { prunes: false })).map(
+    ({ declared, path, differences }) =>
+      `${declared?.place}: ${path} still differs in ${differences.map(({ field }) => field).join(', ')}`,
+  );
+  if (lines.length === 0) return;
+  const hint = 'Everything else was applied. These fields are fixed, or stored in another form: see lockstep plan.';
+  throw new Failure(exitRemote, lines.join('\n'), hint);
 }
 
 const signs = { create: '+', change: '~', delete: '-' } as const;

@@ -1,15 +1,18 @@
 import { hostname } from 'node:os';
-import type { Command } from 'commander';
+import type { JsonObject } from '@lockstep/client/client';
+import { type Command, Option } from 'commander';
 import { command } from '../command.ts';
 import { Failure, localFailure } from '../failure.ts';
 import { firstStart } from '../first-start/first-start.ts';
 import { nodeFromFile } from '../first-start/node-from-file.ts';
+import { json } from '../output.ts';
 import type { Terminal } from '../terminal.ts';
 
 interface ServerOptions {
   readonly config?: string;
   readonly file?: string;
   readonly node?: string;
+  readonly printConfig?: boolean;
   readonly joinTokenFile?: string;
 }
 
@@ -19,12 +22,15 @@ export function serverCommand(terminal: Terminal): Command {
     'lockstep server --config /etc/lockstep/node.json',
     'lockstep server --config /etc/lockstep/node.json --join-token-file /run/join-token',
     'lockstep server -f /etc/lockstep/cluster.yaml',
+    'lockstep server -f /etc/lockstep/cluster.yaml --print-config > /etc/lockstep/node.json',
   ])
     .option('--config <file>', "the node's configuration")
     .option('-f, --file <file>', 'the cluster file; it is applied when the cluster first starts')
     .option('--node <name>', "this node's name in the cluster file (default: chosen by hostname)")
+    .addOption(new Option('--print-config', "with -f: print this node's configuration and exit").conflicts('config'))
     .option('--join-token-file <file>', 'join with this token if the data directory is empty')
     .action(async (options: ServerOptions) => {
+      if (options.printConfig === true) return terminal.print(json(sourceOf(options).content));
       const { config, file, joinTokenFile } = options;
       const source = config ?? sourceOf(options);
       const { runServer } = await import('@lockstep/server/main');
@@ -40,7 +46,7 @@ export function serverCommand(terminal: Terminal): Command {
     });
 }
 
-function sourceOf({ file, node }: ServerOptions): { readonly file: string; readonly content: unknown } {
+function sourceOf({ file, node }: ServerOptions): { readonly file: string; readonly content: JsonObject } {
   if (file === undefined) throw localFailure('specify a node configuration with --config, or a cluster file with -f');
   return { file, content: nodeFromFile(file, node, hostname()) };
 }

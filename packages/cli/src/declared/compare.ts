@@ -26,6 +26,14 @@ export function exactDifferences(now: JsonObject, wanted: JsonObject): readonly 
   });
 }
 
+const olderNames = ['policies', 'ttl', 'max_ttl', 'period', 'num_uses', 'bound_cidrs'];
+
+/** Login roles accept Vault's older field names, but may return only the newer ones: `policies` is `token_policies`. */
+export function withOlderNames(read: JsonObject): JsonObject {
+  const older = olderNames.filter((name) => `token_${name}` in read);
+  return { ...Object.fromEntries(older.map((name) => [name, read[`token_${name}`]])), ...read };
+}
+
 /** Whether two spellings mean the same to the cluster: `1h` and 3600, `a,b` and [a, b], "true" and true. */
 function isSame(now: Json | undefined, wanted: Json): boolean {
   if (isDrawn(wanted)) return now !== undefined && now !== null && now !== '';

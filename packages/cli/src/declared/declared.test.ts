@@ -209,3 +209,50 @@ objects: { transit/keys/a: {}, /database/roles/web: { db_name: shop } }`;
   const { out } = await lockstep('plan', text, ['--prune']);
   expect(out.match(/^- .*/gm)).toEqual(['- sys/policies/acl/web']);
 });
+
+test.each([
+  ["a field under Vault's older name", 'auth/older/role/a: { VALUE }', 'token_policies: a', 'policies: b'],
+  ["a transit key's setting", 'changing/keys/a: { type: aes256-gcm96, auto_rotate_period: VALUE }', '24h', '48h'],
+])('a change of %s is found and applied', async (_, object, first, second) => {
+  const text = `mounts: { changing: { type: transit } }\nauth: { older: { type: approle } }\nobjects:\n  ${object}`;
+  expect((await lockstep('apply', text.replace('VALUE', first))).code).toBe(0);
+  const changed = text.replace('VALUE', second);
+  expect(await lockstep('drift', changed)).toMatchObject({ code: 2, err: '' });
+  expect((await lockstep('apply', changed)).err).toMatch(/^changed \S+\n$/);
+  expect((await lockstep('drift', changed)).code).toBe(0);
+});
+
+test('apply fails if the cluster ignores a change, and still applies the rest', async () => {
+  await lockstep('apply', 'mounts: { unversioned: { type: kv } }');
+  const { code, err } = await lockstep('apply', 'mounts: { unversioned: { type: kv-v2 }, later: { type: kv } }');
+  expect(err).toMatch(
+    /created sys\/mounts\/later\n.*cluster\.yaml:1: sys\/mounts\/unversioned still differs in options/,
+  );
+  expect(code).toBe(2);
+});
+
+test('an SSH CA is created once', async () => {
+  const text = 'mounts: { ssh: { type: ssh } }\nobjects: { ssh/config/ca: { key_type: ed25519 } }';
+  expect(await lockstep('apply', text)).toMatchObject({
+    code: 0,
+    err: expect.stringContaining('created ssh/config/ca'),
+  });
+  expect((await lockstep('drift', text)).code).toBe(0);
+});
+
+test('an exported CA has its key type and lifetime', async () => {
+  expect(parse((await lockstep('export')).out).pki).toMatchObject({
+    'pki-root': { key_type: 'ec', key_bits: 256, ttl: '87600h' },
+    pki: { ttl: '43800h' },
+  });
+});
+
+test('drift exits with 1 if it cannot compare', async () => {
+  expect((await lockstep('drift', example, [], { VAULT_TOKEN: 'wrong' })).code).toBe(1);
+});
+
+test("server --print-config prints a node's configuration", async () => {
+  const text = 'cluster: { nodes: { a: localhost }, secret_file: secret, seal: { type: static, key_file: key } }';
+  const { out } = await lockstep('server', text, ['--node', 'a', '--print-config']);
+  expect(JSON.parse(out)).toMatchObject({ node: { name: 'a' }, seal: { key_file: 'key' } });
+});

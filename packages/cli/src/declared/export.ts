@@ -84,9 +84,23 @@ async function authorities(api: Api, mounts: readonly string[]): Promise<JsonObj
     [...certificates].map(([mount, own]) => {
       const [above] = [...certificates].find(([other, one]) => other !== mount && own.checkIssued(one)) ?? [];
       const name = /^CN=(.*)$/m.exec(own.subject)?.[1] ?? mount;
-      return [mount, { common_name: name, ...(above === undefined ? {} : { issuer: above }) }];
+      return [mount, { common_name: name, ...keyAndLifetime(own), ...(above === undefined ? {} : { issuer: above }) }];
     }),
   );
+}
+
+const curveBits: { readonly [curve: string]: number } = { prime256v1: 256, secp384r1: 384, secp521r1: 521 };
+const hourMs = 3_600_000;
+
+/** Without these fields, a new cluster would create an RSA CA that expires in 32 days. */
+function keyAndLifetime({ publicKey, validFrom, validTo }: X509Certificate): JsonObject {
+  const { modulusLength, namedCurve = '' } = publicKey.asymmetricKeyDetails ?? {};
+  const hours = Math.max(1, Math.floor((Date.parse(validTo) - Date.parse(validFrom)) / hourMs));
+  return given({
+    key_type: publicKey.asymmetricKeyType,
+    key_bits: modulusLength ?? curveBits[namedCurve],
+    ttl: `${hours}h`,
+  });
 }
 
 /** Roles, configurations, quotas: everything that the cluster answers with the fields that are written. */

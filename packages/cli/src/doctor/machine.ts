@@ -2,7 +2,7 @@ import { readFileSync, statfsSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import type { JsonObject } from '@lockstep/client/client';
 import { isObject } from '../api.ts';
-import { localFailure } from '../failure.ts';
+import { localFailure, configFailure } from '../failure.ts';
 import { type Finding, ok, problem, warning } from './finding.ts';
 
 const auditBytesMin = 1024 ** 3;
@@ -24,7 +24,7 @@ function readConfig(file: string): JsonObject {
     const config: unknown = JSON.parse(readFileSync(file, 'utf8'));
     if (isObject(config)) return config;
   } catch (cause) {
-    throw localFailure(`cannot read ${file}: ${cause instanceof Error ? cause.message : String(cause)}`);
+    throw configFailure(file, cause);
   }
   throw localFailure(`${file} is not a valid configuration: it must be a JSON object`);
 }

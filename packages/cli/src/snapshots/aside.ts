@@ -6,7 +6,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
 import type { OpenNode } from '@lockstep/server/node/open-node';
 import { type Api, isObject, openApi } from '../api.ts';
-import { exitRemote, Failure, localFailure } from '../failure.ts';
+import { exitRemote, Failure, localFailure, configFailure } from '../failure.ts';
 import { spelled } from '../output.ts';
 import { readSettings, type Settings } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
@@ -174,7 +174,7 @@ function readSeals(file: string): JsonObject {
       return { ...(dev === undefined ? {} : { dev }), ...(seal === undefined ? {} : { seal }) };
     }
   } catch (cause) {
-    throw localFailure(`cannot read ${file}: ${cause instanceof Error ? cause.message : String(cause)}`);
+    throw configFailure(file, cause);
   }
   throw localFailure(`${file} is not a valid configuration: it must be a JSON object`);
 }

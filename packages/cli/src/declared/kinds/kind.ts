@@ -18,9 +18,9 @@ export async function found(api: Api, path: string): Promise<JsonObject | undefi
     return (await api.call('read', path)).data ?? {};
   } catch (fault) {
     if (!(fault instanceof Failure)) throw fault;
-    // Vault's 400 for a mount that is not there.
-    const isNoMount = fault.status === 400 && /^\* No (secret|auth) engine /m.test(fault.message);
-    if (fault.status === 404 || isNoMount) return undefined;
+    // Vault's 400 for a mount or an SSH CA that does not exist.
+    const isAbsent = fault.status === 400 && /^\* (No (secret|auth) engine|no default issuer) /m.test(fault.message);
+    if (fault.status === 404 || isAbsent) return undefined;
     throw fault;
   }
 }

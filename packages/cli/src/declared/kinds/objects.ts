@@ -3,6 +3,7 @@ import type { Api } from '../../api.ts';
 import { isObject } from '../../api.ts';
 import { localFailure } from '../../failure.ts';
 import { spelled } from '../../output.ts';
+import { withOlderNames } from '../compare.ts';
 import { settled } from '../values.ts';
 import { objectAt } from '../writable-paths.ts';
 import { found, type Kind } from './kind.ts';
@@ -16,9 +17,10 @@ export const objects: Kind = {
       path,
       Object.keys(data).filter((field) => now?.[field] === undefined),
     );
+    if (now === undefined) return undefined;
     // Databases answer below it what was written beside it.
-    const details = now?.['connection_details'];
-    return now !== undefined && isObject(details) ? { ...details, ...now } : now;
+    const details = now['connection_details'];
+    return isObject(details) ? { ...details, ...now } : withOlderNames(now);
   },
   // What the cluster never tells, as a password, is written when the thing is made, and can't be compared.
   compared: ({ data }, now) =>
@@ -28,7 +30,9 @@ export const objects: Kind = {
     const { password: _, ...others } = data;
     const isSameAccount =
       now !== undefined && now['password'] === undefined && (data['username'] ?? now['username']) === now['username'];
-    await api.call('write', path, settled(isSameAccount ? others : data, now ?? {}));
+    // Transit ignores a write to a key that exists. Its settings have their own path.
+    const isTransitKey = now?.['supports_encryption'] !== undefined;
+    await api.call('write', isTransitKey ? `${path}/config` : path, settled(isSameAccount ? others : data, now ?? {}));
   },
 };
 
