@@ -23,8 +23,8 @@ export const objects: Kind = {
     return isObject(details) ? { ...details, ...now } : withOlderNames(now);
   },
   // What the cluster never tells, as a password, is written when the thing is made, and can't be compared.
-  compared: ({ data }, now) =>
-    Object.fromEntries(Object.entries(data).filter(([field]) => now[field] !== undefined && now[field] !== null)),
+  // Null is compared: it is how a list or map reads after it was emptied.
+  compared: ({ data }, now) => Object.fromEntries(Object.entries(data).filter(([field]) => now[field] !== undefined)),
   make: async (api, { path, data }, now) => {
     // A user's own change, or rotate-root, has replaced the first password of an account.
     const { password: _, ...others } = data;
