@@ -1,12 +1,13 @@
 import type { Command } from 'commander';
 import { command, type Connect, type Session } from '../command.ts';
+import { changeText } from '../declared/change-text.ts';
 import { exported } from '../declared/export.ts';
 import { carryOut, plan, type Step } from '../declared/plan.ts';
 import { readDeclared } from '../declared/read-file.ts';
 import { fileSchema } from '../declared/schema.ts';
 import { isSensitive } from '../declared/sensitive.ts';
 import { exitRemote, Failure, localFailure } from '../failure.ts';
-import { json, spelled } from '../output.ts';
+import { json } from '../output.ts';
 
 interface FileOptions {
   readonly file: string;
@@ -111,7 +112,9 @@ function show({ terminal, format }: Session, steps: readonly Step[]): void {
     terminal.print(`${signs[change]} ${path}\n`);
     for (const one of fields)
       terminal.print(
-        'wanted' in one ? `    ${one.field}: ${spelled(one.now)} → ${spelled(one.wanted)}\n` : `    ${one.field}\n`,
+        'wanted' in one
+          ? changeText(one.field, { now: one.now ?? null, wanted: one.wanted ?? null })
+          : `    ${one.field}\n`,
       );
   }
 }
