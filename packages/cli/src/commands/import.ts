@@ -4,6 +4,7 @@ import { command } from '../command.ts';
 import { exitRemote, Failure, localFailure } from '../failure.ts';
 import { readGiven } from '../import/given-secrets.ts';
 import { moveIdentity } from '../import/identity.ts';
+import { reportLeftBehind } from '../import/left-behind.ts';
 import { parallelDefault, parallelMax } from '../import/limits.ts';
 import { forwardMounts, moveMounts } from '../import/mounts.ts';
 import { type Move, told } from '../import/move.ts';
@@ -88,6 +89,7 @@ async function carryOut(move: Move, options: ImportOptions, terminal: Terminal):
         moveObjects(move, 'auth/token/', { path: 'roles', is: 'many' }),
       );
       await moveIdentity(move);
+      await reportLeftBehind(move);
     } else if (move.isDryRun) await findOnlyHere(move, options.mount);
   }
   if (options.used !== undefined) await checkUsedPaths(move, options.used);

@@ -54,7 +54,8 @@ async function fill({ call }: OldVault): Promise<void> {
     });
   await call('POST', 'auth/approle/role/older-names', { policies: 'team-1', period: '1h' });
   await call('POST', 'auth/token/roles/jobs', { allowed_policies: 'team-1', orphan: true, period: '72h' });
-  await call('POST', 'sys/auth/userpass', { type: 'userpass' });
+  await call('POST', 'sys/auth/userpass', { type: 'userpass', config: { listing_visibility: 'unauth' } });
+  await call('POST', 'sys/quotas/rate-limit/logins', { path: 'auth/userpass', rate: 1000 });
   for (const name of ['ann', 'bob'])
     await call('POST', `auth/userpass/users/${name}`, { password: 'secret-of-old', token_policies: 'team-1' });
   await call('POST', 'auth/userpass/login/ann', { password: 'secret-of-old' });
@@ -151,6 +152,8 @@ test(
     });
     const found = Object.fromEntries(told.findings.map(({ path, why }) => [path, why]));
     expect(found).toMatchObject({
+      'sys/quotas/rate-limit/logins': expect.stringMatching(/configure it here/),
+      'auth/userpass/': 'this tuning is not copied: listing_visibility',
       'rabbit/': expect.stringMatching(/no engine "rabbitmq"/),
       'transit/keys/kept': expect.stringMatching(/may not leave/),
       'pki/issuer/old': expect.stringMatching(/private key can't be exported/),
