@@ -117,6 +117,15 @@ test('an old token creates no token here', async () => {
     expect((await node.call('PUT', path, { token: 'hvs.old', headers: stays })).text).not.toContain('client_token');
 });
 
+test('an old token creates no webhook, which would escape its templated rules', async () => {
+  const policy = 'path "sys/events/*" { capabilities = ["create", "read", "update", "sudo"] }';
+  await node.call('PUT', 'sys/policies/acl/hooks', { body: { policy } });
+  answer = (response) => response.end(JSON.stringify({ data: { policies: ['hooks'], ttl: 60 } }));
+  const body = { url: 'http://127.0.0.1:1/', secret: `whsec_${'A'.repeat(32)}` };
+  const { status, text } = await node.call('PUT', 'sys/events/webhooks/a', { token: 'hvs.hooks', body });
+  expect([status, text]).toEqual([400, expect.stringContaining('log in to this cluster')]);
+});
+
 test.each([429, 503])('a lookup that the old Vault answers with %i is no denial', async (status) => {
   answer = (response) => response.writeHead(status).end();
   expect((await node.call('GET', 'sys/mounts', { token: 'hvs.other' })).status).toBe(503);

@@ -20,6 +20,9 @@ import {
 import { Lines } from './line.ts';
 import { oldEntityFrom, type OldToken, textIn } from './old-identity.ts';
 
+/** The id of every honoured token of the old Vault starts with this. */
+export const oldTokenPrefix = 'batch/old/';
+
 interface Remembered {
   readonly token: OldToken | undefined;
   readonly atMs: number;
@@ -155,7 +158,7 @@ function tokenFrom(about: { readonly [name: string]: unknown }, key: string, now
   const ttlSeconds = Math.max(Math.floor(Number(about['ttl'])) || 0, textIn(about, 'expire_time') === '' ? 0 : 1);
   return {
     ...plainToken,
-    id: `batch/old/${key}`,
+    id: `${oldTokenPrefix}${key}`,
     accessor: textIn(about, 'accessor'),
     policies: [...new Set(policies)].filter((name) => name !== 'root').sort(),
     displayName: textIn(about, 'display_name'),

@@ -4,6 +4,7 @@ import { assert, fieldError, LockstepError } from '@lockstep/contract/errors';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { durationField, type FieldsOf, integerField, textField } from '@lockstep/contract/fields';
 import { Secret } from '@lockstep/contract/secret';
+import { oldTokenPrefix } from '../../forwarding/old-tokens.ts';
 import type { Host } from '../../request/host.ts';
 import { pathLengthMax, typesLengthMax } from '../limits.ts';
 import type { Webhook, WebhookFact } from './facts.ts';
@@ -48,6 +49,9 @@ export function writeWebhook(host: Host, call: Call, values: Values): Decision<W
   requireFactVersion(call, 3, 'a webhook');
   const { state, caller } = call;
   assert(caller !== undefined, 'a route that needs sudo has a caller');
+  // Its entity is in the old Vault, so the webhook would not be subject to its templated deny rules.
+  if (caller.tokenId.startsWith(oldTokenPrefix))
+    throw new LockstepError('invalid-input', "a token of the old Vault can't write a webhook: log in to this cluster");
   const { name } = values;
   if (!/^[\w.-]+$/.test(name)) throw fieldError('name', 'may contain only letters, digits, "_", "." and "-"');
   const before = readWebhook(state, name);
