@@ -62,7 +62,7 @@ test.each<readonly [string, readonly FactRecord[], RegExp]>([
   [
     'that raises the version beyond this build’s',
     [record(rootMounts.system, raiseFactVersion(newestFactVersion + 1))],
-    /goes by/,
+    /uses fact version/,
   ],
 ])('a fact %s stops the node', (_, facts, why) => {
   const writer = new EntryWriter(7, () => undefined);
