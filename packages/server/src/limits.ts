@@ -104,6 +104,9 @@ export const deviceOpenMs = 2_000;
 export const deviceRetryMs = 10_000;
 /** How often a node tells the cluster of its newest audit lines, while there are new ones: a tail that is cut off is at most a second long. */
 export const auditHeadsMs = 500;
+
+/** How long a stopping node's background work waits for the log. A node that is sealed or has no quorum never gets the answer. */
+export const stoppingWaitMs = 1_500;
 /** Requests on one page of an audit's search: each costs about 1 kB, and a line of fingerprints in the audit itself. */
 export const auditPageMax = 200;
 export const auditPageDefault = 50;

@@ -2,6 +2,7 @@ import { builtFolder } from '@lockstep/console/built';
 import { type GrpcDoor, openGrpcDoor } from '../doors/grpc/grpc-door.ts';
 import { consolePages } from '../doors/http/console-pages.ts';
 import { type HttpDoor, openHttpDoor } from '../doors/http/http-door.ts';
+import { stoppingWaitMs } from '../limits.ts';
 import { joinContextOf } from '../members/open-members.ts';
 import type { Listener } from './config.ts';
 import { tellOfDates } from './door-certificate.ts';
@@ -26,6 +27,8 @@ export async function listen(
   tellOfDates(config, log, node.wallMs());
   const pages = config.hasConsole ? consolePages(builtFolder) : undefined;
   const { pendingWrites } = node;
+  // Runs after the listeners have drained, and before the background work is closed.
+  opened.defer(() => pendingWrites.waits.shorten(stoppingWaitMs));
   const stateIndex = { clusterId: config.clusterId, applied: () => pendingWrites.appliedIndex };
   const contextFor = joinContextOf(node);
   const { requiresTls13 } = config.http;

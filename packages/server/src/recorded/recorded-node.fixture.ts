@@ -31,7 +31,7 @@ import { Restores } from '../snapshots/restore/restores.ts';
 import { SealKeeper } from '../node/seal-keeper.ts';
 import { version } from '../node/version.ts';
 import { openState, type StateDb } from '../state/state-db.ts';
-import { waitUntil } from '../request/wait.ts';
+import { Waits } from '../request/wait.ts';
 
 /** The only voter of a recorded cluster. */
 export const recordedNodeId: NodeId = NodeId(1);
@@ -261,7 +261,7 @@ function throwIt(error: unknown): never {
 
 /** Waits for a condition; fails after `recordedDeadlineMs`. */
 export function until(what: string, holds: () => boolean): Promise<void> {
-  return waitUntil<void>(
+  return new Waits().until<void>(
     performance.now() + recordedDeadlineMs,
     (resolve) => {
       const look = (): void => {

@@ -42,7 +42,6 @@ import type { StateDb } from '../state/state-db.ts';
 import { encodeTransaction, type FactRecord, type HostExpect } from '../apply/transaction.ts';
 import { wrappingRoutes } from '../wrapping/wrapping-routes.ts';
 import { clusterView } from './cluster-view.ts';
-import { waitUntil } from './wait.ts';
 
 export interface HostParts {
   readonly state: StateDb;
@@ -135,7 +134,7 @@ export class Host {
   /** Resolves with the leader's time once this node's state holds every write acknowledged before the call. */
   async confirmRead(deadline: number): Promise<TimeMs> {
     const { consensus, pendingWrites } = this.#parts;
-    const timeMs = await waitUntil<number>(
+    const timeMs = await pendingWrites.waits.until<number>(
       deadline,
       (resolve, reject) =>
         consensus.readIndex((outcome) => {
@@ -160,7 +159,7 @@ export class Host {
     asked: { readonly allowedWhenDiskFull: boolean },
   ): Promise<Recorded> {
     const { consensus, pendingWrites } = this.#parts;
-    return waitUntil<Recorded>(
+    return pendingWrites.waits.until<Recorded>(
       deadline,
       (resolve, reject) =>
         consensus.propose(

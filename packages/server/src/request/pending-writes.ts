@@ -2,6 +2,7 @@ import type { LogIndex, Term } from '@lockstep/contract/ids';
 import type { TransactionResult } from '../apply/apply-transaction.ts';
 import { EventNews } from '../events/event-news.ts';
 import { recentEntriesMax } from '../limits.ts';
+import { Waits } from './wait.ts';
 
 /** How a recorded transaction ended, as far as this node can tell. */
 export type Recorded =
@@ -25,6 +26,8 @@ interface AppliedEntry {
 export class PendingWrites {
   /** For who waits for events instead of a result. */
   readonly events: EventNews = new EventNews();
+  /** The deadlines of all who wait for the log on this node. */
+  readonly waits: Waits = new Waits();
   readonly #waiting = new Map<number, Waiting[]>();
   readonly #recent = new Map<number, AppliedEntry>();
   /** In order of index. */

@@ -2,7 +2,6 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { Consensus } from '@lockstep/core/port';
 import { requestDeadlineMs } from '../limits.ts';
 import type { PendingWrites } from '../request/pending-writes.ts';
-import { waitUntil } from '../request/wait.ts';
 
 /**
  * Has a control entry appended, and resolves once it is in force here. Rejects with `no-leader` where it certainly is not, and with
@@ -19,7 +18,7 @@ export function commitControl(
   );
   const refused = (why: string): LockstepError =>
     new LockstepError('no-leader', `${why} ${what}; nothing was changed, try again`);
-  return waitUntil<void>(
+  return node.pendingWrites.waits.until<void>(
     performance.now() + requestDeadlineMs,
     (resolve, reject) =>
       node.consensus.proposeControl(data, (outcome) => {

@@ -15,7 +15,6 @@ import type { SavedSnapshot } from '../saved/saved-file.ts';
 import type { SealKeeper } from '../../node/seal-keeper.ts';
 import type { StateDb } from '../../state/state-db.ts';
 import { requestDeadlineMs } from '../../limits.ts';
-import { waitUntil } from '../../request/wait.ts';
 import { replaceDeadlineMs, restoreCopies, spreadDeadlineMs } from './limits.ts';
 import type { RestoreFolder } from './restore-folder.ts';
 import type { Restores } from './restores.ts';
@@ -205,7 +204,7 @@ export class Restorer {
       'outcome-unknown',
       'the restore was ordered and not confirmed: it may or may not happen; look at the cluster before trying again',
     );
-    return await waitUntil<LogIndex>(
+    return await pendingWrites.waits.until<LogIndex>(
       performance.now() + replaceDeadlineMs,
       (resolve, reject) =>
         consensus.proposeControl(data, (outcome) => {
