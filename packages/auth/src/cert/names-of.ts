@@ -1,4 +1,6 @@
 import type { X509Certificate } from 'node:crypto';
+// In Node 24, `toLegacyObject` leaves `tls.createSecureContext` undefined for the whole process unless `node:tls` was loaded first.
+import 'node:tls';
 
 /** What a certificate says of its holder. */
 export interface HolderNames {
