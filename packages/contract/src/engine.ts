@@ -221,6 +221,8 @@ export interface Call {
     readonly module: URL;
     readonly exportName: string;
     readonly argument: unknown;
+    /** For work that can take seconds. A node runs one such task at a time, and tokens take turns. */
+    readonly isSlow?: boolean;
   }) => Promise<R>;
 }
 

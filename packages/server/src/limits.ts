@@ -29,6 +29,8 @@ export const stateSyncMs = 1_000;
 export const offloadQueueMax = 512;
 /** The same for callers without a token, whose passwords are checked there: less than half a request's deadline, at 100 ms each. */
 export const strangersOffloadQueueMax = 256;
+/** Slow tasks, such as SLH-DSA signatures, that wait for their one worker: a request's deadline, at half a second each. */
+export const slowOffloadQueueMax = 64;
 /** What is begun for callers without a token in one turn of the event loop: a tenth of what a heartbeat may be late. */
 export const strangersTurnMs = 5;
 /** Steps of one effect, each with its own entry of the log: a rotation has three. */

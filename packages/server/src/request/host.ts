@@ -262,7 +262,10 @@ export class Host {
       passwordPolicy: (name) => passwordPolicy(this.state(this.mounts.policy), name),
       environment: this.#parts.environment,
       databasePlugins: () => this.#plugins.list(),
-      offload: (work) => this.#parts.offload.run(work, stranger),
+      offload: (work) =>
+        work.isSlow === true
+          ? this.#parts.offload.runSlow(work, parts.caller?.tokenId ?? '', signal)
+          : this.#parts.offload.run(work, stranger),
     };
   }
 

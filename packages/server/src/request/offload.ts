@@ -1,7 +1,7 @@
 import { Worker } from 'node:worker_threads';
 import { LockstepError } from '@lockstep/contract/errors';
 import { networkOf } from '@lockstep/core/peers/bounded-connections';
-import { offloadQueueMax, offloadWorkersMax, strangersOffloadQueueMax } from '../limits.ts';
+import { offloadQueueMax, offloadWorkersMax, slowOffloadQueueMax, strangersOffloadQueueMax } from '../limits.ts';
 import { FairQueue } from './fair-queue.ts';
 import { callerGone, type Stranger } from './strangers-turns.ts';
 
@@ -13,6 +13,7 @@ interface Work {
 
 interface Job {
   readonly work: Work;
+  readonly isSlow?: true;
   /** Whether nobody waits for it any more. */
   readonly isForNobody: () => boolean;
   readonly resolve: (result: unknown) => void;
@@ -29,12 +30,13 @@ export type OffloadAnswer = { readonly result: unknown } | { readonly error: str
 export class Offload {
   readonly #queue: Job[] = [];
   readonly #ofStrangers = new FairQueue<Job>();
+  readonly #slow = new FairQueue<Job>();
   #isTurnOfStrangers = false;
   readonly #idle: Worker[] = [];
   readonly #busy = new Map<Worker, Job>();
 
   get waitingCount(): number {
-    return this.#queue.length + this.#ofStrangers.size;
+    return this.#queue.length + this.#ofStrangers.size + this.#slow.size;
   }
 
   /** `stranger` is who asks where he has shown no token. */
@@ -52,9 +54,19 @@ export class Offload {
     });
   }
 
+  /** Slow work never occupies more than one worker. Clients take turns, and a full queue refuses the one with the most tasks. */
+  runSlow<R>(work: Work, client: string, signal: AbortSignal): Promise<R> {
+    return new Promise<R>((resolve, reject) => {
+      const settle = resolve as (result: unknown) => void;
+      this.#slow.add(client, { work, isSlow: true, isForNobody: () => signal.aborted, resolve: settle, reject });
+      if (this.#slow.size > slowOffloadQueueMax) this.#slow.giveWay()?.reject(tooMany(slowOffloadQueueMax));
+      this.#next();
+    });
+  }
+
   #next(): void {
     if (this.#idle.length === 0 && this.#busy.size >= offloadWorkersMax) return;
-    const job = this.#take();
+    const job = this.#takeSlow() ?? this.#take();
     if (job === undefined) return;
     const worker = this.#idle.pop() ?? this.#start();
     this.#busy.set(worker, job);
@@ -63,8 +75,17 @@ export class Offload {
     worker.postMessage({ module: module.href, exportName, argument });
   }
 
+  #takeSlow(): Job | undefined {
+    if (this.#slow.size === 0 || [...this.#busy.values()].some(({ isSlow }) => isSlow === true)) return undefined;
+    for (let job = this.#slow.next(); job !== undefined; job = this.#slow.next()) {
+      if (!job.isForNobody()) return job;
+      job.reject(callerGone());
+    }
+    return undefined;
+  }
+
   #take(): Job | undefined {
-    while (this.waitingCount > 0) {
+    while (this.#queue.length + this.#ofStrangers.size > 0) {
       this.#isTurnOfStrangers = !this.#isTurnOfStrangers;
       const job = this.#isTurnOfStrangers ? this.#ofStrangers.next() : this.#queue.shift();
       if (job?.isForNobody() === false) return job;
