@@ -5,10 +5,10 @@ import { isObject } from '@lockstep/contract/fields';
 import { decodeBase64 } from './base64.ts';
 import { requireKeySize } from './create-key.ts';
 import type { KeySettings, KeyVersion, NumberedVersion } from './facts.ts';
-import { requireTypeOf } from './import-key.ts';
+import { type Material, privateMaterial, requireTypeOf } from './import-key.ts';
 import { mapInTurns } from './in-turns.ts';
 import { requireAutoRotate } from './key-rules.ts';
-import { findKeyType, type KeyType, keyTypeOfNumber } from './key-types.ts';
+import { findKeyType, isOwnType, type KeyType, keyTypeOfNumber } from './key-types.ts';
 import { keyVersionsMax, restoredVersionMax } from './limits.ts';
 import { mlDsaMaterial, seedBytes } from './ml-dsa.ts';
 import { publicKeyText } from './read-key.ts';
@@ -94,7 +94,8 @@ const noVersion = {
 };
 
 function versionJson(type: KeyType, version: KeyVersion): object {
-  const key = type.family === 'ec' || type.family === 'rsa' ? privateKeyOf(type, version) : undefined;
+  const hasNumbers = (type.family === 'ec' || type.family === 'rsa') && !isOwnType(type);
+  const key = hasNumbers ? privateKeyOf(type, version) : undefined;
   if (key === undefined && version.secret.length === 0) refuse('is not possible: a version has only a public key');
   return {
     ...noVersion,
@@ -102,7 +103,7 @@ function versionJson(type: KeyType, version: KeyVersion): object {
     hmac_key: base64(version.hmacKey),
     time: iso(version.createdMs),
     ...(key === undefined ? {} : numbersOf(key)),
-    public_key: type.canSign && type.family !== 'rsa' ? publicKeyText(type, version.publicKey) : '',
+    public_key: version.publicKey.length > 0 && type.family !== 'rsa' ? publicKeyText(type, version.publicKey) : '',
     convergent_version: version.convergentVersion,
     creation_time: Math.floor(version.createdMs / 1_000),
     certificate_chain: version.certificateChain.length === 0 ? null : version.certificateChain.map(base64),
@@ -240,9 +241,11 @@ function bytesOf(value: unknown): Buffer {
 
 const curveBytes: { readonly [label: string]: number } = { 'P-256': 32, 'P-384': 48, 'P-521': 66 };
 
-function materialOf(type: KeyType, read: Read): Pick<KeyVersion, 'secret' | 'publicKey'> {
+function materialOf(type: KeyType, read: Read): Material {
   const secret = bytesOf(read['key']);
   const none = Buffer.alloc(0);
+  const matching = (material: Material): Material =>
+    publicKeyText(type, material.publicKey) === read['public_key'] ? material : refuse('has a key that is not valid');
   switch (type.family) {
     case 'aead':
       return secret.length === type.bytes ? { secret, publicKey: none } : refuse('has a key of the wrong length');
@@ -255,15 +258,14 @@ function materialOf(type: KeyType, read: Read): Pick<KeyVersion, 'secret' | 'pub
         ? { secret, publicKey }
         : refuse('has a key that is not valid');
     }
-    case 'mldsa': {
+    case 'mldsa':
       // Vault uses these type numbers for other keys, which have no matching public key.
-      const material =
-        secret.length === seedBytes ? mlDsaMaterial(type, secret) : refuse('has a key of the wrong length');
-      return publicKeyText(type, material.publicKey) === read['public_key']
-        ? material
-        : refuse('has a key that is not valid');
-    }
+      if (secret.length !== seedBytes) refuse('has a key of the wrong length');
+      return matching(mlDsaMaterial(type, secret));
+    case 'raw':
+      return matching(privateMaterial(type, secret));
     case 'ec': {
+      if (isOwnType(type)) return matching(privateMaterial(type, secret));
       const size = curveBytes[type.label] ?? 0;
       const part = (name: string): string => numberText(read[name], size);
       return ofJwk(type, { kty: 'EC', crv: type.label, x: part('ec_x'), y: part('ec_y'), d: part('ec_d') });
@@ -289,10 +291,7 @@ function numberText(value: unknown, size: number): string {
   return Buffer.from(whole.padStart(size * 2, '0'), 'hex').toString('base64url');
 }
 
-function ofJwk(
-  type: KeyType,
-  jwk: { readonly [name: string]: string | undefined },
-): Pick<KeyVersion, 'secret' | 'publicKey'> {
+function ofJwk(type: KeyType, jwk: { readonly [name: string]: string | undefined }): Material {
   try {
     const key = createPrivateKey({ key: jwk, format: 'jwk' });
     requireTypeOf(key, type);

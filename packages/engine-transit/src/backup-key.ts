@@ -5,6 +5,7 @@ import { decodeBackup, encodeBackup } from './backup-format.ts';
 import { requireKey } from './configure-key.ts';
 import { requireKeyName } from './create-key.ts';
 import type { TransitFact } from './facts.ts';
+import { requireMatchingHalves } from './import-key.ts';
 import { inputField } from './input-fields.ts';
 import { requireTypeInForce } from './key-rules.ts';
 import { settingsKey } from './keys.ts';
@@ -48,6 +49,8 @@ export async function restoreKey(call: Call, asked: RestoreRequest): Promise<Dec
   const name = requireKeyName(asked.name === '' ? backup.name : asked.name);
   const isTaken = readSettings(call.state, name) !== undefined;
   if (isTaken && !asked.force) throw new LockstepError('invalid-input', `key "${name}" already exists`);
+  // Checking every version could outlast the request. Older versions are checked whenever they sign.
+  for (const latest of versions.slice(-1)) await requireMatchingHalves(call, typeOf(settings), latest);
   const restored = { ...settings, restore: { atMs: call.now, version: settings.latestVersion } };
   return {
     facts: [{ type: 'keyCreated', name, ...restored, versions }],

@@ -14,6 +14,7 @@ import type { KeyType } from './key-types.ts';
 import { settingsKey } from './keys.ts';
 import { chainLengthMax } from './limits.ts';
 import { runWork } from './run-work.ts';
+import { plainScheme } from './signature-work.ts';
 import { type ChosenVersion, privateKeyOf, publicKeyOf, requireUsableKey, versionForNew } from './usable-key.ts';
 
 const route = routesOf<TransitFact>();
@@ -76,8 +77,7 @@ async function createCsr(call: Call, asked: KeyRequest & { readonly csr: string 
     extensions: template?.extensions.map(({ der }) => der) ?? [],
   });
   const { der, hash } = algorithmOf(type, version);
-  const scheme = { isPrehashed: false, rsaPadding: 'pkcs1v15', saltBytes: 0, encoding: 'der' } as const;
-  const work = { ...scheme, key, input, hash: hash ?? undefined };
+  const work = { ...plainScheme, key, input, hash: hash ?? undefined };
   const signature =
     (await runWork(call, 'makeSignature', work, Number.POSITIVE_INFINITY)) ?? refuse('the key cannot sign');
   const csr = `${pem('CERTIFICATE REQUEST', encode(sequence(input, der, bitString(signature))))}\n`;
@@ -85,8 +85,10 @@ async function createCsr(call: Call, asked: KeyRequest & { readonly csr: string 
 }
 
 function algorithmOf(type: KeyType, { secret }: KeyVersion): { readonly der: Der; readonly hash: string | null } {
-  if (type.family === 'mldsa') return { der: sequence(oid(type.oid)), hash: null };
-  return signatureAlgorithm({ type: type.family, bits: 'bits' in type ? type.bits : 0, pkcs8: secret });
+  if ('oid' in type) return { der: sequence(oid(type.oid)), hash: null };
+  const bits = 'bits' in type ? type.bits : 0;
+  // brainpoolP512r1 uses SHA-512, like P-521.
+  return signatureAlgorithm({ type: type.family, bits: bits === 512 ? 521 : bits, pkcs8: secret });
 }
 
 function setCertificate(call: Call, asked: KeyRequest & { readonly certificate_chain: string }): Decision<TransitFact> {

@@ -1,5 +1,5 @@
 // Key agreement: both parties derive the same symmetric key from their own private key and the other's public key.
-import { diffieHellman } from 'node:crypto';
+import { diffieHellman, type KeyObject } from 'node:crypto';
 import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldsOf, textField } from '@lockstep/contract/fields';
@@ -7,6 +7,7 @@ import { newSettings, requireKeyName, requireKeyType } from './create-key.ts';
 import type { TransitFact } from './facts.ts';
 import { importedVersion, privateMaterial, requirePublicKey } from './import-key.ts';
 import { keyVersionField, nameField } from './input-fields.ts';
+import { canAgree } from './key-types.ts';
 import { settingsKey } from './keys.ts';
 import { readSettings } from './records.ts';
 import { derive, privateKeyOf, requireUsableKey, versionForNew } from './usable-key.ts';
@@ -21,7 +22,7 @@ export interface DeriveRequest {
 }
 export const deriveFields: FieldsOf<DeriveRequest> = {
   name: nameField,
-  base_key_name: { ...nameField, description: 'An ECDSA key of this mount' },
+  base_key_name: { ...nameField, description: 'An ECDSA, X25519 or X448 key of this mount' },
   base_key_version: keyVersionField,
   peer_public_key: textField({ description: "The other party's public key in PEM", required: true }),
   derived_key_type: textField({ description: 'A symmetric key type', default: 'aes256-gcm96' }),
@@ -39,9 +40,9 @@ export function deriveKey(call: Call, asked: DeriveRequest): Decision<TransitFac
   const type = requireKeyType(asked.derived_key_type);
   if (type.family !== 'aead') refuse(`a key of type ${type.name} cannot be derived`);
   const base = requireUsableKey(call, asked.base_key_name, 'base key not found');
-  if (base.type.family !== 'ec') refuse(`base key type ${base.type.name} does not support key agreement`);
+  if (!canAgree(base.type)) refuse(`base key type ${base.type.name} does not support key agreement`);
   const { version } = versionForNew(base, asked.base_key_version);
-  const shared = diffieHellman({
+  const shared = sharedSecret({
     privateKey: privateKeyOf(base.type, version) ?? refuse('this version of the base key has only a public key'),
     publicKey: requirePublicKey(base.type, asked.peer_public_key, 'peer_public_key'),
   });
@@ -53,4 +54,13 @@ export function deriveKey(call: Call, asked: DeriveRequest): Decision<TransitFac
     expects: [{ kind: 'absent', key: settingsKey(name) }, unchanged(call.state, settingsKey(base.name))],
     reply: {},
   };
+}
+
+function sharedSecret(keys: { readonly privateKey: KeyObject; readonly publicKey: KeyObject }): Buffer {
+  try {
+    return diffieHellman(keys);
+  } catch (cause) {
+    // A point of small order would give a secret of all zeros (RFC 7748 §6).
+    throw new LockstepError('invalid-input', 'peer_public_key is not valid for key agreement', { cause });
+  }
 }

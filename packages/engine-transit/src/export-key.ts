@@ -4,7 +4,7 @@ import { type FieldsOf, textField } from '@lockstep/contract/fields';
 import { pem } from '@lockstep/x509/pem';
 import type { KeySettings, KeyVersion, NumberedVersion, TransitFact } from './facts.ts';
 import { nameField } from './input-fields.ts';
-import type { KeyType } from './key-types.ts';
+import { canAgree, type KeyType } from './key-types.ts';
 import { mlDsaPkcs8 } from './ml-dsa.ts';
 import { byVersion, chainText, keptVersions, publicKeyText } from './read-key.ts';
 import { firstVersion, readSettings, readVersion } from './records.ts';
@@ -40,12 +40,15 @@ export async function exportKey(call: Call, asked: ExportRequest): Promise<Decis
   const type = typeOf(settings);
   requireNotDeleted(settings);
   if (!isPublic && !settings.isExportable) refuse('private key material is not exportable');
-  if (asked.type === 'encryption-key' && !type.canEncrypt) refuse('encryption not supported for the key');
+  if (asked.type === 'encryption-key' && !hasEncryptionKey(type)) refuse('encryption not supported for the key');
   if (asked.type === 'signing-key' && !type.canSign) refuse('signing not supported for the key');
   const versions = askedVersions(call, asked, settings);
   const keys = await byVersion(call, versions, (version) => exported(type, version, asked));
   return { reply: { data: { keys, name: asked.name, type: type.name } } };
 }
+
+/** X25519 and X448 count, because their only use is to derive encryption keys. */
+const hasEncryptionKey = (type: KeyType): boolean => type.canEncrypt || (canAgree(type) && !type.canSign);
 
 export function askedVersions(
   call: Call,
@@ -84,7 +87,7 @@ function symmetric(key: Uint8Array, format: string): string {
   return Buffer.from(key).toString('base64');
 }
 
-const hasRawFormat = ({ family }: KeyType): boolean => family === 'ed25519' || family === 'mldsa';
+const hasRawFormat = ({ family }: KeyType): boolean => family === 'ed25519' || family === 'mldsa' || family === 'raw';
 
 /** OpenBao ends the PEM of RSA keys with a newline, and no other. */
 const ended = ({ family }: KeyType, text: string): string => `${text.trimEnd()}${family === 'rsa' ? '\n' : ''}`;
@@ -111,6 +114,7 @@ function privatePart(type: KeyType, version: KeyVersion, format: string): string
     type.family === 'mldsa' ? mlDsaPkcs8(type, version.secret) : key.export({ format: 'der', type: 'pkcs8' });
   if (format === 'der') return pkcs8().toString('base64');
   if (format === 'pem') return ended(type, pem('PRIVATE KEY', pkcs8()));
+  if (type.family === 'raw') return key.export({ format: 'raw-private' }).toString('base64');
   if (hasRawFormat(type)) return Buffer.from(version.secret).toString('base64');
   const traditional = type.family === 'rsa' ? ('pkcs1' as const) : ('sec1' as const);
   return ended(type, key.export({ format: 'pem', type: traditional }).toString());

@@ -1,13 +1,19 @@
 // What takes milliseconds, as functions that a thread of its own can run: arguments and results can be cloned, and nothing is thrown
 // that a caller should hear of.
-import { constants, type KeyObject, privateDecrypt, sign, verify } from 'node:crypto';
-import { checkDigest, signDigest } from './sign-digest.ts';
+import { constants, generateKeyPairSync, type KeyObject, privateDecrypt, sign, verify } from 'node:crypto';
+import type { KeyVersion } from './facts.ts';
+import { isSlhDsa } from './key-types.ts';
+import { checkDigest, signDigest, withLowS } from './sign-digest.ts';
 import type { SignatureWork } from './signature-work.ts';
 
 /** Undefined where the input can't be signed so. */
 export function makeSignature(work: SignatureWork): Uint8Array | undefined {
   try {
-    return work.isPrehashed ? signDigest(work) : sign(work.hash, work.input, nodeKey(work));
+    const signature = work.isPrehashed ? signDigest(work) : sign(work.hash, work.input, nodeKey(work));
+    if (signature === undefined) return undefined;
+    // OpenSSL signs with an SLH-DSA key whose halves do not match. Verifying costs a small fraction of signing.
+    if (isSlhDsa(work.key.asymmetricKeyType) && !checkSignature({ ...work, signature })) return undefined;
+    return work.key.asymmetricKeyDetails?.namedCurve === 'secp256k1' ? withLowS(work, signature) : signature;
   } catch {
     return undefined;
   }
@@ -46,4 +52,18 @@ export function decryptRsa(work: {
   } catch {
     return undefined;
   }
+}
+
+/** Takes Node's names. */
+export function generatePair(work: {
+  readonly type: string;
+  readonly curve?: string;
+}): Pick<KeyVersion, 'secret' | 'publicKey'> {
+  // Node declares one overload for each type. Types without a curve ignore it.
+  const { privateKey, publicKey } = generateKeyPairSync(work.type as 'ec', {
+    namedCurve: work.curve ?? '',
+    privateKeyEncoding: { format: 'der', type: 'pkcs8' },
+    publicKeyEncoding: { format: 'der', type: 'spki' },
+  });
+  return { secret: privateKey, publicKey };
 }

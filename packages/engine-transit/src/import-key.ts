@@ -12,13 +12,14 @@ import { convergentVersion } from './convergent.ts';
 import { newSettings, requireKeyName, requireKeyType } from './create-key.ts';
 import type { KeyVersion, TransitFact } from './facts.ts';
 import { contextField, inputField, nameField } from './input-fields.ts';
-import type { KeyType } from './key-types.ts';
+import { isSlhDsa, type KeyType } from './key-types.ts';
 import { requireAutoRotate, requireTypeInForce } from './key-rules.ts';
 import { settingsKey, wrappingKeyKey } from './keys.ts';
 import { hmacKeyBytesMax, hmacKeyBytesMin } from './limits.ts';
 import { mlDsaMaterial, seedOf } from './ml-dsa.ts';
 import { readSettings, readVersion, readWrappingKey } from './records.ts';
 import { runWork } from './run-work.ts';
+import { plainScheme } from './signature-work.ts';
 import { requireNotDeleted, typeOf } from './usable-key.ts';
 
 interface MaterialRequest {
@@ -123,7 +124,7 @@ export async function importKey(call: Call, asked: ImportRequest): Promise<Decis
   };
 }
 
-type Material = Pick<KeyVersion, 'secret' | 'publicKey'>;
+export type Material = Pick<KeyVersion, 'secret' | 'publicKey'>;
 
 export function importedVersion(call: Call, type: KeyType, material: Material, isConvergent: boolean): KeyVersion {
   return {
@@ -169,7 +170,17 @@ async function importedMaterial(call: Call, type: KeyType, asked: MaterialReques
   if (asked.ciphertext === undefined || asked.ciphertext === '') return publicMaterial(type, asked.public_key);
   if (asked.public_key !== '')
     throw new LockstepError('invalid-input', 'only one of the following fields, ciphertext and public_key, can be set');
-  return privateMaterial(type, await unwrapped(call, requireBase64(asked.ciphertext), asked.hash_function));
+  const material = privateMaterial(type, await unwrapped(call, requireBase64(asked.ciphertext), asked.hash_function));
+  await requireMatchingHalves(call, type, material);
+  return material;
+}
+
+/** An SLH-DSA private key contains its public key. Node can show that they match only by a trial signature. */
+export async function requireMatchingHalves(call: Call, type: KeyType, { secret }: Material): Promise<void> {
+  if (!isSlhDsa(type.name)) return;
+  const work = { ...plainScheme, key: pkcs8Key(secret), input: Buffer.of(0), hash: undefined };
+  if ((await runWork(call, 'makeSignature', work, Number.POSITIVE_INFINITY)) === undefined)
+    throw new LockstepError('invalid-input', 'this is not a valid key: its halves do not match');
 }
 
 export const wrappingHashes: { readonly [name: string]: string } = {
@@ -247,8 +258,6 @@ function parsed(what: string, parse: () => KeyObject): KeyObject {
   }
 }
 
-const curveNames: { readonly [bits: number]: string } = { 256: 'prime256v1', 384: 'secp384r1', 521: 'secp521r1' };
-
 export function requireTypeOf(key: KeyObject, type: KeyType): void {
   if (!isSoundKey(key))
     throw new LockstepError('invalid-input', 'this is not a valid key: its numbers are inconsistent');
@@ -257,7 +266,7 @@ export function requireTypeOf(key: KeyObject, type: KeyType): void {
     type.family === 'rsa'
       ? key.asymmetricKeyType === 'rsa' && modulusLength === type.bits
       : type.family === 'ec'
-        ? key.asymmetricKeyType === 'ec' && namedCurve === curveNames[type.bits]
-        : key.asymmetricKeyType === (type.family === 'mldsa' ? type.nodeName : type.family);
+        ? key.asymmetricKeyType === 'ec' && namedCurve === type.curve
+        : key.asymmetricKeyType === (type.family === 'mldsa' ? type.nodeName : type.name);
   if (!fits) throw new LockstepError('invalid-input', `the key is none of type ${type.name}`);
 }

@@ -10,9 +10,8 @@ export function requireAutoRotate(seconds: number): number {
   return seconds;
 }
 
-/** A node of an older build could store an ML-DSA key, but not use it. */
 export function requireTypeInForce(call: Call, type: KeyType): void {
-  if (type.family === 'mldsa') requireFactVersion(call, 3, `key type ${type.name}`);
+  if (type.since !== undefined) requireFactVersion(call, type.since, `key type ${type.name}`);
 }
 
 export function refuseExternalKey(reference: string): void {

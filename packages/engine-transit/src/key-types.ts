@@ -10,6 +10,8 @@ interface Traits {
   readonly number: number;
   /** In a reply about its versions. */
   readonly label: string;
+  /** The fact version that introduced it. Older nodes could store such a key, but not use it. */
+  readonly since?: number;
 }
 
 export type KeyType =
@@ -18,6 +20,8 @@ export type KeyType =
   | (Traits & {
       readonly family: 'ec';
       readonly name: string;
+      /** Node's name of the curve. */
+      readonly curve: string;
       readonly bits: number;
       /** What a signature, or its check, takes about. */
       readonly microseconds: number;
@@ -30,6 +34,7 @@ export type KeyType =
       readonly microseconds: number;
     })
   | MlDsaType
+  | RawType
   | (Traits & { readonly family: 'hmac'; readonly name: 'hmac' });
 
 /** The post-quantum signatures of FIPS 204. */
@@ -40,7 +45,23 @@ export interface MlDsaType extends Traits {
   readonly oid: string;
   /** The approximate time of one signature. */
   readonly microseconds: number;
+  readonly signatureBytes: number;
 }
+
+/** A key pair that has no parameters, and whose halves are byte strings: Ed448, X25519, X448 and SLH-DSA. */
+interface RawType extends Traits {
+  readonly family: 'raw';
+  /** Also Node's name. */
+  readonly name: string;
+  readonly oid: string;
+  /** The approximate time of one signature. */
+  readonly microseconds: number;
+  /** 0 for a key agreement type. */
+  readonly signatureBytes: number;
+}
+
+/** Backup numbers from here on are our own. Vault and OpenBao count up from 0. */
+const firstOwnNumber = 1_000;
 
 const encrypts = { canEncrypt: true, canSign: false, canDerive: true } as const;
 const signs = { canEncrypt: false, canSign: true, canDerive: false } as const;
@@ -50,7 +71,13 @@ function aead(name: AeadName, bytes: number, number: number): KeyType {
 }
 
 function ec(bits: 256 | 384 | 521, number: number, microseconds: number): KeyType {
-  return { family: 'ec', name: `ecdsa-p${bits}`, bits, ...signs, number, microseconds, label: `P-${bits}` };
+  const curve = bits === 256 ? 'prime256v1' : `secp${bits}r1`;
+  return { family: 'ec', name: `ecdsa-p${bits}`, curve, bits, ...signs, number, microseconds, label: `P-${bits}` };
+}
+
+function otherEc(curve: string, bits: number, number: number, microseconds: number): KeyType {
+  const name = `ecdsa-${curve.toLowerCase()}`;
+  return { family: 'ec', name, curve, bits, ...signs, number, microseconds, label: curve, since: 3 };
 }
 
 function rsa(bits: number, number: number, microseconds: number): KeyType {
@@ -58,10 +85,28 @@ function rsa(bits: number, number: number, microseconds: number): KeyType {
   return { family: 'rsa', name, bits, ...signs, canEncrypt: true, number, microseconds, label: name };
 }
 
-function mlDsa(level: number, number: number, arc: number, microseconds: number): KeyType {
+type SignatureCost = readonly [microseconds: number, signatureBytes: number];
+
+function mlDsa(level: number, number: number, arc: number, [microseconds, signatureBytes]: SignatureCost): KeyType {
   const name = `mldsa-${level}`;
   const oid = `2.16.840.1.101.3.4.3.${arc}`;
-  return { family: 'mldsa', name, nodeName: `ml-dsa-${level}`, oid, ...signs, number, microseconds, label: name };
+  const traits = { ...signs, number, label: name, since: 3 };
+  return { family: 'mldsa', name, nodeName: `ml-dsa-${level}`, oid, microseconds, signatureBytes, ...traits };
+}
+
+function raw(
+  name: string,
+  number: number,
+  oid: string,
+  [microseconds, signatureBytes]: SignatureCost = [0, 0],
+): KeyType {
+  const traits = { ...signs, canSign: signatureBytes > 0, number, label: name, since: 3 };
+  return { family: 'raw', name, oid, microseconds, signatureBytes, ...traits };
+}
+
+/** FIPS 205. The name is Vault Enterprise's `parameter_set`. */
+function slhDsa(set: string, arc: number, cost: SignatureCost): KeyType {
+  return raw(`slh-dsa-${set}`, firstOwnNumber + arc, `2.16.840.1.101.3.4.3.${arc}`, cost);
 }
 
 const all: readonly KeyType[] = [
@@ -77,9 +122,28 @@ const all: readonly KeyType[] = [
   rsa(2048, 3, 700),
   rsa(3072, 9, 2_200),
   rsa(4096, 4, 4_500),
-  mlDsa(44, 12, 17, 1_000),
-  mlDsa(65, 13, 18, 1_500),
-  mlDsa(87, 14, 19, 2_100),
+  mlDsa(44, 12, 17, [1_000, 2_420]),
+  mlDsa(65, 13, 18, [1_500, 3_309]),
+  mlDsa(87, 14, 19, [2_100, 4_627]),
+  otherEc('secp256k1', 256, 1_000, 700),
+  otherEc('brainpoolP256r1', 256, 1_001, 700),
+  otherEc('brainpoolP384r1', 384, 1_002, 1_500),
+  otherEc('brainpoolP512r1', 512, 1_003, 2_500),
+  raw('x25519', 1_010, '1.3.101.110'),
+  raw('x448', 1_011, '1.3.101.111'),
+  raw('ed448', 1_013, '1.3.101.113', [300, 114]),
+  slhDsa('sha2-128s', 20, [450_000, 7_856]),
+  slhDsa('sha2-128f', 21, [25_000, 17_088]),
+  slhDsa('sha2-192s', 22, [850_000, 16_224]),
+  slhDsa('sha2-192f', 23, [35_000, 35_664]),
+  slhDsa('sha2-256s', 24, [800_000, 29_792]),
+  slhDsa('sha2-256f', 25, [70_000, 49_856]),
+  slhDsa('shake-128s', 26, [1_100_000, 7_856]),
+  slhDsa('shake-128f', 27, [50_000, 17_088]),
+  slhDsa('shake-192s', 28, [1_900_000, 16_224]),
+  slhDsa('shake-192f', 29, [85_000, 35_664]),
+  slhDsa('shake-256s', 30, [1_700_000, 29_792]),
+  slhDsa('shake-256f', 31, [175_000, 49_856]),
   { family: 'hmac', name: 'hmac', canEncrypt: false, canSign: false, canDerive: false, number: 10, label: 'hmac' },
 ];
 
@@ -92,4 +156,19 @@ export function findKeyType(name: string): KeyType | undefined {
 
 export function keyTypeOfNumber(number: number): KeyType | undefined {
   return all.find((type) => type.number === number);
+}
+
+/** Whether the backup format of Vault and OpenBao has no such type. Its backups hold the key in PKCS #8. */
+export function isOwnType({ number }: KeyType): boolean {
+  return number >= firstOwnNumber;
+}
+
+/** Takes our name of a type, or Node's. */
+export function isSlhDsa(name = ''): boolean {
+  return name.startsWith('slh-dsa-');
+}
+
+/** Whether it can be the base key of `derive-key`. */
+export function canAgree({ family, canSign }: KeyType): boolean {
+  return family === 'ec' || (family === 'raw' && !canSign);
 }

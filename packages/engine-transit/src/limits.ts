@@ -8,6 +8,10 @@ export const inputLengthMax: number = 1024 * KiB;
 export const batchItemsMax = 10_000;
 /** For how long one batch is worked on: as long as clients wait for an answer. */
 export const batchMsMax = 60_000;
+/** The estimated time of one batch of SLH-DSA signatures. A third of a request's deadline leaves room for a slow or busy node. */
+export const batchSigningMicrosecondsMax = 10_000_000;
+/** Bytes of the post-quantum signatures of one batch. In base64 they fit in the 4 MiB that gRPC clients accept by default. */
+export const batchSignatureBytesMax: number = 2048 * KiB;
 /** The highest version number in a backup. Ciphertexts have room for nine digits, and rotation must be able to go on. */
 export const restoredVersionMax = 100_000_000;
 /** Characters of a certificate chain in PEM. Reading a key returns the chain of every version. */

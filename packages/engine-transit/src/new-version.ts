@@ -2,8 +2,9 @@ import type { Call } from '@lockstep/contract/engine';
 import { generateKey } from '@lockstep/x509/generate-key';
 import type { KeySettings, KeyVersion } from './facts.ts';
 import { convergentVersion } from './convergent.ts';
-import type { KeyType } from './key-types.ts';
+import { isOwnType, type KeyType } from './key-types.ts';
 import { mlDsaMaterial, seedBytes } from './ml-dsa.ts';
+import { runWork } from './run-work.ts';
 
 /** 256 bits, whatever the type: it serves for MACs with any hash. */
 const hmacKeyBytes = 32;
@@ -40,8 +41,12 @@ async function newMaterial(
     }
     case 'mldsa':
       return mlDsaMaterial(type, call.random(seedBytes));
+    case 'raw':
+      return await runWork(call, 'generatePair', { type: type.name }, type.microseconds);
     case 'ec':
     case 'rsa': {
+      if (type.family === 'ec' && isOwnType(type))
+        return await runWork(call, 'generatePair', { type: 'ec', curve: type.curve }, type.microseconds);
       const made = await generateKey(call, { type: type.family, bits: type.bits });
       return { secret: made.pkcs8, publicKey: made.publicKey.spki };
     }

@@ -7,7 +7,7 @@ import type { Copied, KeySettings, KeyVersion, NumberedVersion } from './facts.t
 import { mapInTurns } from './in-turns.ts';
 import type { KeyType } from './key-types.ts';
 import { firstVersion, readSettings, readVersion } from './records.ts';
-import { derive, ed25519KeyOf, typeOf } from './usable-key.ts';
+import { derive, ed25519KeyOf, publicKeyOf, typeOf } from './usable-key.ts';
 
 export interface ShownKey {
   readonly name: string;
@@ -124,8 +124,10 @@ export function derivedPublicKey(version: KeyVersion, context: Buffer): string {
 /** The bytes of a SubjectPublicKeyInfo before an ML-DSA key itself. */
 const mlDsaHeadBytes = 22;
 
-/** Ed25519 and ML-DSA as raw bytes in base64, others in PEM with a line end. */
+/** ECDSA and RSA in PEM with a line end, others as raw bytes in base64. */
 export function publicKeyText(type: KeyType, spki: Uint8Array): string {
+  if (type.family === 'raw')
+    return publicKeyOf({ publicKey: spki }).export({ format: 'raw-public' }).toString('base64');
   if (type.family === 'mldsa') return Buffer.from(spki.subarray(mlDsaHeadBytes)).toString('base64');
   return type.family === 'ed25519'
     ? Buffer.from(spki.subarray(-32)).toString('base64')

@@ -1,13 +1,15 @@
 import type { Call } from '@lockstep/contract/engine';
-import { checkSignature, decryptRsa, makeSignature } from './heavy-work.ts';
+import { checkSignature, decryptRsa, generatePair, makeSignature } from './heavy-work.ts';
+import { isSlhDsa } from './key-types.ts';
 import { loopMicrosecondsMax } from './limits.ts';
 
 interface Works {
   readonly makeSignature: typeof makeSignature;
   readonly checkSignature: typeof checkSignature;
   readonly decryptRsa: typeof decryptRsa;
+  readonly generatePair: typeof generatePair;
 }
-const works: Works = { makeSignature, checkSignature, decryptRsa };
+const works: Works = { makeSignature, checkSignature, decryptRsa, generatePair };
 
 /** Here where it is quick, and in a thread of its own where others would wait for it. */
 export async function runWork<N extends keyof Works>(
@@ -23,5 +25,11 @@ export async function runWork<N extends keyof Works>(
     module: new URL(import.meta.url.replace(/run-work(\.[a-z]+)$/, 'heavy-work$1')),
     exportName: name,
     argument,
+    isSlow: isSlow(name, argument),
   });
+}
+
+/** SLH-DSA takes up to seconds to generate a key or to sign, but only milliseconds to verify. */
+function isSlow(name: keyof Works, argument: Parameters<Works[keyof Works]>[0]): boolean {
+  return name !== 'checkSignature' && isSlhDsa('key' in argument ? argument.key.asymmetricKeyType : argument.type);
 }

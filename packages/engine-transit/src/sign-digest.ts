@@ -9,16 +9,26 @@ import {
   randomBytes,
   timingSafeEqual,
 } from 'node:crypto';
+import { brainpoolP256r1, brainpoolP384r1, brainpoolP512r1 } from '@noble/curves/misc.js';
 import { p256, p384, p521 } from '@noble/curves/nist.js';
+import { secp256k1 } from '@noble/curves/secp256k1.js';
 import type { SignatureWork } from './signature-work.ts';
 
-const curves = { 'P-256': p256, 'P-384': p384, 'P-521': p521 };
+const curves = {
+  prime256v1: p256,
+  secp384r1: p384,
+  secp521r1: p521,
+  secp256k1,
+  brainpoolP256r1,
+  brainpoolP384r1,
+  brainpoolP512r1,
+};
 
 export function signDigest(work: SignatureWork): Uint8Array | undefined {
   const { key, input, hash } = work;
   if (key.asymmetricKeyType !== 'rsa') {
-    const { curve, secret } = curveOf(key);
-    return curve.sign(input, secret, { ...digestOptions, format: formatOf(work) });
+    const secret = key.export({ format: 'raw-private' });
+    return curveOf(key).sign(input, secret, { ...digestOptions, format: formatOf(work) });
   }
   if (work.rsaPadding === 'pkcs1v15') {
     const message = digestInfo(hash, input);
@@ -32,8 +42,8 @@ export function signDigest(work: SignatureWork): Uint8Array | undefined {
 export function checkDigest(work: SignatureWork, signature: Uint8Array): boolean {
   const { key, input, hash } = work;
   if (key.asymmetricKeyType !== 'rsa') {
-    const { curve, point } = curveOf(key);
-    return curve.verify(signature, input, point, { ...digestOptions, format: formatOf(work) });
+    const point = key.export({ format: 'raw-public' });
+    return curveOf(key).verify(signature, input, point, { ...digestOptions, format: formatOf(work) });
   }
   if (work.rsaPadding === 'pkcs1v15') {
     const message = digestInfo(hash, input);
@@ -53,10 +63,14 @@ function formatOf({ encoding }: SignatureWork): 'der' | 'compact' {
 }
 
 function curveOf(key: KeyObject) {
-  const { crv, d = '', x = '', y = '' } = key.export({ format: 'jwk' });
-  const curve = curves[crv as keyof typeof curves];
-  const part = (text: string): Buffer => Buffer.from(text, 'base64url');
-  return { curve, secret: part(d), point: Buffer.concat([Buffer.from([4]), part(x), part(y)]) };
+  return curves[key.asymmetricKeyDetails?.namedCurve as keyof typeof curves];
+}
+
+/** Returns the equivalent signature with the lower s. Verifiers built on libsecp256k1 refuse the other one. */
+export function withLowS(work: SignatureWork, signature: Uint8Array): Uint8Array {
+  const { Signature, Point } = curveOf(work.key);
+  const parsed = Signature.fromBytes(signature, formatOf(work));
+  return parsed.hasHighS() ? new Signature(parsed.r, Point.Fn.neg(parsed.s)).toBytes(formatOf(work)) : signature;
 }
 
 /** The last byte of the hash's object identifier below 2.16.840.1.101.3.4.2. */

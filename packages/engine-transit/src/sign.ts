@@ -8,7 +8,8 @@ import { type Batch, batchField, referenceField, runBatch } from './batches.ts';
 import type { KeyVersion, TransitFact } from './facts.ts';
 import { requireHash } from './hashes.ts';
 import { contextField, inputField, keyVersionField, nameField } from './input-fields.ts';
-import type { KeyType } from './key-types.ts';
+import { isSlhDsa, type KeyType } from './key-types.ts';
+import { batchSignatureBytesMax, batchSigningMicrosecondsMax } from './limits.ts';
 import { derivedPublicKey } from './read-key.ts';
 import { runWork } from './run-work.ts';
 import type { SignatureWork } from './signature-work.ts';
@@ -34,13 +35,13 @@ export interface SchemeRequest {
   readonly prehashed: boolean;
 }
 export const schemeFields: FieldsOf<SchemeRequest> = {
-  hash_algorithm: textField({ description: 'sha1, sha2-…, sha3-… or none; not for Ed25519 or ML-DSA' }),
+  hash_algorithm: textField({ description: 'sha1, sha2-…, sha3-… or none; only for ECDSA and RSA' }),
   algorithm: textField({ description: 'Older name of hash_algorithm' }),
   urlalgorithm: textField({ description: 'The same, in the path' }),
   signature_algorithm: textField({ description: 'For RSA: pss or pkcs1v15', default: '' }),
   marshaling_algorithm: textField({ description: 'asn1, or jws for what a JWT holds', default: 'asn1' }),
   salt_length: textField({ description: 'Of PSS: auto, hash, or a number of bytes', default: 'auto' }),
-  prehashed: booleanField({ description: 'The input is a hash already; not for Ed25519 or ML-DSA', default: false }),
+  prehashed: booleanField({ description: 'The input is a hash already; only for ECDSA and RSA', default: false }),
 };
 
 interface SignItem {
@@ -74,13 +75,14 @@ export function requireScheme(type: KeyType, asked: SchemeRequest): Scheme {
   if (type.family === 'rsa' && !['', 'pss', 'pkcs1v15'].includes(padding))
     refuse(`unsupported rsa signature algorithm ${padding}`);
   const name = hashNameOf(asked);
-  const hashesItself = type.family === 'ed25519' || type.family === 'mldsa';
+  if (type.family === 'raw' && prehashed) refuse(`key type ${type.name} does not support prehashed input`);
+  const hashesItself = !['ec', 'rsa'].includes(type.family);
   const isBare = name === 'none';
   if (isBare && !hashesItself && !(prehashed && padding === 'pkcs1v15'))
     refuse('hash_algorithm=none requires both prehashed=true and signature_algorithm=pkcs1v15');
   const hash = isBare ? undefined : requireHash(name, { sha1: true });
   return {
-    // Ed25519 and ML-DSA sign the input as a message, whatever hash is named.
+    // EdDSA, ML-DSA and SLH-DSA sign the input as a message, whatever hash is named.
     ...(hashesItself ? { hash: undefined, isPrehashed: false } : { hash, isPrehashed: prehashed }),
     rsaPadding: padding === 'pkcs1v15' ? 'pkcs1v15' : 'pss',
     saltBytes: saltBytes(asked.salt_length.toLowerCase()),
@@ -107,7 +109,7 @@ function saltBytes(text: string): SignatureWork['saltBytes'] {
 /** What others would wait for. Curves in JavaScript, for hashes that come from outside, are slower by far. */
 export function microsecondsOf(type: KeyType, scheme: Scheme): number {
   if (type.family === 'ec') return scheme.isPrehashed ? type.microseconds + 3_000 : type.microseconds;
-  return type.family === 'rsa' || type.family === 'mldsa' ? type.microseconds : 0;
+  return 'microseconds' in type ? type.microseconds : 0;
 }
 
 export async function sign(call: Call, asked: SignRequest): Promise<Decision<TransitFact>> {
@@ -116,6 +118,7 @@ export async function sign(call: Call, asked: SignRequest): Promise<Decision<Tra
   const signing = { key, scheme: requireScheme(key.type, asked), keyVersion: asked.key_version };
   if (asked.batch_input === undefined)
     return { reply: { data: await signed(call, signing, { ...asked, input: asked.input ?? '' }) } };
+  requireBatchFits(key.type, asked.batch_input);
   const { results } = await runBatch({
     signal: call.signal,
     items: asked.batch_input,
@@ -129,6 +132,19 @@ export async function sign(call: Call, asked: SignRequest): Promise<Decision<Tra
     failed: { key_version: 0 },
   });
   return { reply: { data: { batch_results: results } } };
+}
+
+/** Post-quantum signatures are large or slow, so a batch holds fewer of them. */
+function requireBatchFits(type: KeyType, { length }: Batch): void {
+  if (!('signatureBytes' in type)) return;
+  const itemsMax = Math.floor(
+    Math.min(batchSignatureBytesMax / type.signatureBytes, batchSigningMicrosecondsMax / type.microseconds),
+  );
+  if (length > itemsMax)
+    throw new LockstepError(
+      'invalid-input',
+      `key type ${type.name} signs at most ${itemsMax} items in a batch, asked for ${length}`,
+    );
 }
 
 interface Signing {
@@ -148,6 +164,8 @@ async function signed(
   const { number, version } = versionForNew(key, keyVersion);
   const work = { ...scheme, key: signingKey(key, version, context), input };
   const signature = await runWork(call, 'makeSignature', work, microsecondsOf(key.type, scheme));
+  if (signature === undefined && isSlhDsa(key.type.name))
+    throw new LockstepError('invalid-input', `version ${number} is not a valid key: its halves do not match`);
   if (signature === undefined)
     throw new LockstepError('invalid-input', 'the input cannot be signed so: check its length, the hash and the salt');
   const text = versionedText(number, Buffer.from(signature), scheme.isJws ? 'base64url' : 'base64');

@@ -15,3 +15,11 @@ export interface SignatureWork {
   /** Of ECDSA: both numbers in DER, or one behind the other. */
   readonly encoding: 'der' | 'ieee-p1363';
 }
+
+/** Signs a message as X.509 does. */
+export const plainScheme: Omit<SignatureWork, 'key' | 'input' | 'hash'> = {
+  isPrehashed: false,
+  rsaPadding: 'pkcs1v15',
+  saltBytes: 0,
+  encoding: 'der',
+};

@@ -98,7 +98,7 @@ export function privateKeyOf(type: KeyType, { secret }: KeyVersion): KeyObject |
   return type.family === 'ed25519' ? seedKeyOf(secret) : pkcs8KeyOf(secret);
 }
 
-export function publicKeyOf({ publicKey }: KeyVersion): KeyObject {
+export function publicKeyOf({ publicKey }: Pick<KeyVersion, 'publicKey'>): KeyObject {
   return spkiKeyOf(publicKey);
 }
 

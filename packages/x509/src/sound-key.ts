@@ -1,5 +1,5 @@
 // OpenSSL parses a key without checking that its numbers belong together. Such a key would be stored, and fail only when it is used.
-import { createECDH, type KeyObject } from 'node:crypto';
+import { createECDH, createPublicKey, type KeyObject } from 'node:crypto';
 import { rsaExponentMax } from './limits.ts';
 
 /** Whether the parts of a client's key are consistent. An RSA key must have two factors; their primality is not tested. */
@@ -28,11 +28,7 @@ function isSoundRsaKey(key: KeyObject): boolean {
 function isSoundEcKey(key: KeyObject): boolean {
   key.export({ format: 'der', type: key.type === 'public' ? 'spki' : 'pkcs8' });
   if (key.type === 'public') return true;
-  const { d, x, y } = key.export({ format: 'jwk' });
   const pair = createECDH(key.asymmetricKeyDetails?.namedCurve ?? '');
-  pair.setPrivateKey(bytesOf(d));
-  return pair
-    .getPublicKey()
-    .subarray(1)
-    .equals(Buffer.concat([bytesOf(x), bytesOf(y)]));
+  pair.setPrivateKey(key.export({ format: 'raw-private' }));
+  return pair.getPublicKey().equals(createPublicKey(key).export({ format: 'raw-public' }));
 }
