@@ -1,3 +1,4 @@
+import type { Token } from '@lockstep/auth/token/lookup';
 import { LockstepError } from '@lockstep/contract/errors';
 import { TimeMs } from '@lockstep/contract/ids';
 import { mountsKey } from '@lockstep/engine-system/keys';
@@ -10,7 +11,7 @@ import { requireAllowed } from '../request/require-allowed.ts';
 
 interface Judged {
   readonly acl: Acl;
-  readonly tokenId: string;
+  readonly token: Token;
   readonly expects: readonly HostExpect[];
   readonly restoredIndex: number;
 }
@@ -27,7 +28,7 @@ export class LastingRights {
   }
 
   /** By this node's state as it is now. Throws `denied` where the token has ended, or may not ask this any more. */
-  at(nowMs: number): { readonly acl: Acl; readonly tokenId: string } {
+  at(nowMs: number): { readonly acl: Acl; readonly token: Token } {
     const now = TimeMs(nowMs);
     const known = this.#judged;
     const holds = known?.restoredIndex === this.#host.restoredIndex && this.#host.holds(known.expects, now);
@@ -47,6 +48,6 @@ export class LastingRights {
     if (asker === undefined) throw new LockstepError('denied', 'permission denied');
     const { acl, expects, token } = asker;
     requireAllowed(host, this.#request, { acl, now, anyOf: ['read'], needsSudo: false });
-    return { acl, tokenId: token.id, expects: [...expects, mounts], restoredIndex };
+    return { acl, token, expects: [...expects, mounts], restoredIndex };
   }
 }

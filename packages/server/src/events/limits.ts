@@ -7,6 +7,8 @@ export const keptBytesMax: number = 16 * MiB;
 export const subscriptionsMax = 256;
 /** Of one token: a fleet that shares one has more nodes to ask. */
 export const subscriptionsPerTokenMax = 32;
+/** Of one entity, or of one token tree without an entity. New tokens are cheap, and one client must not fill a node. */
+export const subscriptionsPerClientMax = 128;
 /** How often it is looked whether a subscriber still may listen, where nothing happens. */
 export const subscriberCheckMs = 1_000;
 /** That look needs a quorum. Without one for so long, a subscriber is told to go elsewhere. */

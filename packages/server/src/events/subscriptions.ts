@@ -1,4 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
+import { lineageOf, type Token } from '@lockstep/auth/token/lookup';
 import { LockstepError } from '@lockstep/contract/errors';
 import { matchesGlob } from '@lockstep/contract/glob';
 import type { Happened } from '../apply/host-facts.ts';
@@ -7,7 +8,13 @@ import type { Host } from '../request/host.ts';
 import type { EventNews } from './event-news.ts';
 import { blockAfter, type EventPosition } from './kept-events.ts';
 import { LastingRights } from './lasting-rights.ts';
-import { subscriberCheckMs, subscriberConfirmMs, subscriptionsMax, subscriptionsPerTokenMax } from './limits.ts';
+import {
+  subscriberCheckMs,
+  subscriberConfirmMs,
+  subscriptionsMax,
+  subscriptionsPerClientMax,
+  subscriptionsPerTokenMax,
+} from './limits.ts';
 import { dataPathOf, spelledPosition, type ToldEvent, toldEvent } from './told-event.ts';
 
 /** Which events somebody wants. */
@@ -38,53 +45,48 @@ export interface SubscriptionParts {
 /** The subscriptions of one node. */
 export class Subscriptions {
   readonly #parts: SubscriptionParts;
-  readonly #byToken = new Map<string, number>();
-  #count = 0;
+  readonly #open = new Set<Subscriber>();
 
   constructor(parts: SubscriptionParts) {
     this.#parts = parts;
   }
 
   get count(): number {
-    return this.#count;
+    return this.#open.size;
   }
 
   /** For a request that was admitted. Throws `rate-limited` where there are too many, and `failed-precondition` for a place that is gone. */
   open(request: DoorRequest, wanted: Wanted, { after, nowMs }: { after: EventPosition; nowMs: number }): Subscription {
     const { host } = this.#parts;
     const rights = new LastingRights(host, request);
-    const { tokenId } = rights.at(nowMs);
+    const subscriber = subscriberOf(host, rights.at(nowMs).token);
     blockAfter(host.state(host.mounts.event), after, host);
-    this.#enter(tokenId);
+    this.#enter(subscriber);
     const closing = new AbortController();
     const place = { position: after };
-    let isOpen = true;
     return {
       events: this.#events({ rights, wanted, nowMs, place, signal: closing.signal }),
       position: () => spelledPosition(place.position),
       close: async () => {
         closing.abort();
-        if (isOpen) this.#leave(tokenId);
-        isOpen = false;
+        this.#open.delete(subscriber);
       },
     };
   }
 
-  #enter(tokenId: string): void {
-    const own = this.#byToken.get(tokenId) ?? 0;
-    if (this.#count >= subscriptionsMax)
+  #enter(subscriber: Subscriber): void {
+    const sharing = (key: keyof Subscriber): number =>
+      [...this.#open].filter((one) => one[key] === subscriber[key]).length;
+    if (this.count >= subscriptionsMax)
       throw new LockstepError('rate-limited', `this node has ${subscriptionsMax} subscriptions, the most it takes`);
-    if (own >= subscriptionsPerTokenMax)
+    if (sharing('tokenId') >= subscriptionsPerTokenMax)
       throw new LockstepError('rate-limited', `a token may have at most ${subscriptionsPerTokenMax} subscriptions`);
-    this.#count += 1;
-    this.#byToken.set(tokenId, own + 1);
-  }
-
-  #leave(tokenId: string): void {
-    this.#count -= 1;
-    const left = (this.#byToken.get(tokenId) ?? 1) - 1;
-    if (left === 0) this.#byToken.delete(tokenId);
-    else this.#byToken.set(tokenId, left);
+    if (sharing('clientId') >= subscriptionsPerClientMax)
+      throw new LockstepError(
+        'rate-limited',
+        `one entity or token tree may have at most ${subscriptionsPerClientMax} subscriptions`,
+      );
+    this.#open.add(subscriber);
   }
 
   async *#events(of: Listening): AsyncGenerator<ToldEvent> {
@@ -131,6 +133,17 @@ export class Subscriptions {
       },
     };
   }
+}
+
+interface Subscriber {
+  readonly tokenId: string;
+  /** The same for child tokens, and for further logins of the same entity. */
+  readonly clientId: string;
+}
+
+function subscriberOf(host: Host, token: Token): Subscriber {
+  const top = lineageOf(host.state(host.mounts.token), token).at(-1) ?? token;
+  return { tokenId: token.id, clientId: top.entityId === '' ? top.id : top.entityId };
 }
 
 interface Listening {
