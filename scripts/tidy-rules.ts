@@ -120,6 +120,12 @@ export const tidyRules: readonly TidyRule[] = [
     where: (path) => path !== 'packages/seal/src/aead.ts',
   }),
   search({
+    name: 'peer-certificate',
+    because: 'getPeerX509Certificate leaks the chain that the peer sent (Node 24); use getPeerCertificate',
+    in: 'bare',
+    pattern: /\.getPeerX509Certificate\b.*/g,
+  }),
+  search({
     name: 'console',
     because: 'a library does not print',
     in: 'bare',

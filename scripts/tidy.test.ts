@@ -88,6 +88,7 @@ describe('a rule finds what it is there for', () => {
     ['file-name', 'packages/seal/src/seal-utils.ts', ''],
     ['file-name', 'packages/seal/src/lease-manager.test.ts', ''],
     ['file-name', 'packages/seal/src/data.ts', ''],
+    ['peer-certificate', source, 'socket.getPeerX509Certificate();'],
     ['file-name', 'packages/seal/src/LeaseExpiry.ts', ''],
     ['export-star', source, "export * from './a.ts';"],
     ['default-export', source, 'export default 1;'],

@@ -168,7 +168,7 @@ function shownCertificate(
     socket.on('error', () => end());
     socket.on('close', () => end());
     socket.on('secureConnect', () =>
-      end(socket.alpnProtocol === 'acme-tls/1' ? socket.getPeerX509Certificate()?.raw : undefined),
+      end(socket.alpnProtocol === 'acme-tls/1' ? socket.getPeerCertificate().raw : undefined),
     );
   });
 }

@@ -43,10 +43,10 @@ export class JoinContext {
     const key = await newNodeKey(random);
     const asked = { publicKey: key.publicKey, name, hosts: [joinServerName], nowMs: wallMs(), random };
     const chain = [issueNodeCertificate(authority, asked), authority.certificate];
+    // The listener sets the TLS version, not this context. The joining node requires 1.3.
     return createSecureContext({
       cert: chain.map((certificate) => pem('CERTIFICATE', certificate)).join('\n'),
       key: pem('PRIVATE KEY', key.pkcs8),
-      minVersion: 'TLSv1.3',
     });
   }
 }

@@ -1,5 +1,3 @@
-import type { X509Certificate } from 'node:crypto';
-import { TLSSocket } from 'node:tls';
 import type { IncomingMessage } from 'node:http';
 import type { Operation } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
@@ -7,16 +5,10 @@ import { parseBoolean } from '@lockstep/contract/fields';
 import { callerToken, passedOn, remoteAddress } from '../credentials.ts';
 import type { DoorRequest, RefusedRequest } from '../door.ts';
 import { parseJsonObject } from '../json-body.ts';
-import {
-  authoritiesShownMax,
-  deadlineMsMax,
-  headerValueBytesMax,
-  idempotencyKeyBytesMax,
-  pathBytesMax,
-  targetBytesMax,
-} from '../limits.ts';
+import { deadlineMsMax, headerValueBytesMax, idempotencyKeyBytesMax, pathBytesMax, targetBytesMax } from '../limits.ts';
 import { parseQuery } from '../query.ts';
 import { pathOfTarget } from '../request-path.ts';
+import { clientChain } from './client-chain.ts';
 import { methodOf, networkSocket } from './list-verb.ts';
 
 /** What the request line and headers say. */
@@ -56,8 +48,8 @@ export function requestHead(request: IncomingMessage): RequestHead {
       path,
       token: callerToken(header(request, 'x-vault-token'), request.headers.authorization),
       remoteAddress: remoteAddress(networkSocket(request).remoteAddress),
-      clientCertificate: () => shownCertificate(request)?.raw,
-      clientAuthorities: () => shownAuthorities(request),
+      clientCertificate: () => clientChain(networkSocket(request))[0],
+      clientAuthorities: () => clientChain(networkSocket(request)).slice(1),
       door: 'http',
       headerValues: (name) => request.headersDistinct[name] ?? [],
       namespace: passedOn('x-vault-namespace', header(request, 'x-vault-namespace'), headerValueBytesMax),
@@ -70,21 +62,6 @@ export function requestHead(request: IncomingMessage): RequestHead {
     isForm: takesBody && checkContentType(operation, request.headers['content-type']),
     isRaw: takesBody && rawTypes.has(contentType(request.headers['content-type'])),
   };
-}
-
-/** Whoever signed it: that is for those to judge who let somebody in by it. */
-function shownCertificate(request: IncomingMessage): X509Certificate | undefined {
-  const socket = networkSocket(request);
-  // None either where the caller has hung up.
-  return socket instanceof TLSSocket ? socket.getPeerX509Certificate() : undefined;
-}
-
-function shownAuthorities(request: IncomingMessage): readonly Uint8Array[] {
-  const found: Uint8Array[] = [];
-  let next = shownCertificate(request)?.issuerCertificate;
-  // Node ends the list itself; a loop in it would be the client's doing.
-  for (; next !== undefined && found.length < authoritiesShownMax; next = next.issuerCertificate) found.push(next.raw);
-  return found;
 }
 
 /** What can be told of a request whose head is refused. Throws nothing. */

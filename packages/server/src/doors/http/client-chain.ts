@@ -1,0 +1,26 @@
+import type { Socket } from 'node:net';
+import { type DetailedPeerCertificate, TLSSocket } from 'node:tls';
+import { authoritiesShownMax } from '../limits.ts';
+
+/** Only a cache. Reading a long chain costs as much as the handshake, and a connection's chain never changes. */
+const chains = new WeakMap<Socket, readonly Uint8Array[]>();
+
+/** The client's certificate, then its issuers: DER, not verified. Empty without a certificate, or after a disconnect. */
+export function clientChain(socket: Socket): readonly Uint8Array[] {
+  if (!(socket instanceof TLSSocket) || socket.destroyed) return [];
+  const chain = chains.get(socket) ?? readChain(socket);
+  chains.set(socket, chain);
+  return chain;
+}
+
+function readChain(socket: TLSSocket): readonly Uint8Array[] {
+  const chain: Uint8Array[] = [];
+  // Not `getPeerX509Certificate`: in Node 24 it removes the issuers from the connection and never frees them.
+  let next: Partial<DetailedPeerCertificate> | undefined = socket.getPeerCertificate(true);
+  // A self-signed certificate is its own issuer.
+  while (next?.raw !== undefined && next.raw !== chain.at(-1) && chain.length <= authoritiesShownMax) {
+    chain.push(next.raw);
+    next = next.issuerCertificate;
+  }
+  return chain;
+}
