@@ -107,6 +107,10 @@ export const deviceRetryMs = 10_000;
 /** How often a node tells the cluster of its newest audit lines, while there are new ones: a tail that is cut off is at most a second long. */
 export const auditHeadsMs = 500;
 
+/** A stopping process exits after this, in order or not. It covers a leadership transfer, `closeGraceMs` and three `stoppingWaitMs`. */
+export const stopMsMax = 10_000;
+/** How long a stopping node's requests wait for the log. Below `closeGraceMs`, so that they still get a response and an audit line. */
+export const drainingWaitMs = 3_000;
 /** How long a stopping node's background work waits for the log. A node that is sealed or has no quorum never gets the answer. */
 export const stoppingWaitMs = 1_500;
 /** Requests on one page of an audit's search: each costs about 1 kB, and a line of fingerprints in the audit itself. */

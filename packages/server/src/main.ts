@@ -4,6 +4,7 @@ import { failForeignCode } from '@lockstep/contract/foreign-code';
 import type { Secret } from '@lockstep/contract/secret';
 import { type ConfigSource, type NodeConfig, readStart } from './node/config.ts';
 import { OutdatedBuild } from './apply/outdated-build.ts';
+import { stopMsMax } from './limits.ts';
 import { exitDiskFailed, exitOutdated } from './node/exit-codes.ts';
 import { faultFields, type Log, openLog } from './node/log.ts';
 import { enterCluster } from './members/enter-cluster.ts';
@@ -11,9 +12,6 @@ import { firstRootToken } from './members/gathering/first-root-token.ts';
 import { type OpenNode, openNode } from './node/open-node.ts';
 import { startFailure } from './node/start-failure.ts';
 import { exitHurried, onStopSignals } from './node/stop-signals.ts';
-
-/** How long shutdown waits for requests in flight. */
-const drainMs = 5_000;
 
 /** Runs a node until SIGTERM or SIGINT, a disk failure (exit 74), or data that needs a newer build (exit 78). */
 export async function runServer(source: ConfigSource, options: ServerOptions = {}): Promise<void> {
@@ -47,7 +45,7 @@ export async function runServer(source: ConfigSource, options: ServerOptions = {
     if (isStopping) return;
     isStopping = true;
     log.info('stopping', { reason });
-    setTimeout(() => process.exit(0), drainMs).unref();
+    setTimeout(exitUnclosed, stopMsMax, log).unref();
     waiting.abort();
     // Leadership first: one slow client can use up all the time for draining.
     if (node !== undefined)
@@ -75,6 +73,12 @@ export async function runServer(source: ConfigSource, options: ServerOptions = {
   // A stop signal arrived during startup.
   if (waiting.signal.aborted) void node.close().then(() => process.exit(0));
   else if (options.firstStart !== undefined) await begin(node, config, { log, firstStart: options.firstStart });
+}
+
+/** Acknowledged writes are on disk already, so this loses none of them. */
+function exitUnclosed(log: Log): void {
+  log.error('stop-timed-out');
+  process.exit(0);
 }
 
 export interface ServerOptions {

@@ -1,11 +1,12 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { stopMsMax } from '../limits.ts';
 import { runtimeArguments, runtimeEnvironment } from './runtime-options.ts';
 
 const program = fileURLToPath(new URL('../main.ts', import.meta.url));
 /** A node that is asked to stop gets this long before it is killed. */
-const stopWithinMs = 8_000;
+const stopWithinMs = stopMsMax + 2_000;
 
 /** One node as a process of its own, with its log in a file. */
 export class NodeProcess {

@@ -69,8 +69,8 @@ export const connectionsMax = 4_096;
 export const strangerConnectionsMax = 1_024;
 /** Requests on one connection, so that a fleet spreads again after nodes come and go. */
 export const requestsPerConnectionMax = 100_000;
-/** How long a closing door waits for the requests that it has. */
-export const closeGraceMs = 10_000;
+/** How long a closing door waits for the requests that it has. The rest of `stopMsMax` is for closing the node. */
+export const closeGraceMs = 4_000;
 
 /** Calls at once on one gRPC connection. A client that wants more opens another; each may hold a whole body. */
 export const grpcStreamsMax = 128;

@@ -95,6 +95,11 @@ export class Visitors {
     this.#visitors.get(remote)?.socket.destroy();
   }
 
+  /** Closes every connection, including those that are upgraded or still in their TLS handshake. */
+  dismissAll(): void {
+    for (const { socket } of this.#visitors.values()) socket.destroy();
+  }
+
   /** For one request. */
   hold(remote: string): Held {
     const visitor = this.#visitors.get(remote);

@@ -1,5 +1,5 @@
-import { request } from 'node:https';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { Agent, request } from 'node:https';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { DevCluster, type DevNode } from '../dev/dev-cluster.ts';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -31,15 +31,19 @@ async function issue(mount: string, commonName: string): Promise<Pair & { readon
   return body['data'] as Pair & { readonly issuing_ca: string };
 }
 
-async function logIn(shown?: Pair): Promise<{ readonly status: number; readonly text: string }> {
-  const url = new URL('/v1/auth/cert/login', node.http);
+async function logIn(
+  shown?: Pair,
+  agent: Agent | false = false,
+  mount = 'cert',
+): Promise<{ readonly status: number; readonly text: string }> {
+  const url = new URL(`/v1/auth/${mount}/login`, node.http);
   return await new Promise((resolve, reject) => {
     const asked = request(
       url,
       {
         method: 'POST',
         ca: readFileSync(cluster.files.caFile),
-        agent: false,
+        agent,
         ...(shown === undefined ? {} : { cert: shown.certificate, key: shown.private_key }),
       },
       (answer) => {
@@ -77,4 +81,28 @@ test('a login by certificate: the right authority and name, and nobody else', as
   expect(await logIn()).toEqual({ status: 400, text: expect.stringContaining('must be supplied') });
   for (const other of [await issue('pki-foreign', 'web.example.com'), await issue('pki-own', 'web.example.org')])
     expect(await logIn(other)).toEqual({ status: 400, text: expect.stringContaining('invalid certificate') });
+}, 60_000);
+
+test('a client that supplies its intermediate CA logs in repeatedly, on one connection or on several', async () => {
+  const post = async (path: string, body: { readonly [name: string]: unknown }) =>
+    (await cluster.call(node, 'POST', path, body)).body['data'] as { readonly [name: string]: string };
+  for (const mount of ['upper', 'lower']) await post(`sys/mounts/${mount}`, { type: 'pki' });
+  const root = await post('upper/root/generate/internal', { common_name: 'upper', key_type: 'ec', ttl: '24h' });
+  const { csr } = await post('lower/intermediate/generate/internal', { common_name: 'lower', key_type: 'ec' });
+  const { certificate } = await post('upper/root/sign-intermediate', { csr, common_name: 'lower', ttl: '12h' });
+  await post('lower/intermediate/set-signed', { certificate });
+  await post('lower/roles/client', { allow_any_name: true, key_type: 'ec', ttl: '1h' });
+  await post('sys/auth/chain', { type: 'cert' });
+  await post('auth/chain/certs/web', { certificate: root['certificate'] });
+  const leaf = await issue('lower', 'web.example.com');
+  expect((await logIn(leaf, false, 'chain')).status).toBe(400);
+  for (const maxVersion of ['TLSv1.2', 'TLSv1.3'] as const)
+    for (const keepAlive of [true, false]) {
+      // An agent resumes its TLS session if the server allows that.
+      const agent = new Agent({ maxVersion, keepAlive });
+      onTestFinished(() => agent.destroy());
+      const shown = { ...leaf, certificate: [leaf.certificate, certificate, root['certificate']].join('\n') };
+      const statuses = [(await logIn(shown, agent, 'chain')).status, (await logIn(shown, agent, 'chain')).status];
+      expect({ maxVersion, keepAlive, statuses }).toEqual({ maxVersion, keepAlive, statuses: [200, 200] });
+    }
 }, 60_000);

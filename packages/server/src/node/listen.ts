@@ -2,7 +2,7 @@ import { builtFolder } from '@lockstep/console/built';
 import { type GrpcDoor, openGrpcDoor } from '../doors/grpc/grpc-door.ts';
 import { consolePages } from '../doors/http/console-pages.ts';
 import { type HttpDoor, openHttpDoor } from '../doors/http/http-door.ts';
-import { stoppingWaitMs } from '../limits.ts';
+import { drainingWaitMs, stoppingWaitMs } from '../limits.ts';
 import { joinContextOf } from '../members/open-members.ts';
 import type { Listener } from './config.ts';
 import { tellOfDates } from './door-certificate.ts';
@@ -50,6 +50,8 @@ export async function listen(
     node.stateDamage() === undefined;
   const grpc = await openGrpcDoor({ ...common, ...listenerOf(config.grpc), isServing, nowMs });
   closing.push(grpc.close);
+  // Runs before the listeners drain.
+  opened.defer(() => pendingWrites.waits.shorten(drainingWaitMs));
   return { http, grpc };
 }
 

@@ -31,7 +31,7 @@ import { type ErrorReply, errorReplyOf, isNothing } from '../reply-shape.ts';
 import { type Callers, noCallers, Visitors } from '../visitors.ts';
 import { grpcError } from './grpc-error.ts';
 import { serveEvents } from './grpc-events.ts';
-import { openGrpcListener } from './grpc-listener.ts';
+import { type GrpcListener, openGrpcListener } from './grpc-listener.ts';
 import { callResponse, typedResponse } from './grpc-reply.ts';
 import { callContext, callTarget, type Message, readableCall, type Target, typedTarget } from './grpc-request.ts';
 import { serveDownload, serveUpload } from './grpc-streams.ts';
@@ -56,6 +56,8 @@ export interface GrpcDoorOptions {
   readonly isServing: () => boolean;
   readonly bodyBytesMax?: number;
   readonly strangersMax?: number;
+  readonly closeGraceMs?: number;
+  readonly handshakeTimeoutMs?: number;
   readonly newRequestId?: () => string;
   /** The wall clock, in milliseconds: grpc-js gives deadlines by it. */
   readonly nowMs: () => number;
@@ -101,7 +103,7 @@ export async function openGrpcDoor(options: GrpcDoorOptions): Promise<GrpcDoor> 
     close: async () => {
       health.close();
       closing.abort();
-      await Promise.all([listener.close(), shutDown(server)]);
+      await shutDown(server, listener, visitors, options.closeGraceMs ?? closeGraceMs);
     },
   };
 }
@@ -246,12 +248,11 @@ async function serve(
   }
 }
 
-async function shutDown(server: Server): Promise<void> {
-  await new Promise<void>((resolve) => {
-    const cut = setTimeout(() => server.forceShutdown(), closeGraceMs);
-    server.tryShutdown(() => {
-      clearTimeout(cut);
-      resolve();
-    });
-  });
+async function shutDown(server: Server, listener: GrpcListener, visitors: Visitors, graceMs: number): Promise<void> {
+  const cut = setTimeout(() => {
+    server.forceShutdown();
+    visitors.dismissAll();
+  }, graceMs);
+  await Promise.all([listener.close(), new Promise((resolve) => server.tryShutdown(resolve))]);
+  clearTimeout(cut);
 }

@@ -1,3 +1,4 @@
+import { constants } from 'node:crypto';
 import { createServer, type Server as NetServer, type Socket } from 'node:net';
 import { createServer as createTlsServer } from 'node:tls';
 import { type Server, ServerCredentials } from '@grpc/grpc-js';
@@ -21,7 +22,13 @@ export async function openGrpcListener(
     host,
     port,
     tls,
-  }: { host: string; port: number; tls?: { key: string | Buffer; cert: string | Buffer } | undefined },
+    handshakeTimeoutMs = tlsHandshakeTimeoutMs,
+  }: {
+    host: string;
+    port: number;
+    tls?: { key: string | Buffer; cert: string | Buffer } | undefined;
+    handshakeTimeoutMs?: number;
+  },
 ): Promise<GrpcListener> {
   containStreams(server);
   const injector = server.createConnectionInjector(ServerCredentials.createInsecure());
@@ -36,15 +43,19 @@ export async function openGrpcListener(
           {
             ...tls,
             minVersion: 'TLSv1.3',
+            // A resumed session would allow a certificate login without the private key.
+            secureOptions: constants.SSL_OP_NO_TICKET,
             // Asked for, and never demanded: who logs in by one shows it.
             requestCert: true,
             rejectUnauthorized: false,
-            handshakeTimeout: tlsHandshakeTimeoutMs,
+            handshakeTimeout: handshakeTimeoutMs,
             ALPNProtocols: ['h2'],
             noDelay: true,
           },
           take,
         );
+  // Node reports a handshake timeout, but leaves the connection open.
+  listener.on('tlsClientError', (_fault: Error, socket: Socket) => socket.destroy());
   visitors.watch(listener);
   await new Promise<void>((resolve, reject) => {
     listener.once('error', reject);

@@ -44,6 +44,7 @@ export interface HttpLimits {
   readonly strangersMax: number;
   readonly headersTimeoutMs: number;
   readonly requestTimeoutMs: number;
+  readonly closeGraceMs: number;
 }
 
 export interface HttpDoorOptions {
@@ -84,6 +85,7 @@ export async function openHttpDoor(options: HttpDoorOptions): Promise<HttpDoor> 
     strangersMax: strangerConnectionsMax,
     headersTimeoutMs,
     requestTimeoutMs,
+    closeGraceMs,
     ...options.limits,
   };
   const server = createServerFor(options, limits);
@@ -130,7 +132,7 @@ export async function openHttpDoor(options: HttpDoorOptions): Promise<HttpDoor> 
     close: async () => {
       door.isClosing = true;
       door.sockets.close();
-      await closeServer(server);
+      await closeServer(server, visitors, limits.closeGraceMs);
     },
   };
 }
@@ -270,7 +272,9 @@ function createServerFor(options: HttpDoorOptions, limits: HttpLimits): Server {
           minVersion: options.requiresTls13 === true ? 'TLSv1.3' : 'TLSv1.2',
           // For TLS 1.2: only forward secrecy with authenticated encryption, and one handshake for each connection.
           ciphers: 'ECDHE+AESGCM:ECDHE+CHACHA20',
-          secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
+          // No resumption: a ticket omits the client's intermediate CAs, and allows a certificate login without the private key.
+          // Node also never rotates the ticket key, which decrypts recorded TLS 1.2 connections.
+          secureOptions: constants.SSL_OP_NO_RENEGOTIATION | constants.SSL_OP_NO_TICKET,
           // Asked for, and never demanded: who logs in by one shows it.
           requestCert: true,
           rejectUnauthorized: false,
@@ -330,9 +334,9 @@ async function listen(server: Server, { host, port }: HttpDoorOptions): Promise<
   });
 }
 
-async function closeServer(server: Server): Promise<void> {
+async function closeServer(server: Server, visitors: Visitors, graceMs: number): Promise<void> {
   await new Promise<void>((resolve) => {
-    const cut = setTimeout(() => server.closeAllConnections(), closeGraceMs);
+    const cut = setTimeout(() => visitors.dismissAll(), graceMs);
     server.close(() => {
       clearTimeout(cut);
       resolve();
