@@ -122,7 +122,7 @@ const routes: readonly Route<PolicyFact>[] = [
   route({
     operation: 'list',
     path: 'policies/detailed/acl/:name*',
-    summary: 'List the policies with their texts',
+    summary: 'List the policies with their texts, even those that the token may not read',
     fields: { name: prefix },
     handle: async (call, fields) => ({ reply: { data: detailed(call, await namesIn(call, fields.name)) } }),
   }),
