@@ -34,7 +34,8 @@ export function carriedNode() {
     const binary = join(root, 'node_modules', carrier, 'bin', 'node');
     if (existsSync(binary)) return binary;
   }
-  return Number(process.versions.node.split('.')[0]) >= 24 ? process.execPath : undefined;
+  const [major, minor] = process.versions.node.split('.').map(Number);
+  return major >= 26 || (major === 24 && minor >= 21) ? process.execPath : undefined;
 }
 
 /** Installs when the lock file has changed since the last time, or something is gone; otherwise returns at once. */
@@ -87,7 +88,9 @@ function install(how = ['--frozen-lockfile']) {
     stop('npm is missing (there is no `npx` on the PATH); it comes with Node 20 or later.');
   if (run.status !== 0) stop(installFailure(run));
   if (!carriedNode()) {
-    stop(`no Node 24 is carried for ${process.platform}-${process.arch}; run this with Node 24 or later.`);
+    stop(
+      `no Node 24 is carried for ${process.platform}-${process.arch}; run this with Node 24.21 or later, but not 25.`,
+    );
   }
   writeFileSync(stampFile, wantedStamp());
   process.stderr.write(`lockstep: installed in ${((Date.now() - started) / 1000).toFixed(1)} s\n`);
