@@ -38,7 +38,7 @@ export interface Admitted {
  * May this request go ahead? In this order, so that nobody learns more than their policies allow: token, policy for the path,
  * then whether the path exists, then its fields.
  */
-export function admit(host: Host, request: DoorRequest, now: TimeMs): Admitted {
+export function admit(host: Host, request: DoorRequest, now: TimeMs, deadline: number): Admitted {
   // Before anything is read: a state that is restored meanwhile is another one.
   const { restoredIndex } = host;
   const asker = askerOf(host, request, now);
@@ -65,6 +65,7 @@ export function admit(host: Host, request: DoorRequest, now: TimeMs): Admitted {
     now,
     from: originOf(request),
     signal: request.signal,
+    deadline,
     body: request.rawBody,
     strangerAt: caller === undefined ? request.remoteAddress : undefined,
   });

@@ -31,10 +31,10 @@ import { type MemberRouteParts, memberRoutes } from '../members/member-routes.ts
 import { KnownPlugins, type PluginSettings } from '../plugins/known-plugins.ts';
 import { pluginRoutes } from '../plugins/plugin-routes.ts';
 import { hostMount, rootMounts, type FixedMounts } from './mounts.ts';
-import { requestDeadlineMs } from '../limits.ts';
+import { dueDeadlineMs, requestDeadlineMs } from '../limits.ts';
 import type { KeptThings } from './kept.ts';
 import { RateLimits } from './rate-limits.ts';
-import type { Offload } from './offload.ts';
+import type { Offload, Work } from './offload.ts';
 import { outsideFetch } from './outside-fetch.ts';
 import type { PendingWrites, Recorded } from './pending-writes.ts';
 import { StrangersTurns } from './strangers-turns.ts';
@@ -237,6 +237,8 @@ export class Host {
     readonly now: TimeMs;
     readonly from: CallOrigin | undefined;
     readonly signal: AbortSignal;
+    /** On the monotonic clock. Slow work is given up then. */
+    readonly deadline: number;
     readonly body?: Uint8Array | undefined;
     /** Where he is who asks without a token. */
     readonly strangerAt?: string | undefined;
@@ -264,14 +266,30 @@ export class Host {
       databasePlugins: () => this.#plugins.list(),
       offload: (work) =>
         work.isSlow === true
-          ? this.#parts.offload.runSlow(work, parts.caller?.tokenId ?? '', signal)
+          ? this.#runSlow(work, parts.caller?.tokenId ?? '', signal, parts.deadline)
           : this.#parts.offload.run(work, stranger),
     };
   }
 
+  /** The queue can hold minutes of work, and a request's signal aborts only when its client disconnects. */
+  #runSlow<R>(work: Work, client: string, signal: AbortSignal, deadline: number): Promise<R> {
+    const { offload, pendingWrites } = this.#parts;
+    const late = new AbortController();
+    const unwanted = AbortSignal.any([signal, late.signal]);
+    return pendingWrites.waits.until<R>(
+      deadline,
+      (resolve, reject) => void offload.runSlow<R>(work, client, unwanted).then(resolve, reject),
+      (_, reject) => {
+        late.abort();
+        reject(new LockstepError('deadline-exceeded', 'a CPU-intensive task missed the deadline; nothing was changed'));
+      },
+    );
+  }
+
   /** For what the host itself has an engine do. */
   ownCall(view: MountView, now: TimeMs, signal: AbortSignal, from?: CallOrigin): Call {
-    return this.callFor({ mount: { view }, now, signal, caller: undefined, presentedToken: undefined, from });
+    const deadline = performance.now() + dueDeadlineMs;
+    return this.callFor({ mount: { view }, now, signal, deadline, caller: undefined, presentedToken: undefined, from });
   }
 
   /** What the host itself records with a request: the use of a token that allows only so many. */

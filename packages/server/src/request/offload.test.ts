@@ -1,15 +1,19 @@
-import { afterAll, expect, test } from 'vitest';
-import { slowOffloadQueueMax } from '../limits.ts';
+import { TimeMs } from '@lockstep/contract/ids';
+import { afterAll, assert, expect, test } from 'vitest';
+import { requestDeadlineMs, slowOffloadQueueMax } from '../limits.ts';
+import { openRestoringNode } from '../snapshots/restore/restoring-node.fixture.ts';
 import { Offload } from './offload.ts';
+import { resolveMount } from './resolve-mount.ts';
 
 const offload = new Offload();
 afterAll(() => offload.close());
 const { signal } = new AbortController();
 const module = new URL('data:text/javascript,export const pass = (gate) => gate && Atomics.wait(gate, 0, 0)');
+const closedGate = (): Int32Array => new Int32Array(new SharedArrayBuffer(4));
 const quick = { module, exportName: 'pass', argument: undefined };
 
 test('slow tasks leave a worker for other work', async () => {
-  const gate = new Int32Array(new SharedArrayBuffer(4));
+  const gate = closedGate();
   const slow = ['a', 'b'].map((client) => offload.runSlow({ ...quick, argument: gate }, client, signal));
   await offload.run(quick);
   expect(offload.waitingCount).toBe(1);
@@ -37,4 +41,20 @@ test('a waiting slow task is dropped when its client has gone', async () => {
     { status: 'fulfilled' },
     { reason: { code: 'deadline-exceeded' } },
   ]);
+});
+
+test('a waiting slow task is refused at its deadline, and never runs', async ({ onTestFinished }) => {
+  const { node, close } = await openRestoringNode();
+  onTestFinished(close);
+  const mount = resolveMount(node.host, 'read', 'secret/data/a');
+  assert(mount !== undefined);
+  const parts = { mount, signal, now: TimeMs(0), caller: undefined, presentedToken: undefined, from: undefined };
+  const run = (ms: number, argument?: Int32Array): Promise<unknown> =>
+    node.host.callFor({ ...parts, deadline: performance.now() + ms }).offload({ ...quick, argument, isSlow: true });
+  const [gate, neverOpened] = [closedGate(), closedGate()];
+  const running = run(requestDeadlineMs, gate);
+  await expect(run(0, neverOpened)).rejects.toMatchObject({ code: 'deadline-exceeded' });
+  Atomics.store(gate, 0, 1);
+  Atomics.notify(gate, 0);
+  await Promise.all([running, run(requestDeadlineMs)]);
 });

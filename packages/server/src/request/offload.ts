@@ -5,7 +5,7 @@ import { offloadQueueMax, offloadWorkersMax, slowOffloadQueueMax, strangersOfflo
 import { FairQueue } from './fair-queue.ts';
 import { callerGone, type Stranger } from './strangers-turns.ts';
 
-interface Work {
+export interface Work {
   readonly module: URL;
   readonly exportName: string;
   readonly argument: unknown;

@@ -38,7 +38,7 @@ export async function handleRequest(host: Host, request: DoorRequest, trace?: Re
         const elsewhere = await forwardRequest(host, request, { now, deadline, audited });
         if (elsewhere !== undefined) return elsewhere;
       }
-      const admitted = admit(host, request, now);
+      const admitted = admit(host, request, now, deadline);
       trace?.admitted(admitted.mount);
       if (attempt === 1) await audited.request(admitted);
       trace?.did('audit');
