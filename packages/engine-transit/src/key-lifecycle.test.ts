@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import type { Call } from '@lockstep/contract/engine';
 import { type TriedEngine, tryEngine } from '@lockstep/contract/try-engine';
 import { verifyCsr } from '@lockstep/x509/verify-csr';
 import { rootCertificates } from 'node:tls';
@@ -64,4 +65,25 @@ test("a key signs its certificate request, and refuses another key's certificate
   await expect(
     engine.request('write', 'keys/a/set-certificate', { certificate_chain: rootCertificates[0] }),
   ).rejects.toThrow('not for this version');
+});
+
+test('a batch is refused when its key is replaced by one of another type', async () => {
+  const replacing = (call: Call): Call => ({
+    ...call,
+    offload: async (work) => {
+      await engine.request('write', 'restore/a', { ...(await engine.request('read', 'backup/b')).data, force: true });
+      return await call.offload(work);
+    },
+  });
+  const routes = transit.routes.map((route): typeof route =>
+    route.path.startsWith('sign/')
+      ? { ...route, handle: (call, asked) => route.handle(replacing(call), asked) }
+      : route,
+  );
+  const engine = tryEngine({ ...transit, routes }, { random: randomBytes });
+  await engine.request('write', 'keys/a', { type: 'slh-dsa-sha2-128f' });
+  await engine.request('write', 'keys/b', movable);
+  await expect(engine.request('write', 'sign/a', { batch_input: [{ input }, { input }] })).rejects.toMatchObject({
+    code: 'contended',
+  });
 });

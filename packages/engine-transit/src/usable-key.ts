@@ -27,7 +27,13 @@ export function findUsableKey(call: Call, name: string): UsableKey | undefined {
   const settings = readSettings(call.state, name);
   if (settings === undefined) return undefined;
   requireNotDeleted(settings);
-  return { name, type: typeOf(settings), settings, version: (number) => readVersion(call.state, name, number) };
+  const version = (number: number): KeyVersion | undefined => {
+    // A batch yields between items. Key material must never be used with another type's algorithm.
+    if (readSettings(call.state, name)?.keyType !== settings.keyType)
+      throw new LockstepError('contended', `key "${name}" was deleted or replaced during this request; try again`);
+    return readVersion(call.state, name, number);
+  };
+  return { name, type: typeOf(settings), settings, version };
 }
 
 export function requireNotDeleted(settings: KeySettings): void {
