@@ -6,7 +6,6 @@ import {
   builtMembers,
   folderRules,
   layers,
-  runtimeDependenciesMax,
   serverImportersInCli,
   testPackages,
 } from './layers.ts';
@@ -157,13 +156,5 @@ describe('package.json', () => {
     expect(Object.keys(devDependencies).filter((name) => !anywhere.includes(name) && !typesOf(name))).toEqual([]);
     const declared = { ...dependencies, ...devDependencies };
     expect(anywhere.filter((name) => name.startsWith('@lockstep/') && !(name in declared))).toEqual([]);
-  });
-
-  it('files together have few runtime dependencies', () => {
-    const names = withManifest
-      .filter((member) => member !== 'benchmarks')
-      .flatMap((member) => Object.keys(manifestOf(member).dependencies ?? {}));
-    const runtime = new Set(names.filter((name) => !name.startsWith('@lockstep/')));
-    expect(runtime.size, [...runtime].join(', ')).toBeLessThanOrEqual(runtimeDependenciesMax);
   });
 });

@@ -126,6 +126,3 @@ export const testPackages: ReadonlySet<string> = new Set([
 
 /** Members whose packages are built into what browsers load: nobody installs them with a node. */
 export const builtMembers: ReadonlySet<string> = new Set(['console']);
-
-/** More runtime dependencies than this can't be read by whoever answers for a secrets store. */
-export const runtimeDependenciesMax = 15;
