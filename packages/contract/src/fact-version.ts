@@ -5,7 +5,7 @@ import { LockstepError } from './errors.ts';
  * member runs this build and an operator has run `lockstep upgrade finish`. Raise it with the first new kind of fact, or new field that
  * apply reads, after a release.
  */
-export const newestFactVersion = 3;
+export const newestFactVersion = 4;
 
 /** Throws `failed-precondition` while the cluster's fact version is below `since`, the version that introduced the feature. */
 export function requireFactVersion(inForce: { readonly factVersion: number }, since: number, feature: string): void {
