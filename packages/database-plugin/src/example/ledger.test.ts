@@ -73,8 +73,7 @@ test.each([
   const odd = written(`import { writeSync } from 'node:fs';
     export const plugin = { verify: async () => { ${send}; await new Promise(() => {}); } };`);
   const verified = odd.open(details).verify(AbortSignal.timeout(20_000));
-  // Its pipe is closed first, and it may end by that.
-  await expect(verified).rejects.toThrow(/has ended \((SIGKILL|exit code 1)\)/);
+  await expect(verified).rejects.toThrow(/violated the protocol .* has ended \(SIGKILL\)/);
   await odd.close();
 });
 

@@ -15,20 +15,24 @@ function serve(node: Socket): void {
   // The node has ended, or wants this to end.
   node.on('close', () => process.exit(0));
   node.on('error', () => process.exit(1));
-  onMessages(node, (message) => {
-    if (plugin === undefined) {
-      plugin = load(String(message['source']), message['isTypeScript'] === true);
-      // Each call tells of it.
-      plugin.catch(() => undefined);
-    } else if (message['giveUp'] === undefined) {
-      const giveUp = new AbortController();
-      underWay.set(message['id'], giveUp);
-      void answer(plugin, message, giveUp.signal).then((reply) => {
-        underWay.delete(message['id']);
-        sendMessage(node, reply);
-      });
-    } else underWay.get(message['giveUp'])?.abort();
-  });
+  onMessages(
+    node,
+    (message) => {
+      if (plugin === undefined) {
+        plugin = load(String(message['source']), message['isTypeScript'] === true);
+        // Each call tells of it.
+        plugin.catch(() => undefined);
+      } else if (message['giveUp'] === undefined) {
+        const giveUp = new AbortController();
+        underWay.set(message['id'], giveUp);
+        void answer(plugin, message, giveUp.signal).then((reply) => {
+          underWay.delete(message['id']);
+          sendMessage(node, reply);
+        });
+      } else underWay.get(message['giveUp'])?.abort();
+    },
+    () => process.exit(1),
+  );
 }
 
 /** A plugin is one file, since its hash stands for all of it: it may import what Node and Lockstep bring along, and nothing else. */

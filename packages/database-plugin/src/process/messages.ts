@@ -8,20 +8,29 @@ export function sendMessage(stream: Duplex, message: Message): void {
   if (stream.writable) stream.write(`${JSON.stringify(message)}\n`);
 }
 
-/** Hears each message: one line of JSON. A stream with anything else on it is destroyed. */
-export function onMessages(stream: Duplex, hear: (message: Message) => void): void {
+/** Reads one JSON object per line. On any other input, stops reading and calls `onInvalid` with the reason. */
+export function onMessages(
+  stream: Duplex,
+  onMessage: (message: Message) => void,
+  onInvalid: (reason: string) => void,
+): void {
   let rest = '';
-  stream.setEncoding('utf8');
-  stream.on('data', (piece: string) => {
-    const lines = (rest + piece).split('\n');
+  const fail = (reason: string): void => {
+    stream.off('data', onData);
+    onInvalid(reason);
+  };
+  const onData = (chunk: string): void => {
+    const lines = (rest + chunk).split('\n');
     rest = lines.pop() ?? '';
-    if (rest.length > messageLengthMax) stream.destroy(new Error('a message is too long'));
+    if (rest.length > messageLengthMax) return fail('a message is too long');
     for (const line of lines) {
       const message = parsed(line);
-      if (message === undefined) stream.destroy(new Error('a message is no JSON object'));
-      else hear(message);
+      if (message === undefined) return fail('a message is not a JSON object');
+      onMessage(message);
     }
-  });
+  };
+  stream.setEncoding('utf8');
+  stream.on('data', onData);
 }
 
 function parsed(line: string): Message | undefined {

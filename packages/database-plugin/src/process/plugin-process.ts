@@ -123,17 +123,28 @@ class RunningPlugin {
       this.#waiting.clear();
     };
     this.#process.once('error', () => end("can't be started"));
-    this.#process.once('exit', (code, signal) => end(`has ended (${signal ?? `exit code ${code}`}), and starts again`));
+    let violation = '';
+    // The pipe stays open until the kill. Closing it first lets the plugin exit with code 0 before the signal arrives.
+    const onViolation = (reason: string): void => {
+      violation = `violated the protocol (${reason}), `;
+      this.#kill();
+    };
+    this.#process.once('exit', (code, signal) =>
+      end(`${violation}has ended (${signal ?? `exit code ${code}`}), and starts again`),
+    );
     // Whatever it did to its stream, no answer can come any more.
     stream.on('error', () => this.#kill());
     stream.on('close', () => this.#kill());
-    onMessages(stream, (answer) => {
-      const asked = this.#waiting.get(answer['id']);
-      this.#waiting.delete(answer['id']);
-      // An answer that nobody asked for could be one of many.
-      if (asked === undefined) this.#kill();
-      else asked.resolve(answer);
-    });
+    onMessages(
+      stream,
+      (answer) => {
+        const asked = this.#waiting.get(answer['id']);
+        this.#waiting.delete(answer['id']);
+        if (asked === undefined) onViolation('a response matches no request');
+        else asked.resolve(answer);
+      },
+      onViolation,
+    );
     sendMessage(stream, { source, isTypeScript: path.endsWith('.ts') });
   }
 
