@@ -66,3 +66,5 @@ export const scrubEveryMs: number = 6 * 3_600_000;
 export const scrubFirstMs = 600_000;
 /** How often it is looked whether a pass is due. */
 export const scrubRetryMs = 2_000;
+/** Unused bytes that a cached value's buffer may have. Covers the version prefix, so decrypted values need no copy. */
+export const cacheSlackBytesMax = 32;

@@ -79,3 +79,12 @@ test('whatever happens, an answer is what was stored last, and the bytes are tho
     }),
   );
 });
+
+test.each(['add', 'written'] as const)('%s does not retain the buffer that a value is a view of', (method) => {
+  const cache = new PlaintextCache(rowBytes * 8);
+  cache.add(key(0), absentCell);
+  cache[method](key(0), { value: Buffer.alloc(1024 * 1024, 7).subarray(100, 110), version: 1 });
+  const { value } = cache.get(key(0)) ?? expect.unreachable();
+  expect([...value]).toEqual([...cellOf(7).value]);
+  expect(value.buffer.byteLength).toBe(10);
+});

@@ -1,5 +1,5 @@
 import { emptyValue } from '@lockstep/contract/state';
-import { cacheRowBytes } from './limits.ts';
+import { cacheRowBytes, cacheSlackBytesMax } from './limits.ts';
 import type { StoredCell } from './stored-value.ts';
 
 /** Stands for a key that is known not to be there. No written cell has this version. */
@@ -43,7 +43,7 @@ export class PlaintextCache {
       this.#young = new Map();
       this.#youngBytes = 0;
     }
-    this.#young.set(fullKey, cell);
+    this.#young.set(fullKey, compact(cell));
     this.#youngBytes += bytes;
   }
 
@@ -54,8 +54,7 @@ export class PlaintextCache {
   written(fullKey: string, cell: StoredCell | undefined): void {
     if (!this.#young.has(fullKey) && !this.#old.has(fullKey)) return;
     if (cell === undefined) return this.delete(fullKey);
-    // A copy: the value given may be a few bytes of a large buffer, which it would keep alive.
-    this.add(fullKey, { value: cell.value.slice(), version: cell.version });
+    this.add(fullKey, cell);
   }
 
   delete(fullKey: string): void {
@@ -81,4 +80,14 @@ export class PlaintextCache {
 
 function bytesOf(fullKey: string, cell: StoredCell): number {
   return cacheRowBytes + fullKey.length + cell.value.length;
+}
+
+/** Copies a value that is a view of a much larger buffer, which the cache would retain without counting it. */
+function compact(cell: StoredCell): StoredCell {
+  const { value, version } = cell;
+  if (value.buffer.byteLength - value.length <= cacheSlackBytesMax) return cell;
+  // Buffer.slice() returns a view, and Buffer.from() allocates from a shared pool.
+  const copy = Buffer.allocUnsafeSlow(value.length);
+  copy.set(value);
+  return { value: copy, version };
 }
