@@ -174,9 +174,8 @@ async function serve(door: OpenDoor, request: IncomingMessage, response: ServerR
     const head = requestHead(request);
     ({ known } = head);
     if (isUpload(request)) {
-      const body = door.uploads.read(request, response);
+      using body = door.uploads.open(request, response);
       answer = await door.handle({ ...head.known, data: {}, body, requestId, signal: gone.signal });
-      if (!request.complete) drain(request);
     } else {
       const body = head.takesBody
         ? await readBody(request, response, {

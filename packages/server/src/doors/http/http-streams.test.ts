@@ -181,3 +181,19 @@ test('a caller that goes away ends the stream', async () => {
   await promise;
   expect(faults).toEqual([]);
 });
+
+test.each([70_000, 700_000])(
+  'keeps the connection usable after a handler abandons a body of %i bytes',
+  async (bytes) => {
+    answer = async (request) => {
+      await request.body?.[Symbol.asyncIterator]().next();
+      answer = taken;
+      return denied;
+    };
+    const { send, until } = talk();
+    send(`POST /v1/${path} HTTP/1.1\r\nHost: a\r\nContent-Length: ${bytes}\r\n\r\n${'x'.repeat(bytes)}`);
+    await until(/permission denied/);
+    send(`POST /v1/${path} HTTP/1.1\r\nHost: a\r\nContent-Length: 3\r\n\r\nxyz`);
+    expect(await until(/"bytes":3/)).toContain('HTTP/1.1 200');
+  },
+);

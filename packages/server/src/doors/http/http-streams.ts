@@ -4,7 +4,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { type DoorReply, streamedWrites } from '../door.ts';
 import { uploadAnswerMs } from '../limits.ts';
 import { pathOfTarget } from '../request-path.ts';
-import { waitsToSend } from './http-body.ts';
+import { drain, waitsToSend } from './http-body.ts';
 
 /** Whether a request's body is handed on as it comes. */
 export function isUpload(request: IncomingMessage): boolean {
@@ -17,8 +17,21 @@ export function isUpload(request: IncomingMessage): boolean {
 export class Uploads {
   readonly #sockets = new WeakSet<object>();
 
+  /** Returns the request's body. Disposing of it discards the unread rest, so that the connection can be reused. */
+  open(request: IncomingMessage, response: ServerResponse): AsyncIterable<Uint8Array> & Disposable {
+    const chunks = this.#read(request, response);
+    return {
+      [Symbol.asyncIterator]: () => chunks,
+      [Symbol.dispose]: () => {
+        // An abandoned iterator keeps the stream paused. Not awaited, because a pending read may wait for the client.
+        chunks.return(undefined).catch(() => request.destroy());
+        drain(request);
+      },
+    };
+  }
+
   /** The body, once somebody reads it; then a client that waits for "100 Continue" gets it. */
-  async *read(request: IncomingMessage, response: ServerResponse): AsyncGenerator<Uint8Array> {
+  async *#read(request: IncomingMessage, response: ServerResponse): AsyncGenerator<Uint8Array> {
     const { socket } = request;
     this.#sockets.add(socket);
     try {
