@@ -22,6 +22,12 @@ export interface Answer {
   readonly raw: string | undefined;
 }
 
+interface UploadBody {
+  readonly bytes: number;
+  readonly data: AsyncIterable<Uint8Array>;
+  readonly headers?: { readonly [name: string]: string };
+}
+
 /** One node, as the settings name it. */
 export interface Api {
   readonly address: string;
@@ -30,10 +36,7 @@ export interface Api {
   /** Reads an answer that may be too large to hold, piece by piece; answers how many bytes came. */
   readonly download: (path: string, take: (data: Uint8Array) => Promise<void>) => Promise<number>;
   /** A write with a large body. */
-  readonly upload: (
-    path: string,
-    body: { readonly bytes: number; readonly data: AsyncIterable<Uint8Array> },
-  ) => Promise<Answer>;
+  readonly upload: (path: string, body: UploadBody) => Promise<Answer>;
   /** Hears of events, one line of JSON each, until the node ends it or `signal` does. Throws where that is refused. */
   readonly listen: (
     path: string,
@@ -144,13 +147,9 @@ async function downloadFrom(
   throw new Failure(exitRemote, `${spelledUrl(settings, target)} did not return a file`);
 }
 
-async function uploadTo(
-  { node, settings }: Asking,
-  path: string,
-  body: { readonly bytes: number; readonly data: AsyncIterable<Uint8Array> },
-): Promise<Answer> {
+async function uploadTo({ node, settings }: Asking, path: string, body: UploadBody): Promise<Answer> {
   const target = targetOf(path, {});
-  const headers = { ...headersOf(settings, 'read'), 'Content-Type': 'application/octet-stream' };
+  const headers = { ...headersOf(settings, 'read'), ...body.headers, 'Content-Type': 'application/octet-stream' };
   const got = await upload(node, { method: 'POST', target, headers, idleMs: streamIdleMs }, body);
   return answerOf(
     { request: `POST ${spelledUrl(settings, target)}`, settings },

@@ -1,5 +1,6 @@
 import { createReadStream } from 'node:fs';
 import type { JsonObject } from '@lockstep/client/client';
+import { LockstepError } from '@lockstep/contract/errors';
 import type { InspectedSnapshot } from '@lockstep/server/snapshots/saved/inspect-saved';
 import type { Command } from 'commander';
 import type { Api } from '../api.ts';
@@ -158,6 +159,7 @@ function inspect(terminal: Terminal): Command {
 
 interface RestoreOptions extends BucketOptions {
   readonly force?: boolean;
+  readonly verify?: boolean;
   readonly path?: readonly string[];
   readonly config?: string;
   readonly dryRun?: boolean;
@@ -176,6 +178,10 @@ function restore(connect: Connect): Command {
       "accept a snapshot from another cluster or with different keys; the nodes then seal and need the snapshot's unseal keys",
     )
     .option(
+      '--verify',
+      'with --force: first decrypt the snapshot locally with its key shares, to detect a modified file',
+    )
+    .option(
       '--path <path>',
       'restore only this secret, policy or role; a trailing slash includes everything below it',
       several,
@@ -189,29 +195,44 @@ function restore(connect: Connect): Command {
   return withBucketOptions(made).action(async (at: string, options: RestoreOptions, self: Command) => {
     const session = connect(self);
     const { terminal } = session;
+    if (options.verify === true && options.force !== true)
+      throw localFailure('--verify requires --force', 'Other restores always verify the snapshot.');
     await withFile({ terminal, at, options }, async (file) => {
       // A file that is no snapshot need not be sent.
       const { file_bytes: bytes } = await describe(file, at);
       if (options.path !== undefined) return await restoreSome(session, { file, options, self, paths: options.path });
       if ([options.config, options.dryRun, options.overwrite].some((given) => given !== undefined))
         throw localFailure('--config, --dry-run and --overwrite require --path', 'Nothing was changed.');
-      await restoreWhole(session, { file, bytes: Number(bytes), force: options.force === true });
+      await restoreWhole(session, { file, bytes: Number(bytes) }, options);
     });
   });
 }
 
 async function restoreWhole(
   { api, format, terminal }: Session,
-  { file, bytes, force }: { readonly file: string; readonly bytes: number; readonly force: boolean },
+  { file, bytes }: { readonly file: string; readonly bytes: number },
+  { force = false, verify = false }: RestoreOptions,
 ): Promise<void> {
+  const headers = verify ? { 'X-Lockstep-Verified-Snapshot': await verifyFile(terminal, file) } : {};
   const leader = await leaderOf(api);
   const answer = await leader.upload(force ? `${snapshotRoute}-force` : snapshotRoute, {
     bytes,
     data: createReadStream(file),
+    headers,
   });
   const restored = answer.data ?? {};
   if (format === 'json') terminal.print(json(restored));
   else terminal.print(`${table(rowsOf(restored))}${restored['sealed'] === true ? sealedHint : ''}`);
+}
+
+/** Authenticates a snapshot with key shares from the terminal, and returns its SHA-256. The shares stay in this process. */
+async function verifyFile(terminal: Terminal, file: string): Promise<string> {
+  const { verifyWithShares } = await import('@lockstep/server/snapshots/saved/verify-with-shares');
+  try {
+    return await verifyWithShares(() => createReadStream(file), sharesFrom(terminal));
+  } catch (error) {
+    throw error instanceof LockstepError ? localFailure(error.message, 'Nothing was changed.') : error;
+  }
 }
 
 async function restoreSome(

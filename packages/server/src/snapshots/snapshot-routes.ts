@@ -39,7 +39,8 @@ async function replaceState(node: NodeContext, request: DoorRequest, force: bool
     throw new LockstepError('invalid-input', 'the file is sent as the body, or in pieces by RestoreSnapshot');
   const leader = node.restorer.leaderElsewhere();
   if (request.door === 'http' && leader !== undefined) return redirect(request, leader);
-  const { index, saved, isSealed } = await node.restorer.restore({ data: unarchived(body), force, signal });
+  const verifiedId = request.headerValues?.('x-lockstep-verified-snapshot')[0];
+  const { index, saved, isSealed } = await node.restorer.restore({ data: unarchived(body), force, verifiedId, signal });
   node.log.info('restore-ordered', { index, snapshot: saved.index, force });
   return {
     kind: 'reply',

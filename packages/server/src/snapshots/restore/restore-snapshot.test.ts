@@ -2,6 +2,7 @@ import { newestFactVersion } from '@lockstep/contract/fact-version';
 import { createHash, randomBytes } from 'node:crypto';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
 import { NodeId } from '@lockstep/contract/ids';
 import { Secret } from '@lockstep/contract/secret';
 import { policyFacts } from '@lockstep/policy/facts';
@@ -13,6 +14,7 @@ import { afterEach, describe, expect, test } from 'vitest';
 import { rootMounts } from '../../request/mounts.ts';
 import { until } from '../../recorded/recorded-node.fixture.ts';
 import { chunkPlace, SavedFileParser, savedHead, type SavedSnapshot, sha256 } from '../saved/saved-file.ts';
+import { verifyWithShares } from '../saved/verify-with-shares.ts';
 import { encodeTransaction } from '../../apply/transaction.ts';
 import { restoreReserveBytes } from './limits.ts';
 import { openRestoringNode, recordedClusterId, type RestoringNode } from './restoring-node.fixture.ts';
@@ -192,6 +194,25 @@ describe('a restore is refused, and nothing is changed,', () => {
     expect(second).toMatchObject({ reason: { message: 'another restore is under way on this node' } });
   });
 
+  test.each([recordedClusterId, 'other'])(
+    'by force, of a modified file with key shares that names cluster %s',
+    async (clusterId) => {
+      const { node, save, restore } = await open();
+      const { configuration } = await initialise({
+        clusterId,
+        seals: [{ kind: 'shamir', shares: 1, threshold: 1 }],
+        signal: new AbortController().signal,
+        nowMs: 1,
+        random: randomBytes,
+      });
+      const tampered = withHead(await save(), { clusterId, seal: encodeSealConfiguration(configuration) });
+      const before = await fingerprint(restoring);
+      await expect(restore(tampered, { force: true })).rejects.toThrow(/-force -verify/);
+      expect(node.keeper.isSealed).toBe(false);
+      expect(await fingerprint(restoring)).toEqual(before);
+    },
+  );
+
   test('by force, of keys in a seal that the node does not have', async () => {
     const { node, save, restore } = await open();
     const file = await save();
@@ -293,7 +314,19 @@ describe('a restore', () => {
     });
     const foreign = new RecordSealer({ keyring, use: 'snapshot', random: randomBytes });
     const head = { ...headOf(file), clusterId: 'other', seal: encodeSealConfiguration(other.configuration) };
-    const { isSealed, index } = await restore(sealedFile(plain, head, foreign), { force: true });
+    const genuine = sealedFile(plain, head, foreign);
+    const tampered = withHead(genuine, { savedMs: 1 });
+    const verify = async (snapshot: Buffer): Promise<string> =>
+      await verifyWithShares(
+        () => Readable.from([snapshot]),
+        async (given) => other.shares[given]!.reveal().toString('hex'),
+      );
+    const verifiedId = await verify(genuine);
+    await expect(verify(tampered)).rejects.toThrow(/was modified/);
+    await expect(restore(genuine, { force: true })).rejects.toThrow(/-force -verify/);
+    await expect(restore(tampered, { force: true, verifiedId })).rejects.toThrow(/-force -verify/);
+
+    const { isSealed, index } = await restore(genuine, { force: true, verifiedId });
     expect([isSealed, node.keeper.isSealed]).toEqual([true, true]);
     expect(node.state.appliedIndex).toBeLessThan(index);
     node.keeper.giveShare(other.shares[0]!.reveal().toString('hex'));

@@ -2,13 +2,15 @@ import { randomBytes } from 'node:crypto';
 import { rm } from 'node:fs/promises';
 import { LockstepError } from '@lockstep/contract/errors';
 import { newestFactVersion } from '@lockstep/contract/fact-version';
-import { LogIndex } from '@lockstep/contract/ids';
+import { LogIndex, rootNamespace } from '@lockstep/contract/ids';
 import type { ConsensusNode } from '@lockstep/core/node';
 import type { PullSnapshot } from '@lockstep/core/peers/snapshot-transfer';
+import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { Barrier } from '@lockstep/seal/barrier';
 import { openRootKey } from '@lockstep/seal/open-root-key';
 import { decodeSealConfiguration, type SealConfiguration, sharesOf } from '@lockstep/seal/seal-configuration';
 import { encodeControlEntry } from '../../apply/control-entry.ts';
+import { rootMounts } from '../../request/mounts.ts';
 import type { PendingWrites } from '../../request/pending-writes.ts';
 import { openSaved } from '../saved/open-saved.ts';
 import type { SavedSnapshot } from '../saved/saved-file.ts';
@@ -40,6 +42,8 @@ export interface RestoreAsked {
   readonly data: AsyncIterable<Uint8Array>;
   /** Take a file that this cluster's keys don't open: another cluster's, or one of before such a restore. */
   readonly force: boolean;
+  /** SHA-256 of a snapshot that the caller has authenticated with its key shares, in hexadecimal. */
+  readonly verifiedId?: string | undefined;
   /** The caller went away. Until the restore is ordered, nothing happens then. */
   readonly signal: AbortSignal;
 }
@@ -73,10 +77,10 @@ export class Restorer {
     }
   }
 
-  async #restore({ data, force, signal }: RestoreAsked): Promise<RestoreDone> {
+  async #restore({ data, force, verifiedId, signal }: RestoreAsked): Promise<RestoreDone> {
     const { folder, clusterId } = this.#parts;
     const { id, saved } = await folder.write(data, (head) => admit(head, { clusterId, force }));
-    const seal = await this.#prepare(saved, { id, force, signal }).catch(async (error: unknown) => {
+    const seal = await this.#prepare(saved, { id, force, verifiedId, signal }).catch(async (error: unknown) => {
       if (this.#parts.state.restored?.savedId !== id) await folder.remove(id);
       throw error;
     });
@@ -87,12 +91,13 @@ export class Restorer {
   /** All that can go wrong before it is ordered. Answers the seal that comes into force with it, if another does. */
   async #prepare(
     saved: SavedSnapshot,
-    of: { readonly id: string } & Pick<RestoreAsked, 'force' | 'signal'>,
+    of: { readonly id: string } & Pick<RestoreAsked, 'force' | 'verifiedId' | 'signal'>,
   ): Promise<SealConfiguration | undefined> {
     await this.#parts.folder.requireSpace(restoreCopies * saved.bytes);
     const seal = of.force ? this.#foreignSeal(saved) : undefined;
     if (seal === undefined) await this.#requireOpens(of.id, this.#parts.keeper.barrier);
-    else await this.#requireOpensBySeal(of.id, seal);
+    else if (!(await this.#verifyWithSeal(of.id, seal)) && of.verifiedId !== of.id)
+      await this.#verifyWithoutShares(of.id, saved);
     await this.#spread(of.id, of.signal);
     this.#requireReady();
     return seal;
@@ -136,12 +141,14 @@ export class Restorer {
     return { ...found, version, restoredInto: clusterId, keyFromIndex };
   }
 
-  /** A forced restore discards the cluster's keys, so a file that doesn't decrypt would leave nothing to serve. */
-  async #requireOpensBySeal(id: string, seal: SealConfiguration): Promise<void> {
+  /**
+   * Decrypts the file with its own keys. A forced restore discards the cluster's keys, so a file that doesn't decrypt
+   * would leave nothing to serve. Returns false if only key shares can unwrap the file's root key.
+   */
+  async #verifyWithSeal(id: string, seal: SealConfiguration): Promise<boolean> {
     const { clusterId, keeper } = this.#parts;
     const signal = AbortSignal.timeout(requestDeadlineMs);
     const rootKey = await openRootKey(seal, keeper.autoSeals, signal).catch((cause: unknown) => {
-      // Key shares are entered after the restore, so such a file can't be checked here.
       if (sharesOf(seal) !== undefined) return undefined;
       throw new LockstepError(
         'failed-precondition',
@@ -149,17 +156,38 @@ export class Restorer {
         { cause },
       );
     });
-    if (rootKey === undefined) return;
+    if (rootKey === undefined) return false;
     const barrier = new Barrier({ clusterId, random: randomBytes });
     try {
       barrier.unseal(seal, rootKey);
       await this.#requireOpens(id, barrier);
+      return true;
     } catch (cause) {
       if (!(cause instanceof LockstepError)) throw cause;
       throw new LockstepError('invalid-input', "the file was modified: its own keys don't decrypt it", { cause });
     } finally {
       barrier.seal();
       rootKey.wipe();
+    }
+  }
+
+  /**
+   * Requires that the cluster's current keyring decrypts the file. The exception is Vault's disaster recovery
+   * procedure: a new cluster, which has no mounts to lose, accepts another cluster's file and is unsealed afterwards.
+   */
+  async #verifyWithoutShares(id: string, saved: SavedSnapshot): Promise<void> {
+    const { state, keeper, clusterId } = this.#parts;
+    const { mounts } = readMountTable(state.mountState(rootNamespace, rootMounts.system));
+    if (mounts.length === 0 && saved.clusterId !== clusterId) return;
+    try {
+      await this.#requireOpens(id, keeper.barrier);
+    } catch (cause) {
+      if (!(cause instanceof LockstepError) || cause.code !== 'failed-precondition') throw cause;
+      throw new LockstepError(
+        'failed-precondition',
+        'the snapshot was modified or has other keys than this cluster; nothing was changed. Check it with its key shares (lockstep snapshot restore -force -verify FILE), or restore it into a new cluster',
+        { cause },
+      );
     }
   }
 

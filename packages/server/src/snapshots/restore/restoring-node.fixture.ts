@@ -18,7 +18,10 @@ export interface RestoringNode {
   readonly restorer: Restorer;
   readonly ask: (asked: Omit<Asked, 'token'>) => Promise<Reply>;
   readonly save: () => Promise<Buffer>;
-  readonly restore: (file: Uint8Array, asked?: { readonly force?: boolean }) => Promise<RestoreDone>;
+  readonly restore: (
+    file: Uint8Array,
+    asked?: { readonly force?: boolean; readonly verifiedId?: string },
+  ) => Promise<RestoreDone>;
   readonly close: () => Promise<void>;
 }
 
@@ -50,8 +53,8 @@ export async function openRestoringNode(
     restorer,
     ask: (asked) => node.ask({ ...asked, token: rootToken }),
     save: () => saveToMemory(node),
-    restore: (file, { force = false } = {}) =>
-      restorer.restore({ data: inPieces(file), force, signal: new AbortController().signal }),
+    restore: (file, { force = false, verifiedId } = {}) =>
+      restorer.restore({ data: inPieces(file), force, verifiedId, signal: new AbortController().signal }),
     close: async () => {
       await node.close();
       rmSync(directory, { recursive: true });
