@@ -27,7 +27,7 @@ export type TransactionResult =
         | { readonly kind: 'mount-gone'; readonly mount: MountId }
         | { readonly kind: 'restored' };
     }
-  /** Nothing happened: apply threw. The mount is marked faulted. */
+  /** Apply threw and the transaction was rolled back. The mount stays in service. */
   | { readonly kind: 'failed'; readonly mount: MountId; readonly cause: unknown };
 
 /** Which engine a mount's facts belong to, by the state as it is at this point of the entry. */
@@ -80,7 +80,7 @@ export function applyTransaction(
       if (cause instanceof OutdatedBuild) throw cause;
       if (cause instanceof UnknownFact) throw new OutdatedBuild(`mount ${record.mount}: ${cause.message}`, { cause });
       writer.rollback();
-      markFaulted(writer, record.mount, at);
+      if (record.factVersion < 4) writeLegacyFaultMarker(writer, record.mount, at);
       return { kind: 'failed', mount: record.mount, cause };
     }
   }
@@ -114,7 +114,8 @@ function hostsOwn(
   };
 }
 
-function markFaulted(writer: EntryWriter, mount: MountId, at: Omit<AppliedAt, 'factVersion'>): void {
+/** Nothing reads this key. Earlier builds write it, and all builds must reach the same state digest for the same entry. */
+function writeLegacyFaultMarker(writer: EntryWriter, mount: MountId, at: Omit<AppliedAt, 'factVersion'>): void {
   writer.begin();
   writer.mount(hostMount).put(`faulted/${mount}`, Buffer.from(String(at.index)));
   writer.commit();

@@ -6,7 +6,7 @@ import { policyFacts } from '@lockstep/policy/facts';
 import { expect, test } from 'vitest';
 import { startFailure } from '../node/start-failure.ts';
 import { exitOutdated } from '../node/exit-codes.ts';
-import { rootMounts } from '../request/mounts.ts';
+import { hostMount, rootMounts } from '../request/mounts.ts';
 import { engineOfMount } from '../request/resolve-mount.ts';
 import { EntryWriter } from '../state/entry-writer.ts';
 import { applyTransaction, type TransactionResult } from './apply-transaction.ts';
@@ -82,3 +82,16 @@ test('the node ends with a code of its own, and says what to do', () => {
   expect(exitCode).toBe(exitOutdated);
   expect(message).toMatch(/^mount "a\/" is .*nothing is lost: install the build that the other nodes run/);
 });
+
+test.each([
+  [3, true],
+  [4, false],
+])(
+  'a failed apply at fact version %i writes the legacy marker: %s, and the mount stays usable',
+  (version, isMarked) => {
+    const writer = new EntryWriter(7, () => undefined);
+    expect(apply(writer, [record(rootMounts.policy, policy.subarray(0, -1), version)]).kind).toBe('failed');
+    expect(writer.mount(hostMount).get(`faulted/${rootMounts.policy}`) !== undefined).toBe(isMarked);
+    expect(apply(writer, [record(rootMounts.policy, policy, version)]).kind).toBe('applied');
+  },
+);

@@ -32,5 +32,5 @@ export const rootMounts: FixedMounts = {
   event: MountId('event'),
 };
 
-/** The host's own: remembered outcomes, the log's time, faulted mounts. What falls due. No route leads to it. */
+/** The host's own: remembered outcomes, the log's time. What falls due. No route leads to it. */
 export const hostMount: MountId = MountId('host');

@@ -164,11 +164,9 @@ function settle(recorded: Recorded, decision: Decision<Uint8Array>): Outcome {
     case 'not-appended':
       return { kind: 'again' };
     case 'failed':
-      throw new LockstepError(
-        'internal',
-        `mount ${recorded.mount} could not apply the change and is out of service; nothing was changed`,
-        { cause: recorded.cause },
-      );
+      throw new LockstepError('internal', `mount ${recorded.mount} could not apply the change; nothing was changed`, {
+        cause: recorded.cause,
+      });
     case 'unknown':
       throw new LockstepError(
         'outcome-unknown',
