@@ -9,6 +9,7 @@ import type { PluginFile } from './plugin-file.ts';
 import type { JsonObject } from './json.ts';
 import type { Lockout } from './lockout.ts';
 import type { OutsideRequest } from './outside-request.ts';
+import type { ScheduledJob } from './scheduled-job.ts';
 import type { Secret } from './secret.ts';
 import type { ReadableState, WritableState } from './state.ts';
 import type { TokenKind, TokenTerms } from './token-terms.ts';
@@ -351,8 +352,8 @@ export interface EngineSpec<Fact> {
   readonly gauges?: readonly EngineGauge[];
   /** The engine has `revoke` but changes only its own state, so effects and due work continue after a restore. */
   readonly isSelfContained?: boolean;
-  /** For a self-contained engine: whether this key's work waits on other systems. A hang delays only similar work. */
-  readonly waitsForOthers?: (key: string) => boolean;
+  /** Names the external system that a job calls, if any. A hung system delays only the jobs with its name. */
+  readonly externalSystem?: (job: ScheduledJob, state: ReadableState) => string | undefined;
   /**
    * Runs work scheduled by `state.wake(key, atMs)`, on the leader, at least once. Applying the decision clears the
    * schedule, unless its facts set it again. If it throws, it is retried with backoff.
@@ -373,7 +374,7 @@ export function defineEngine<Fact>(spec: Omit<EngineSpec<Fact>, 'class'> & { rea
     description: spec.description,
     dependsOnOptions: spec.dependsOnOptions ?? false,
     isSelfContained: spec.isSelfContained ?? spec.revoke === undefined,
-    waitsForOthers: spec.waitsForOthers ?? (() => false),
+    externalSystem: spec.externalSystem ?? (() => undefined),
     gauges: spec.gauges ?? [],
     facts: { encode: (fact) => Buffer.from(fact.buffer, fact.byteOffset, fact.length), decode: (bytes) => bytes },
     routes: spec.routes.map((row) => ({

@@ -1,6 +1,8 @@
 // START HERE: one row for each route; those of connections, roles and static roles lie in their folders. Accounts of databases are made for
 // whoever asks, and dropped when their leases end.
 import { type Call, type Decision, defineEngine, type Engine, type Route, routesOf } from '@lockstep/contract/engine';
+import type { ScheduledJob } from '@lockstep/contract/scheduled-job';
+import type { ReadableState } from '@lockstep/contract/state';
 import { apply } from './apply.ts';
 import { connectionRoutes } from './connections/connection-routes.ts';
 import { rotateRootDue } from './connections/rotate-root.ts';
@@ -8,10 +10,11 @@ import { issueCredential } from './credentials/issue-credential.ts';
 import { dropUser, renewUser } from './credentials/leased-users.ts';
 import { sweepOrphans } from './credentials/sweep-orphans.ts';
 import { tryRole } from './credentials/try-role.ts';
-import { type DatabaseFact, databaseFacts } from './facts.ts';
+import { type DatabaseFact, databaseFacts, leasedUser } from './facts.ts';
 import { connectionOfSweep, connectionPrefix, staticRolePrefix, sweepPrefix } from './keys.ts';
 import { nameField } from './names.ts';
 import { roleRoutes } from './roles/role-routes.ts';
+import { findStaticRole } from './roles/find-role.ts';
 import { rotateDue } from './static-roles/rotate.ts';
 import { staticRoleRoutes } from './static-roles/static-role-routes.ts';
 
@@ -41,6 +44,14 @@ async function whenDue(call: Call, key: string): Promise<Decision<DatabaseFact>>
   return rotateRootDue(call, key.slice(connectionPrefix.length));
 }
 
+function findConnectionName(job: ScheduledJob, state: ReadableState): string | undefined {
+  if (job.kind === 'revoke') return leasedUser.decode(job.payload).connection;
+  const { key } = job;
+  if (key.startsWith(staticRolePrefix))
+    return findStaticRole(state, key.slice(staticRolePrefix.length))?.role.connection;
+  return key.startsWith(sweepPrefix) ? connectionOfSweep(key) : key.slice(connectionPrefix.length);
+}
+
 export const database: Engine = defineEngine<DatabaseFact>({
   kind: 'database',
   description: 'logins to databases that end by themselves',
@@ -50,4 +61,5 @@ export const database: Engine = defineEngine<DatabaseFact>({
   renew: renewUser,
   revoke: dropUser,
   due: whenDue,
+  externalSystem: findConnectionName,
 });

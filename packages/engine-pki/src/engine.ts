@@ -224,7 +224,7 @@ export const pki: Engine = defineEngine<PkiFact>({
   gauges: certificateGauges,
   revoke: reportingRevocations(revokeLeased),
   isSelfContained: true,
-  waitsForOthers: (key) => key.startsWith(authorizationPrefix),
+  externalSystem: (job) => (job.kind === 'due' && job.key.startsWith(authorizationPrefix) ? 'acme' : undefined),
   due: async (call, key) => {
     if (key === expiryScanKey) return await scanExpiry(call);
     return await (key === tidyKey ? tidy.advanceTidy(call) : doAcmeWork(call, key));

@@ -35,10 +35,12 @@ export const slowOffloadQueueMax = 64;
 export const strangersTurnMs = 5;
 /** Steps of one effect, each with its own entry of the log: a rotation has three. */
 export const effectStepsMax = 8;
-/** Work that is due and under way on the leader. Each may wait for another system. */
-export const dueRunningMax = 64;
-/** Of one mount, so that a database that hangs holds up no other's. */
-export const dueRunningPerMountMax = 16;
+/** Maximum concurrent scheduled jobs that call external systems. */
+export const dueRunningMax = 1_024;
+/** Slots that external systems share. The remaining slots are reserved, one for each system with no running job. */
+export const dueSharedMax = 64;
+/** Maximum concurrent scheduled jobs per external system, such as one database connection. */
+export const dueRunningPerSystemMax = 16;
 /** Work that is due and waits for this cluster alone: so much shares one entry of the log and its fsync. */
 export const dueOwnRunningMax = 512;
 /** Keys that one look at the index of what is due takes. */

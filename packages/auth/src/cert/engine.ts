@@ -61,4 +61,5 @@ export const cert: Engine = defineEngine<CertFact>({
   apply,
   renew: renewLogin,
   due: refreshCrl,
+  externalSystem: () => 'crl-distribution-points',
 });

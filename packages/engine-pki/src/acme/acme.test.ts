@@ -1,3 +1,4 @@
+import { MemoryState } from '@lockstep/contract/memory-state';
 import { createHash, X509Certificate } from 'node:crypto';
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
@@ -334,11 +335,11 @@ describe('an account', () => {
 });
 
 test('what waits for a stranger’s name is told from what the mount does by itself', () => {
-  expect(['acme/authorization/a', 'acme/order/a', 'tidy'].map((key) => pki.waitsForOthers?.(key))).toEqual([
-    true,
-    false,
-    false,
-  ]);
+  expect(
+    ['acme/authorization/a', 'acme/order/a', 'tidy'].map(
+      (key) => pki.externalSystem?.({ kind: 'due', key }, new MemoryState().readable) !== undefined,
+    ),
+  ).toEqual([true, false, false]);
 });
 
 test('strangers fill no disk with orders and accounts', async () => {

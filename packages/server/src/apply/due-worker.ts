@@ -1,3 +1,4 @@
+import type { ScheduledJob } from '@lockstep/contract/scheduled-job';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { TimeMs } from '@lockstep/contract/ids';
 import { leaseFacts } from '@lockstep/engine-system/leases/facts';
@@ -12,7 +13,8 @@ import {
   dueOwnRunningMax,
   dueRetryMsMax,
   dueRunningMax,
-  dueRunningPerMountMax,
+  dueRunningPerSystemMax,
+  dueSharedMax,
 } from '../limits.ts';
 import type { Host } from '../request/host.ts';
 import { hostMount } from '../request/mounts.ts';
@@ -20,7 +22,7 @@ import { engineWoken, mountedEngine } from '../request/resolve-mount.ts';
 import { settleEffects } from '../request/run-effects.ts';
 import { happenedFacts } from '../events/happened-facts.ts';
 import { stuckLeaseFacts } from '../events/stuck-lease.ts';
-import { FairQueue, type Work } from './fair-queue.ts';
+import { FairQueue } from './fair-queue.ts';
 import { dueDeferred, type HostFact, hostFacts } from './host-facts.ts';
 import type { FactRecord, HostExpect } from './transaction.ts';
 import { type DueKey, deferredKey, dueKeys } from './wakes.ts';
@@ -60,11 +62,11 @@ export class DueWorker {
     const onRoom = (): void => {
       if (this.#hadNoRoom) this.#lookIn(0);
     };
-    const [runningMax, runningPerGroupMax] = [dueRunningMax, dueRunningPerMountMax];
-    this.#queue = new FairQueue({ runningMax, runningPerGroupMax, waitingPerGroupMax: dueKeysMax }, onRoom);
-    const own = { runningMax: dueOwnRunningMax, runningPerGroupMax: dueOwnRunningMax, waitingPerGroupMax: dueKeysMax };
-    this.#ownQueue = new FairQueue(own, onRoom);
-    this.#strangersQueue = new FairQueue({ ...own, runningPerGroupMax: dueOwnRunningMax / 2 }, onRoom);
+    const createQueue = (runningMax: number, sharedMax: number, runningPerGroupMax: number): FairQueue =>
+      new FairQueue({ runningMax, sharedMax, runningPerGroupMax, waitingPerGroupMax: dueKeysMax }, onRoom);
+    this.#queue = createQueue(dueRunningMax, dueSharedMax, dueRunningPerSystemMax);
+    this.#ownQueue = createQueue(dueOwnRunningMax, dueOwnRunningMax, dueOwnRunningMax);
+    this.#strangersQueue = createQueue(dueRunningMax, dueOwnRunningMax, dueOwnRunningMax / 2);
     this.#lookIn(dueEveryMs);
   }
 
@@ -102,7 +104,7 @@ export class DueWorker {
       const now = await this.#host.confirmRead(performance.now() + dueDeadlineMs);
       const keys = await dueKeys(this.#host.state(hostMount), { nowMs: now, from, limit: dueKeysMax });
       if (from === '') this.#hadNoRoom = false;
-      for (const due of keys) if (!this.#add(this.#workOf(due, now), due.key)) this.#hadNoRoom = true;
+      for (const due of keys) if (!this.#add(due, now)) this.#hadNoRoom = true;
       if (keys.length === dueKeysMax) this.#from = `${keys.at(-1)?.indexKey}\0`;
     } catch (error) {
       // No leader, or no quorum: the next look finds the same.
@@ -110,20 +112,19 @@ export class DueWorker {
     }
   }
 
-  #add(work: Work, key: string): boolean {
-    const mount = engineWoken(this.#host, work.group);
+  /** Queues a job in the group of its mount and external system. Returns false if that group is full. */
+  #add(due: DueKey, now: TimeMs): boolean {
+    const host = this.#host;
+    const { key } = due;
+    const lease =
+      due.mount === host.mounts.lease ? readLease(host.state(due.mount), key.slice(leasePrefix.length)) : undefined;
+    const mountId = lease?.mount ?? due.mount;
+    const mount = engineWoken(host, mountId);
+    const job: ScheduledJob = lease === undefined ? { kind: 'due', key } : { kind: 'revoke', payload: lease.payload };
+    const system = mount?.engine.externalSystem?.(job, host.state(mount.view.id));
+    const work = { name: `${due.mount}/${key}`, group: `${mountId}/${system ?? ''}`, run: () => this.#do(due, now) };
     if (mount?.engine.isSelfContained !== true) return this.#queue.add(work);
-    return (mount.engine.waitsForOthers?.(key) === true ? this.#strangersQueue : this.#ownQueue).add(work);
-  }
-
-  #workOf(due: DueKey, now: TimeMs): Work {
-    return { name: `${due.mount}/${due.key}`, group: this.#groupOf(due), run: () => this.#do(due, now) };
-  }
-
-  /** Leases are the matter of the mount that gave them out. */
-  #groupOf({ mount, key }: DueKey): string {
-    if (mount !== this.#host.mounts.lease) return mount;
-    return readLease(this.#host.state(this.#host.mounts.lease), key.slice(leasePrefix.length))?.mount ?? mount;
+    return (system === undefined ? this.#ownQueue : this.#strangersQueue).add(work);
   }
 
   async #do(due: DueKey, now: TimeMs): Promise<void> {

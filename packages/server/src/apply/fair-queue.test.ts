@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { FairQueue, type Work } from './fair-queue.ts';
 
-const bounds = { runningMax: 4, runningPerGroupMax: 2, waitingPerGroupMax: 3 };
+const bounds = { runningMax: 6, sharedMax: 4, runningPerGroupMax: 2, waitingPerGroupMax: 3 };
 
 /** Work that is told when to end, and tells that it has begun. */
 function workshop() {
@@ -57,4 +57,19 @@ it('takes each name once, and no more than it has room for', async () => {
   end('a2');
   await closed;
   expect([begun, queue.runningCount]).toEqual([['a1', 'a2'], 0]);
+});
+
+it('starts one job of each further group while hung groups hold all shared slots, up to the total limit', () => {
+  const { begun, work } = workshop();
+  const queue = new FairQueue(bounds, () => undefined);
+  for (const name of ['a1', 'a2', 'b1', 'b2', 'c1', 'c2', 'd1', 'e1']) queue.add(work(name.charAt(0), name));
+  expect(begun).toEqual(['a1', 'a2', 'b1', 'b2', 'c1', 'd1']);
+});
+
+it('gives a free slot to the group with the fewest running jobs', async () => {
+  const { begun, work, end } = workshop();
+  const queue = new FairQueue({ ...bounds, runningMax: 4 }, () => undefined);
+  for (const name of ['a1', 'a2', 'a3', 'b1', 'b2', 'c1']) queue.add(work(name.charAt(0), name));
+  end('a1');
+  await expect.poll(() => begun).toEqual(['a1', 'a2', 'b1', 'b2', 'c1']);
 });

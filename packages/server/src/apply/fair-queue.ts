@@ -8,6 +8,8 @@ export interface Work {
 
 export interface FairQueueBounds {
   readonly runningMax: number;
+  /** Once this many jobs run, only a group with no running job may start one. */
+  readonly sharedMax: number;
   readonly runningPerGroupMax: number;
   readonly waitingPerGroupMax: number;
 }
@@ -17,7 +19,7 @@ interface Group {
   running: number;
 }
 
-/** Runs much work at a time, but little of each group, so that a group whose work hangs holds up no other. */
+/** Runs jobs concurrently and shares the slots between groups, so that groups with hung jobs cannot starve the others. */
 export class FairQueue {
   readonly #bounds: FairQueueBounds;
   readonly #onRoom: () => void;
@@ -55,13 +57,24 @@ export class FairQueue {
   }
 
   #startMore(): void {
-    for (const group of this.#groups.values()) {
-      while (this.#running < this.#bounds.runningMax && group.running < this.#bounds.runningPerGroupMax) {
-        const work = group.waiting.shift();
-        if (work === undefined) break;
-        this.#start(work, group);
-      }
+    const { runningMax, sharedMax, runningPerGroupMax } = this.#bounds;
+    while (this.#running < runningMax) {
+      const group = this.#leastBusyGroup(this.#running < sharedMax ? runningPerGroupMax : 1);
+      const work = group?.waiting.shift();
+      if (group === undefined || work === undefined) return;
+      // Moving the group to the end breaks ties in round-robin order.
+      this.#groups.delete(work.group);
+      this.#groups.set(work.group, group);
+      this.#start(work, group);
     }
+  }
+
+  /** Returns the group with waiting jobs that has the fewest running jobs, if it has fewer than `limit`. */
+  #leastBusyGroup(limit: number): Group | undefined {
+    let best: Group | undefined;
+    for (const group of this.#groups.values())
+      if (group.waiting.length > 0 && group.running < (best?.running ?? limit)) best = group;
+    return best;
   }
 
   #start(work: Work, group: Group): void {

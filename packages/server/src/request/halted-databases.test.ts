@@ -120,3 +120,25 @@ test('who asks a slow database gets an account late, or is told so in time; othe
   await nothingStaysBehind();
   await getAccount('slow');
 });
+
+test('a hung database does not delay lease expiry on another connection of the same mount', {
+  timeout: patient,
+}, async () => {
+  const postgresql = servers.get('PostgreSQL') ?? expect.unreachable();
+  const role = { db_name: 'PostgreSQL', creation_statements: [postgresql.creationStatement], default_ttl: 2 };
+  await node.call('POST', 'database/roles/brief', { body: role });
+  await node.call('POST', 'database/roles/hung', { body: { ...role, db_name: 'slow', default_ttl: 3600 } });
+  for (let count = 0; count < 20; count++) expect((await ask('hung', '90s')).status).toBe(200);
+  const resumed = Promise.withResolvers<undefined>();
+  wire.answersAfter = () => resumed.promise;
+  try {
+    await node.call('POST', 'sys/leases/revoke-prefix/database/creds/hung', { body: { sync: false } });
+    const { username } = JSON.parse((await ask('brief', '90s')).text).data;
+    await expect
+      .poll(async () => await postgresql.accounts(), { timeout: 20_000, interval: 200 })
+      .not.toContain(username);
+  } finally {
+    resumed.resolve(undefined);
+  }
+  await nothingStaysBehind();
+});
