@@ -39,3 +39,16 @@ export const ocspRequestBytesMax = 4096;
 export const macIterations = 2048;
 /** The largest public exponent of an imported RSA key (as in certificates). A long exponent makes every verification slow. */
 export const rsaExponentMax: number = 2 ** 32 - 1;
+
+/** A key in DER. The largest supported one, an expanded ML-DSA-87 private key, has about 5,000 bytes. */
+export const keyBytesMax = 8192;
+/** Blocks in one PEM field. Mozilla's root store has about 150, and OpenSSL parses each in less than a millisecond. */
+export const pemBlocksMax = 200;
+/** Self-signatures in one OpenPGP key, each of which may be verified. A key needs one for each user ID and subkey. */
+export const pgpSelfSignaturesMax = 32;
+/** The same for Ed448, which OpenPGP.js verifies in JavaScript, about ten times slower. */
+export const pgpEd448SelfSignaturesMax = 4;
+/** Packets in one OpenPGP key, including third-party certifications, which are parsed but not verified. */
+export const pgpPacketsMax = 512;
+/** A key or signature packet. An RSA-8192 subkey binding with its embedded signature has about 2,200 bytes. */
+export const pgpPacketBytesMax = 4096;

@@ -22,7 +22,10 @@ function isSoundRsaKey(key: KeyObject): boolean {
   if (e < 3n || e > rsaExponentMax || e % 2n === 0n || n % 2n === 0n) return false;
   if (key.type === 'public') return true;
   const [p, q] = [numberOf(jwk.p), numberOf(jwk.q)];
-  return p * q === n && (e * numberOf(jwk.dp)) % (p - 1n) === 1n && (e * numberOf(jwk.dq)) % (q - 1n) === 1n;
+  const invertsE = (exponent: string | undefined, prime: bigint): boolean =>
+    (e * numberOf(exponent)) % (prime - 1n) === 1n;
+  if (p * q !== n || (q * numberOf(jwk.qi)) % p !== 1n) return false;
+  return invertsE(jwk.dp, p) && invertsE(jwk.dq, q) && invertsE(jwk.d, p) && invertsE(jwk.d, q);
 }
 
 function isSoundEcKey(key: KeyObject): boolean {

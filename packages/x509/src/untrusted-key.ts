@@ -1,0 +1,135 @@
+// The entry point for keys and certificates that come from a request or a remote server. OpenSSL computes with a key's numbers while
+// it parses them, so the algorithm and sizes are checked first, and it receives only the bytes that were checked.
+// Every function throws a LockstepError `invalid-input` that names `field` and never quotes the key.
+import { createPrivateKey, createPublicKey, type KeyObject, X509Certificate } from 'node:crypto';
+import { fieldError } from '@lockstep/contract/errors';
+import { DerReader } from './der-reader.ts';
+import { checkJwk, checkPkcs1PublicKey, checkPrivateKey, checkSpki, unsupportedAlgorithm } from './key-checks.ts';
+import { certificateBytesMax, pemBlocksMax } from './limits.ts';
+import { pem, type PemBlock, pemBlocks } from './pem.ts';
+import { isSoundKey } from './sound-key.ts';
+
+// For the formats that node:crypto does not parse: SSH and OpenPGP.
+export { checkEdwardsPoint, checkRsaNumbers } from './key-checks.ts';
+export { checkPgpKey } from './pgp-key-checks.ts';
+
+/** PEM text, DER, or a JSON Web Key. */
+export type EncodedKey = string | Uint8Array | { readonly jwk: { readonly [name: string]: unknown } };
+
+/**
+ * Parses a public key. The caller still decides which of the supported algorithms and which minimum size it accepts.
+ *
+ * @param input - DER is a SubjectPublicKeyInfo. PEM may also hold a PKCS #1 key or a certificate; the first one is used.
+ */
+export function parseUntrustedPublicKey(input: EncodedKey, field: string): KeyObject {
+  if (typeof input === 'string') return parsePublicPem(input, field);
+  if (input instanceof Uint8Array) {
+    checkSpki(input, field);
+    return parseOrThrow(field, 'key', () => createPublicKey({ key: Buffer.from(input), format: 'der', type: 'spki' }));
+  }
+  if (input.jwk['d'] !== undefined) throw fieldError(field, 'must not hold a private key');
+  checkJwk(input.jwk, field);
+  return parseOrThrow(field, 'key', () => createPublicKey({ key: input.jwk, format: 'jwk' }));
+}
+
+function parsePublicPem(text: string, field: string): KeyObject {
+  const block = splitPem(text, field).find((one) => isCertificate(one) || one.label.endsWith('PUBLIC KEY'));
+  if (block === undefined) throw fieldError(field, 'must be public keys or certificates in PEM');
+  if (isCertificate(block)) return parseUntrustedCertificate(block.der, field).publicKey;
+  if (new DerReader(block.der, field).enter(0x30).peek !== 0x02) return parseUntrustedPublicKey(block.der, field);
+  checkPkcs1PublicKey(block.der, field);
+  return parseOrThrow(field, 'key', () => createPublicKey({ key: block.der, format: 'der', type: 'pkcs1' }));
+}
+
+/**
+ * Parses an unencrypted private key in PKCS #8, PKCS #1, SEC 1 or JWK format.
+ *
+ * The public half of the result is verified against the private half, so it proves possession. SLH-DSA is the exception:
+ * that check takes too long for the event loop.
+ */
+export function parseUntrustedPrivateKey(input: EncodedKey, field: string): KeyObject {
+  const key = decodePrivateKey(typeof input === 'string' ? findPrivateKey(input, field) : input, field);
+  if (!isSoundKey(key)) throw fieldError(field, 'is not a valid key: its numbers are inconsistent');
+  return key;
+}
+
+function findPrivateKey(text: string, field: string): Buffer {
+  const [block, second] = splitPem(text, field).filter(({ label }) => label.endsWith('PRIVATE KEY'));
+  if (block === undefined) throw fieldError(field, 'must be a private key in PEM');
+  if (second !== undefined) throw fieldError(field, 'must hold only one private key');
+  if (block.label === 'ENCRYPTED PRIVATE KEY') throw fieldError(field, 'must not be encrypted');
+  if (!/^(RSA |EC )?PRIVATE KEY$/.test(block.label)) throw fieldError(field, unsupportedAlgorithm);
+  return block.der;
+}
+
+function decodePrivateKey(input: Exclude<EncodedKey, string>, field: string): KeyObject {
+  if (input instanceof Uint8Array) {
+    const type = checkPrivateKey(input, field);
+    return parseOrThrow(field, 'key', () => createPrivateKey({ key: Buffer.from(input), format: 'der', type }));
+  }
+  checkJwk(input.jwk, field);
+  return parseOrThrow(field, 'key', () => createPrivateKey({ key: input.jwk, format: 'jwk' }));
+}
+
+/** Parses one DER certificate whose key is supported. Does not verify its signature, validity period or extensions. */
+export function parseUntrustedCertificate(der: Uint8Array, field: string): X509Certificate {
+  if (der.length > certificateBytesMax) throw fieldError(field, `must be at most ${certificateBytesMax} bytes of DER`);
+  const tbs = new DerReader(der, field).enter(0x30).enter(0x30);
+  tbs.optional(0xa0);
+  // Serial number, signature algorithm, issuer, validity and subject.
+  for (const tag of [0x02, 0x30, 0x30, 0x30, 0x30]) tbs.next(tag);
+  checkSpki(tbs.next(0x30).whole, field);
+  return parseOrThrow(field, 'certificate', () => {
+    // Node tries PEM first. Given DER, it would parse a different certificate that is embedded in this one as text.
+    const certificate = new X509Certificate(pem('CERTIFICATE', der));
+    // The getter throws if the point is not on its curve.
+    void certificate.publicKey;
+    return certificate;
+  });
+}
+
+/** Parses all certificates of a PEM bundle, in order. Requires at least one, and skips blocks of other kinds. */
+export function parseUntrustedCertificates(text: string, field: string): readonly X509Certificate[] {
+  const blocks = splitPem(text, field).filter(isCertificate);
+  if (blocks.length === 0) throw fieldError(field, 'must be certificates in PEM');
+  return blocks.map(({ der }) => parseUntrustedCertificate(der, field));
+}
+
+/** Validates PEM for the `ca` or `cert` option of node:tls, and returns it. An empty string means that the field is unset. */
+export function checkTlsCertificates(text: string, field: string): string {
+  if (text !== '') parseUntrustedCertificates(text, field);
+  return text;
+}
+
+/** Validates PEM for the `key` option of node:tls, and returns it. An empty string means that the field is unset. */
+export function checkTlsKey(text: string, field: string): string {
+  if (text === '') return text;
+  parseUntrustedPrivateKey(text, field);
+  // OpenSSL decodes every block while it searches for the key.
+  for (const block of splitPem(text, field)) {
+    if (isCertificate(block)) parseUntrustedCertificate(block.der, field);
+    else if (!block.label.endsWith('PRIVATE KEY') && !(block.label === 'EC PARAMETERS' && block.der[0] === 0x06))
+      throw fieldError(field, 'must hold only a private key and certificates');
+  }
+  return text;
+}
+
+const isCertificate = ({ label }: PemBlock): boolean => /^(X509 |TRUSTED )?CERTIFICATE$/.test(label);
+
+function splitPem(text: string, field: string): readonly PemBlock[] {
+  const count = text.split('-----BEGIN', pemBlocksMax + 2).length - 1;
+  if (count > pemBlocksMax) throw fieldError(field, `must have at most ${pemBlocksMax} PEM blocks`);
+  const blocks = pemBlocks(text, field);
+  // OpenSSL accepts labels that pemBlocks skips as text.
+  if (blocks.length !== count) throw fieldError(field, 'has a PEM block with an unsupported label');
+  return blocks;
+}
+
+function parseOrThrow<T>(field: string, kind: 'key' | 'certificate', parse: () => T): T {
+  try {
+    return parse();
+  } catch {
+    // The cause is dropped, because it may quote the key.
+    throw fieldError(field, `is not a valid ${kind}`);
+  }
+}
