@@ -135,6 +135,8 @@ export interface LoginGrant {
   /** Shown with the token and in the audit. */
   readonly metadata: { readonly [key: string]: string };
   readonly terms: TokenTerms;
+  /** Lets the token renew after its role gains policies. Otherwise the host rejects renewal after any policy change. */
+  readonly allowsAddedPolicies?: boolean;
   /** Passed to `renew`. Includes at least the role used to log in. */
   readonly payload: Uint8Array;
 }

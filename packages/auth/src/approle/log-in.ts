@@ -85,5 +85,6 @@ function grantOf(role: AppRole, login: AppRoleLogin): LoginGrant {
     metadata,
     terms: login.tokenBoundCidrs.length === 0 ? terms : { ...terms, boundCidrs: login.tokenBoundCidrs },
     payload: appRoleLogin.encode(login),
+    allowsAddedPolicies: true,
   };
 }

@@ -40,6 +40,7 @@ function grantOf(role: JwtRole, login: JwtLogin): LoginGrant {
     metadata,
     terms: role.fillsInPolicies ? { ...terms, policies: login.policies } : terms,
     payload: jwtLogin.encode(login),
+    allowsAddedPolicies: true,
   };
 }
 

@@ -123,5 +123,6 @@ function grantOf(role: KubernetesRole, login: KubernetesLogin): LoginGrant {
     metadata: { ...metadata, role: role.name },
     terms: restoredTerms(role.terms),
     payload: kubernetesLogin.encode(login),
+    allowsAddedPolicies: true,
   };
 }

@@ -111,3 +111,17 @@ function policiesOfLogin({ terms }: LoginGrant): readonly string[] {
     throw new LockstepError('failed-precondition', `a token has at most ${policiesPerTokenMax} policies`);
   return [...policies].sort();
 }
+
+/**
+ * Checks a token's policies against its auth method's current grant. A token's policies are immutable, so a change
+ * requires a new login. As in OpenBao, `default` is not compared.
+ *
+ * @throws {LockstepError} `failed-precondition` if the policies differ.
+ */
+export function requireCurrentPolicies({ policies }: Pick<IssuedToken, 'policies'>, login: LoginGrant): void {
+  const granted = policiesOfLogin(login);
+  const hasRemoved = policies.some((name) => name !== 'default' && !granted.includes(name));
+  const hasAdded = granted.some((name) => name !== 'default' && !policies.includes(name));
+  if (hasRemoved || (hasAdded && login.allowsAddedPolicies !== true))
+    throw new LockstepError('failed-precondition', 'policies have changed, not renewing; log in again');
+}

@@ -1,3 +1,4 @@
+import { requireCurrentPolicies } from '@lockstep/auth/token/issue-login';
 import type { Token } from '@lockstep/auth/token/lookup';
 import type { Call, LoginGrant, MountView } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
@@ -5,7 +6,10 @@ import { TimeMs } from '@lockstep/contract/ids';
 import type { Host } from '../request/host.ts';
 import { mountedEngine } from '../request/resolve-mount.ts';
 
-/** Asks the method that a token logged in by what it grants now; a role that was deleted, or changed its policies, refuses there. */
+/**
+ * Revalidates a login token against its auth method's current grant. Every renewal route calls this. The method only
+ * reports the grant and the host compares it, so no method can omit the comparison.
+ */
 export async function renewLogin(
   host: Host,
   of: { readonly call: Call; readonly token: Token; readonly seconds: number },
@@ -21,5 +25,6 @@ export async function renewLogin(
     incrementSeconds: seconds,
   });
   if (decision.login === undefined) throw new Error(`${mount.engine.kind} renews a login without granting it`);
+  requireCurrentPolicies(token, decision.login);
   return { mount: mount.view, login: decision.login };
 }
