@@ -1,11 +1,14 @@
 import { type Call, type Decision, type MountView, unchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
+import { restoredTerms, type TokenTerms } from '@lockstep/contract/token-terms';
 import { isBatch } from './batch-token.ts';
 import type { TokenFact } from './facts.ts';
 import { lifeOf } from './issue-login.ts';
 import { tokenKey } from './keys.ts';
 import { hasLivingParent, type Token } from './lookup.ts';
 import { authReply, warningsOf, withIdentity } from './replies.ts';
+import { boundsPolicies, policiesByRole } from './role-policies.ts';
+import { readRole } from './roles.ts';
 import type { TokenHost } from './token-host.ts';
 import { grantTtl } from '@lockstep/contract/ttl';
 
@@ -23,8 +26,11 @@ export async function renewToken(
   const record = unchanged(call.state, tokenKey(token.id));
   if (!token.isRenewable) throw new LockstepError('failed-precondition', 'lease not found or lease is not renewable');
   const { mount, life } = await lifeNow(call, token, services, renewed.incrementSeconds);
+  // A role can lower the explicit maximum that the token was issued with, but cannot raise it.
+  const maxima = [life.explicitMaxTtlSeconds, token.explicitMaxTtlSeconds].filter((seconds) => seconds > 0);
   const ttl = grantTtl(mount, {
     ...life,
+    explicitMaxTtlSeconds: maxima.length === 0 ? 0 : Math.min(...maxima),
     ttlSeconds: renewed.incrementSeconds > 0 ? renewed.incrementSeconds : life.ttlSeconds,
     ageSeconds: Math.ceil((call.now - token.createdMs) / 1000),
   });
@@ -55,8 +61,22 @@ async function lifeNow(
     const { mount, login } = await services.renewLogin(call, token, incrementSeconds);
     return { mount, life: lifeOf(login) };
   }
-  const { periodSeconds, explicitMaxTtlSeconds, renewedMs } = token;
+  const { periodSeconds, explicitMaxTtlSeconds } = token.role === '' ? token : revalidateRole(call, token);
+  const { renewedMs } = token;
   // As in Vault, a renewal without an increment repeats the TTL that was granted last.
   const ttlSeconds = renewedMs === 0 ? token.ttlSeconds : Math.round((token.expiresMs - renewedMs) / 1000);
   return { mount: call.mount, life: { ttlSeconds, periodSeconds, explicitMaxTtlSeconds } };
+}
+
+/** Returns the current terms of the token's role. Throws if the role is gone or no longer allows the token's policies. */
+function revalidateRole(call: Call, token: Token): TokenTerms {
+  const role = readRole(call, token.role);
+  if (role === undefined)
+    throw new LockstepError(
+      'failed-precondition',
+      `original token role "${token.role}" could not be found, not renewing`,
+    );
+  const policies = token.policies.filter((name) => name !== 'default');
+  if (boundsPolicies(role) && policies.length > 0) policiesByRole(token, { policies, wantsDefault: false, role });
+  return restoredTerms(role.terms);
 }

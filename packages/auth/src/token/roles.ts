@@ -32,7 +32,7 @@ const fields = {
 };
 
 /** The role of that name; undefined where there is none. */
-function readRole(call: Pick<Call, 'state'>, role: string): TokenRole | undefined {
+export function readRole(call: Pick<Call, 'state'>, role: string): TokenRole | undefined {
   const stored = call.state.get(roleKey(role));
   return stored === undefined ? undefined : tokenRole.decode(stored);
 }
