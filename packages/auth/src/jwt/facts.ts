@@ -141,6 +141,8 @@ export interface JwtLogin {
   readonly metadata: readonly MetadataPair[];
   /** Where the role has claims in their names; otherwise they are the role's. */
   readonly policies: readonly string[];
+  /** The role's policy names before claims were substituted. Empty if the role uses no templates. */
+  readonly policyTemplates: readonly string[];
 }
 const metadataPair: MessageCodec<MetadataPair> = message({ key: text(1), value: text(2) });
 export const jwtLogin: MessageCodec<JwtLogin> = message({
@@ -149,6 +151,7 @@ export const jwtLogin: MessageCodec<JwtLogin> = message({
   groups: repeatedText(3),
   metadata: repeatedEmbed(4, metadataPair),
   policies: repeatedText(5),
+  policyTemplates: repeatedText(6),
 });
 
 export const agreedLogin: MessageCodec<AgreedLogin> = message({ id: text(1), login: bytes(2), expiresMs: uint(3) });

@@ -19,6 +19,7 @@ export function loginByClaims(role: JwtRole, claims: JsonObject): JwtLogin {
     groups,
     metadata: mappedClaims(role, claims),
     policies: role.fillsInPolicies ? filledPolicies(role.terms?.policies ?? [], claims) : [],
+    policyTemplates: role.fillsInPolicies ? (role.terms?.policies ?? []) : [],
   };
 }
 
@@ -32,6 +33,9 @@ export function grantLogin(call: Call, role: JwtRole, login: JwtLogin): LoginGra
 
 function grantOf(role: JwtRole, login: JwtLogin): LoginGrant {
   const terms = restoredTerms(role.terms);
+  // The claims are not stored, so the templates cannot be evaluated again.
+  if (login.policyTemplates.some((template) => !terms.policies.includes(template)))
+    throw new LockstepError('failed-precondition', `the policies of role "${role.name}" have changed; log in again`);
   const metadata = Object.fromEntries([...login.metadata.map(({ key, value }) => [key, value]), ['role', role.name]]);
   return {
     alias: { name: login.user, metadata },
