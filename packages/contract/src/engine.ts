@@ -131,6 +131,8 @@ export interface LoginGrant {
   readonly alias: { readonly name: string; readonly metadata: { readonly [key: string]: string } } | undefined;
   /** The client's group names, according to this auth method. */
   readonly groups: readonly string[];
+  /** Allows the login from outside `terms.boundCidrs`, which the host otherwise denies. The token is still bound. */
+  readonly allowsAnyLoginAddress?: boolean;
   readonly displayName: string;
   /** Shown with the token and in the audit. */
   readonly metadata: { readonly [key: string]: string };

@@ -81,6 +81,8 @@ function grantOf(role: AppRole, login: AppRoleLogin): LoginGrant {
   return {
     alias: { name: role.roleId, metadata },
     groups: [],
+    // As in OpenBao: secret_id_bound_cidrs restricts the login, so one host can obtain a token for another.
+    allowsAnyLoginAddress: true,
     displayName: '',
     metadata,
     terms: login.tokenBoundCidrs.length === 0 ? terms : { ...terms, boundCidrs: login.tokenBoundCidrs },

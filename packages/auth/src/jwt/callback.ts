@@ -31,7 +31,7 @@ export async function endFlow(call: Call, fields: CallbackValues): Promise<Decis
   if (isDirect && !isSame(fields.confirmation, flow.confirmation)) return askUser(flow, fields);
   const { role, claims, expects } = await provenClaims(call, config, { flow, code: fields.code });
   const login = loginByClaims(role, claims);
-  if (!isDirect) return { expects, reply: {}, login: grantLogin(call, role, login) };
+  if (!isDirect) return { expects, reply: {}, login: grantLogin(role, login) };
   const kept = { id: flow.id, login: jwtLogin.encode(login), expiresMs: call.now + flowMsMax };
   return { facts: [{ type: 'loginAgreed', ...kept }], expects, reply: tellUser };
 }

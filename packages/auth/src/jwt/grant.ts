@@ -1,4 +1,3 @@
-import { isWithin } from '@lockstep/contract/cidr';
 import type { Call, Decision, Held, LoginGrant } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
@@ -23,15 +22,8 @@ export function loginByClaims(role: JwtRole, claims: JsonObject): JwtLogin {
   };
 }
 
-/** What the role grants him, to be used from where the request comes. */
-export function grantLogin(call: Call, role: JwtRole, login: JwtLogin): LoginGrant {
-  const { boundCidrs } = restoredTerms(role.terms);
-  if (boundCidrs.length > 0 && !isWithin(boundCidrs, call.from?.address ?? ''))
-    throw new LockstepError('denied', 'permission denied');
-  return grantOf(role, login);
-}
-
-function grantOf(role: JwtRole, login: JwtLogin): LoginGrant {
+/** Builds the grant from the role's current terms. */
+export function grantLogin(role: JwtRole, login: JwtLogin): LoginGrant {
   const terms = restoredTerms(role.terms);
   // The claims are not stored, so the templates cannot be evaluated again.
   if (login.policyTemplates.some((template) => !terms.policies.includes(template)))
@@ -54,5 +46,5 @@ export async function renewLogin(call: Call, held: Held): Promise<Decision<JwtFa
   const found = roles.find(call.state, login.roleName);
   if (found === undefined)
     throw new LockstepError('failed-precondition', `role "${login.roleName}" does not exist during renewal`);
-  return { expects: [found.unchanged], reply: {}, login: grantOf(found.role, login) };
+  return { expects: [found.unchanged], reply: {}, login: grantLogin(found.role, login) };
 }

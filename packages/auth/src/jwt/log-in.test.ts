@@ -163,7 +163,6 @@ describe('a good token logs in, or is refused, by its', () => {
     [{ groups_claim: 'groups' }, { groups: [1] }, '"groups" claim must be a list of at most'],
     [{ claim_mappings: { a: 'A' } }, { a: ['b'] }, "error converting claim 'a' to string"],
     [{ bound_subject: 'bob' }, {}, 'invalid subject (sub) claim'],
-    [{ token_bound_cidrs: '10.0.0.0/8' }, {}, 'denied: permission denied'],
   ])('user, with the role %j and the claims %j', async (role, claims, expected) => {
     expect(await outcome({ bound_subject: 'ann', ...role }, { ...current, ...claims })).toContain(expected);
   });

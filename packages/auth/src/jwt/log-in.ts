@@ -28,6 +28,6 @@ export async function logIn(
   return {
     expects: [found.unchanged, unchanged],
     reply: {},
-    login: grantLogin(call, role, loginByClaims(role, claims)),
+    login: grantLogin(role, loginByClaims(role, claims)),
   };
 }

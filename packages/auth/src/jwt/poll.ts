@@ -15,7 +15,7 @@ export async function pollFlow(
   if (flow.mode === 'client' || !flow.isBegunBy(fields.client_nonce)) throw unknownFlow();
   if (flow.mode === 'device') {
     const { role, claims, expects } = await provenClaims(call, config, { flow, code: '' });
-    return { expects, reply: {}, login: grantLogin(call, role, loginByClaims(role, claims)) };
+    return { expects, reply: {}, login: grantLogin(role, loginByClaims(role, claims)) };
   }
   const { value, unchanged } = observe(call.state, agreedKey(flow.id));
   if (value === undefined) throw pending();
@@ -25,7 +25,7 @@ export async function pollFlow(
     facts: [{ type: 'agreedLoginEnded', id: flow.id }],
     expects: [found.unchanged, unchanged],
     reply: {},
-    login: grantLogin(call, found.role, jwtLogin.decode(agreedLogin.decode(value).login)),
+    login: grantLogin(found.role, jwtLogin.decode(agreedLogin.decode(value).login)),
   };
 }
 

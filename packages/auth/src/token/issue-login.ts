@@ -1,5 +1,5 @@
 import type { AuthReply, Call, Expect, LoginGrant, MountView } from '@lockstep/contract/engine';
-import { ownNetwork } from '@lockstep/contract/cidr';
+import { isWithin, ownNetwork } from '@lockstep/contract/cidr';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { ReadableState } from '@lockstep/contract/state';
 import type { TokenKind } from '@lockstep/contract/token-terms';
@@ -38,6 +38,8 @@ export function issueLogin(of: {
 }): LoginToken {
   const { login, mount, now, random } = of;
   const { terms } = login;
+  if (terms.boundCidrs.length > 0 && login.allowsAnyLoginAddress !== true && !isWithin(terms.boundCidrs, of.address))
+    throw new LockstepError('denied', 'permission denied');
   const makesBatch = kindOf(mount, terms.kind) === 'batch';
   const token = drawToken(random);
   const ttl = grantTtl(mount, { ...lifeOf(login), ageSeconds: 0 });
