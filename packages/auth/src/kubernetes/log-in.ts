@@ -4,6 +4,7 @@ import { matchesGlob } from '@lockstep/contract/glob';
 import { isObject } from '@lockstep/contract/fields';
 import { restoredTerms } from '@lockstep/contract/token-terms';
 import { answerMsMax } from '../signed-token/limits.ts';
+import { requireAccountExists } from './check-account.ts';
 import { type Cluster, findCluster } from './cluster.ts';
 import { type KubernetesFact, type KubernetesLogin, kubernetesLogin, type KubernetesRole } from './facts.ts';
 import { type Labels, requireSelector } from './namespace-selector.ts';
@@ -52,7 +53,11 @@ async function requireBound(
     role,
     account,
     cluster,
-  }: { readonly role: KubernetesRole; readonly account: ServiceAccount; readonly cluster: Cluster },
+  }: {
+    readonly role: KubernetesRole;
+    readonly account: Pick<ServiceAccount, 'name' | 'namespace'>;
+    readonly cluster: Cluster;
+  },
 ): Promise<void> {
   requireListed(role, account);
   if (isListed(role.namespaces, account.namespace)) return;
@@ -95,17 +100,30 @@ async function labelsOf(call: Call, { url, ca, ownToken }: Cluster, namespace: s
   return isObject(labels) ? labels : {};
 }
 
-/**
- * By the role's terms as they are now, and only while it would still let the account in. Labels are not asked for again: an API server that
- * is down for an hour would end every token.
- */
+/** Returns the role's current grant, if the service account still exists and the role still allows it. */
 export async function renewLogin(call: Call, held: Held): Promise<Decision<KubernetesFact>> {
   const login = kubernetesLogin.decode(held.payload);
   const found = roles.find(call.state, login.roleName);
   if (found === undefined)
     throw new LockstepError('failed-precondition', `role "${login.roleName}" does not exist during renewal`);
   requireListed(found.role, { name: login.accountName, namespace: login.namespace });
-  return { expects: [found.unchanged], reply: {}, login: grantOf(found.role, login) };
+  const warnings = await revalidateAccount(call, found.role, login);
+  return { expects: [found.unchanged], reply: { warnings }, login: grantOf(found.role, login) };
+}
+
+/** Returns a warning if the API server cannot be queried. Failing instead would expire every token during an outage. */
+async function revalidateAccount(call: Call, role: KubernetesRole, login: KubernetesLogin): Promise<readonly string[]> {
+  try {
+    const cluster = await findCluster(call);
+    if (cluster.config.verifiesLocally) return [];
+    await requireAccountExists(call, cluster, login);
+    await requireBound(call, { role, cluster, account: { name: login.accountName, namespace: login.namespace } });
+    return [];
+  } catch (error) {
+    // A client must not skip the check by disconnecting.
+    if (!(error instanceof LockstepError) || error.code === 'denied' || call.signal.aborted) throw error;
+    return [`the service account could not be checked: ${error.message}`];
+  }
 }
 
 function grantOf(role: KubernetesRole, login: KubernetesLogin): LoginGrant {

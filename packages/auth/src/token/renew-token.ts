@@ -25,7 +25,7 @@ export async function renewToken(
   if (isBatch(token)) throw new LockstepError('invalid-input', 'batch tokens cannot be renewed');
   const record = unchanged(call.state, tokenKey(token.id));
   if (!token.isRenewable) throw new LockstepError('failed-precondition', 'lease not found or lease is not renewable');
-  const { mount, life } = await lifeNow(call, token, services, renewed.incrementSeconds);
+  const { mount, life, warnings = [] } = await lifeNow(call, token, services, renewed.incrementSeconds);
   // A role can lower the explicit maximum that the token was issued with, but cannot raise it.
   const maxima = [life.explicitMaxTtlSeconds, token.explicitMaxTtlSeconds].filter((seconds) => seconds > 0);
   const ttl = grantTtl(mount, {
@@ -45,7 +45,7 @@ export async function renewToken(
     expects: [record],
     reply: {
       auth: withIdentity(authReply(token, shown), services.identityPolicies(token.entityId)),
-      ...warningsOf(ttl),
+      ...warningsOf({ ...ttl, warnings: [...warnings, ...ttl.warnings] }),
     },
   };
 }
@@ -56,10 +56,14 @@ async function lifeNow(
   token: Token,
   services: TokenHost,
   incrementSeconds: number,
-): Promise<{ readonly mount: MountView; readonly life: ReturnType<typeof lifeOf> }> {
+): Promise<{
+  readonly mount: MountView;
+  readonly life: ReturnType<typeof lifeOf>;
+  readonly warnings?: readonly string[];
+}> {
   if (token.loginMount !== '') {
-    const { mount, login } = await services.renewLogin(call, token, incrementSeconds);
-    return { mount, life: lifeOf(login) };
+    const { mount, login, warnings } = await services.renewLogin(call, token, incrementSeconds);
+    return { mount, life: lifeOf(login), warnings };
   }
   const { periodSeconds, explicitMaxTtlSeconds } = token.role === '' ? token : revalidateRole(call, token);
   const { renewedMs } = token;

@@ -17,9 +17,12 @@ export interface TokenHost {
    */
   readonly entityOfAlias: (call: Call, name: string) => Promise<string>;
   /** Asks the method that this token logged in by what it grants now. Rejects where the method refuses, or is gone. */
-  readonly renewLogin: (
-    call: Call,
-    token: Token,
-    incrementSeconds: number,
-  ) => Promise<{ readonly mount: MountView; readonly login: Pick<LoginGrant, 'terms'> }>;
+  readonly renewLogin: (call: Call, token: Token, incrementSeconds: number) => Promise<RenewedLogin>;
+}
+
+/** An auth method's current terms for a token that passed revalidation. */
+export interface RenewedLogin {
+  readonly mount: MountView;
+  readonly login: Pick<LoginGrant, 'terms'>;
+  readonly warnings: readonly string[];
 }

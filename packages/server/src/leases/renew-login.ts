@@ -1,6 +1,7 @@
 import { requireCurrentPolicies } from '@lockstep/auth/token/issue-login';
 import type { Token } from '@lockstep/auth/token/lookup';
-import type { Call, LoginGrant, MountView } from '@lockstep/contract/engine';
+import type { RenewedLogin } from '@lockstep/auth/token/token-host';
+import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { TimeMs } from '@lockstep/contract/ids';
 import type { Host } from '../request/host.ts';
@@ -13,7 +14,7 @@ import { mountedEngine } from '../request/resolve-mount.ts';
 export async function renewLogin(
   host: Host,
   of: { readonly call: Call; readonly token: Token; readonly seconds: number },
-): Promise<{ readonly mount: MountView; readonly login: Pick<LoginGrant, 'terms'> }> {
+): Promise<RenewedLogin> {
   const { call, token, seconds } = of;
   const mount = mountedEngine(host.state(host.mounts.system), token.loginMount);
   if (mount?.engine.renew === undefined)
@@ -26,5 +27,6 @@ export async function renewLogin(
   });
   if (decision.login === undefined) throw new Error(`${mount.engine.kind} renews a login without granting it`);
   requireCurrentPolicies(token, decision.login);
-  return { mount: mount.view, login: decision.login };
+  const warnings = typeof decision.reply === 'function' ? [] : (decision.reply.warnings ?? []);
+  return { mount: mount.view, login: decision.login, warnings };
 }
