@@ -1,11 +1,11 @@
-import { type Call, type Decision, type Route, routesOf, unchanged } from '@lockstep/contract/engine';
+import { type Call, type Decision, type Expect, type Route, routesOf, unchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { mapField, textField } from '@lockstep/contract/fields';
 import { listPageFields } from '@lockstep/contract/list-page';
 import { requireMetadata } from './checked-values.ts';
 import { drawUuid } from './draw-uuid.ts';
 import type { Alias, IdentityFact } from './facts.ts';
-import { aliasKey, aliasPrefix, knownAsKey } from './keys.ts';
+import { aliasKey, aliasPrefix, groupKey, knownAsKey } from './keys.ts';
 import { nameLengthMax } from './limits.ts';
 import { listRecords } from './list-records.ts';
 import { aliasKnownAs, readAlias, readEntity, readGroup } from './read-identity.ts';
@@ -63,11 +63,40 @@ function writeAlias(call: Call, given: Given, isOfGroup: boolean): Decision<Iden
     updatedMs: call.now,
     isOfGroup,
   };
+  const reset = resetGroups(call, former, alias);
   return {
-    facts: [...(isAlone ? [entityOf(call, ownerId)] : []), { type: 'aliasStored', ...alias }],
-    expects: [unchanged(call.state, aliasKey(alias.id)), unchanged(call.state, knownAsKey(alias))],
+    facts: [...(isAlone ? [entityOf(call, ownerId)] : []), ...reset.facts, { type: 'aliasStored', ...alias }],
+    expects: [unchanged(call.state, aliasKey(alias.id)), unchanged(call.state, knownAsKey(alias)), ...reset.expects],
     reply: { data: { id: alias.id, canonical_id: ownerId } },
   };
+}
+
+/**
+ * Ends the memberships that a changed or deleted group alias granted, and removes an alias that `after` replaces.
+ * Advancing the epoch takes one fact for any number of members. Record these facts before the alias's own.
+ */
+function resetGroups(
+  call: Call,
+  before: Alias | undefined,
+  after: Alias | undefined,
+): { readonly facts: readonly IdentityFact[]; readonly expects: readonly Expect[] } {
+  const ids = [...new Set([before, after].flatMap((alias) => (alias?.isOfGroup === true ? [alias.ownerId] : [])))];
+  const hasSameName = before !== undefined && after !== undefined && knownAsKey(before) === knownAsKey(after);
+  const facts: IdentityFact[] = [];
+  for (const group of ids.flatMap((id) => readGroup(call.state, id) ?? [])) {
+    const isTarget = group.id === after?.ownerId;
+    const keepsAlias = isTarget && group.aliasId === after?.id;
+    if (keepsAlias && hasSameName) continue;
+    if (call.factVersion >= 4) facts.push({ type: 'groupStored', ...group, memberEpoch: group.memberEpoch + 1 });
+    if (isTarget && !keepsAlias && group.aliasId !== '') facts.push({ type: 'aliasRemoved', id: group.aliasId });
+  }
+  return { facts, expects: ids.map((id) => unchanged(call.state, groupKey(id))) };
+}
+
+function deleteAlias(call: Call, alias: Alias | undefined): Decision<IdentityFact> {
+  if (alias === undefined) return { reply: {} };
+  const { facts, expects } = resetGroups(call, alias, undefined);
+  return { facts: [...facts, { type: 'aliasRemoved', id: alias.id }], expects, reply: {} };
 }
 
 function entityOf(call: Call, id: string): IdentityFact {
@@ -132,10 +161,7 @@ function routesFor(at: string, isOfGroup: boolean): readonly Route<IdentityFact>
       path: `${at}/id/:id`,
       summary: 'Remove an alias',
       fields: { id: fields.id },
-      handle: (call, given) => ({
-        facts: found(call, given.id) === undefined ? [] : [{ type: 'aliasRemoved', id: given.id }],
-        reply: {},
-      }),
+      handle: (call, given) => deleteAlias(call, found(call, given.id)),
     }),
     route({
       operation: 'list',

@@ -1,3 +1,4 @@
+import { counterValue } from '@lockstep/contract/counter';
 import { emptyValue, type WritableState } from '@lockstep/contract/state';
 import { type Alias, alias, type Entity, entity, type Group, group, type IdentityFact, memberships } from './facts.ts';
 import {
@@ -161,7 +162,8 @@ function groupsOf(state: WritableState, member: string): readonly string[] {
 
 function join(state: WritableState, member: string, groupId: string): void {
   const groupIds = groupsOf(state, member);
-  state.put(membersPrefix(groupId) + member, emptyValue);
+  const epoch = read(state, groupKey(groupId), group)?.memberEpoch ?? 0;
+  state.put(membersPrefix(groupId) + member, epoch === 0 ? emptyValue : counterValue(epoch));
   if (!groupIds.includes(groupId))
     state.put(membershipsKey(member), memberships.encode({ groupIds: [...groupIds, groupId] }));
 }

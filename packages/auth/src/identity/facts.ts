@@ -63,6 +63,8 @@ export interface Group {
   readonly revision: number;
   /** Of an external one; empty without. */
   readonly aliasId: string;
+  /** Incremented when the alias changes. Entities that joined in an earlier epoch are no longer members. */
+  readonly memberEpoch: number;
 }
 
 export type IdentityFact =
@@ -125,6 +127,7 @@ export const group: MessageCodec<Group> = message({
   updatedMs: uint(7),
   revision: uint(8),
   aliasId: text(9),
+  memberEpoch: uint(10),
 });
 /** What is stored for a member: the groups that it is in itself. */
 export const memberships: MessageCodec<{ readonly groupIds: readonly string[] }> = message({

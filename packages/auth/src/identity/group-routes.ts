@@ -58,6 +58,7 @@ async function writeGroup(call: Call, given: Given): Promise<Decision<IdentityFa
     updatedMs: call.now,
     revision: (before?.revision ?? 0) + 1,
     aliasId: before?.aliasId ?? '',
+    memberEpoch: before?.memberEpoch ?? 0,
   };
   const members = await changedMembers(call, group, given);
   return {
@@ -77,7 +78,7 @@ async function changedMembers(call: Call, group: Group, given: Given): Promise<r
       throw new LockstepError('invalid-input', `invalid entity ID "${entity}"`);
   for (const member of groups ?? []) requireNoCycle(call, group.id, member);
   if (entities === undefined && groups === undefined) return [];
-  const present = await membersOf(call, group.id);
+  const present = await membersOf(call, group);
   const isEntity = (member: string): boolean => readEntity(call.state, member) !== undefined;
   const wanted = new Set([
     ...(entities ?? present.filter(isEntity)),

@@ -40,7 +40,7 @@ export function membershipsKey(memberId: string): string {
   return `in/${memberId}`;
 }
 
-/** Members of a group; empty value. */
+/** Members of a group. The value is the group's `memberEpoch` when the member joined, or empty for 0. */
 export function membersPrefix(groupId: string): string {
   return `members/${groupId}/`;
 }

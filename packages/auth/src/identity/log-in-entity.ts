@@ -2,10 +2,10 @@ import type { Call, LoginGrant } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { ReadableState } from '@lockstep/contract/state';
 import type { IdentityFact, Pair } from './facts.ts';
-import { knownAsKey, membershipsKey } from './keys.ts';
+import { groupKey, knownAsKey, membershipsKey } from './keys.ts';
 import { drawUuid } from './draw-uuid.ts';
 import { groupsOfMemberMax } from './limits.ts';
-import { aliasKnownAs, directGroups, readAlias, readEntity } from './read-identity.ts';
+import { aliasKnownAs, directGroups, readAlias, readEntity, readGroup } from './read-identity.ts';
 
 /** Who somebody is that has logged in, what has to be recorded for it, and which keys that relied on. */
 export interface EntityLogin {
@@ -38,10 +38,12 @@ export function logInEntity(of: {
   else if (JSON.stringify(known.metadata) !== JSON.stringify(metadata))
     facts.push({ type: 'aliasDescribed', id: known.id, metadata, updatedMs: now });
   facts.push(...groupChanges(state, { mountAccessor, groups: login.groups, entityId }));
+  // A concurrent alias change must not admit the entity to the group's new epoch.
+  const groupKeys = facts.flatMap((fact) => (fact.type === 'membersChanged' ? [groupKey(fact.groupId)] : []));
   return {
     entityId,
     facts,
-    keys: [knownAsKey({ mountAccessor, name, isOfGroup: false }), membershipsKey(entityId)],
+    keys: [knownAsKey({ mountAccessor, name, isOfGroup: false }), membershipsKey(entityId), ...groupKeys],
   };
 }
 
@@ -71,8 +73,10 @@ function groupChanges(
   const { mountAccessor, entityId } = of;
   const named = [...new Set(of.groups)]
     .slice(0, groupsOfMemberMax)
-    .map((name) => aliasKnownAs(state, { mountAccessor, name, isOfGroup: true })?.ownerId)
-    .filter((id) => id !== undefined);
+    .flatMap((name) => aliasKnownAs(state, { mountAccessor, name, isOfGroup: true }) ?? [])
+    // Earlier versions left replaced aliases in the state.
+    .filter(({ id, ownerId }) => readGroup(state, ownerId)?.aliasId === id)
+    .map(({ ownerId }) => ownerId);
   const present = directGroups(state, entityId).filter((group) => group.isExternal);
   const ofMount = present.filter(({ aliasId }) => readAlias(state, aliasId)?.mountAccessor === mountAccessor);
   const added = named.filter((id) => !present.some((group) => group.id === id));

@@ -2,7 +2,7 @@ import { type Call, type Decision, type Expect, unchanged } from '@lockstep/cont
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldsOf, listField, textField } from '@lockstep/contract/fields';
 import type { Alias, Entity, IdentityFact } from './facts.ts';
-import { entityKey, membershipsKey } from './keys.ts';
+import { entityKey, groupKey, membershipsKey } from './keys.ts';
 import { aliasesMax } from './limits.ts';
 import { directGroups, readAlias, readEntity } from './read-identity.ts';
 
@@ -57,7 +57,7 @@ export function mergeEntities(call: Call, given: Given): Decision<IdentityFact> 
       ...[...groups].map((groupId): IdentityFact => ({ type: 'membersChanged', groupId, added: [to], removed: [] })),
       ...merged.map((one): IdentityFact => ({ type: 'entityRemoved', id: one.id })),
     ],
-    expects,
+    expects: [...expects, ...[...groups].map((id) => unchanged(call.state, groupKey(id)))],
     reply: {},
   };
 }

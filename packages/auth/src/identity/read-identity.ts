@@ -1,6 +1,16 @@
+import { readCounter } from '@lockstep/contract/counter';
 import { memoise, type ReadableState } from '@lockstep/contract/state';
 import { type Alias, alias, type Entity, entity, type Group, group, memberships, type Pair } from './facts.ts';
-import { aliasKey, entityKey, entityNameKey, groupKey, groupNameKey, knownAsKey, membershipsKey } from './keys.ts';
+import {
+  aliasKey,
+  entityKey,
+  entityNameKey,
+  groupKey,
+  groupNameKey,
+  knownAsKey,
+  membershipsKey,
+  membersPrefix,
+} from './keys.ts';
 import { groupsOfMemberMax } from './limits.ts';
 
 type Points = Pick<ReadableState, 'get'>;
@@ -49,7 +59,19 @@ export function groupNamed(state: Points, name: string): Group | undefined {
 /** The groups that a member is in itself; one that is gone is left out. */
 export function directGroups(state: Points, memberId: string): readonly Group[] {
   const groupIds = read(state, membershipsKey(memberId), decodeMemberships)?.groupIds ?? [];
-  return groupIds.map((id) => readGroup(state, id)).filter((found) => found !== undefined);
+  return groupIds
+    .map((id) => readGroup(state, id))
+    .filter((found) => found !== undefined)
+    .filter((found) => isCurrentMember(state, found, memberId));
+}
+
+/** Whether a recorded membership is still valid. An entity's external membership ends with the alias that granted it. */
+export function isCurrentMember(state: Points, of: Group, memberId: string): boolean {
+  if (!of.isExternal) return true;
+  const joined = of.memberEpoch === 0 ? undefined : state.get(membersPrefix(of.id) + memberId);
+  const epoch = joined === undefined || joined.length === 0 ? 0 : readCounter(joined);
+  // Member groups are set by an operator and do not depend on the alias.
+  return (of.aliasId !== '' && epoch === of.memberEpoch) || readGroup(state, memberId) !== undefined;
 }
 
 export interface Identity {

@@ -3,7 +3,7 @@ import { type JsonObject, orNull } from '@lockstep/contract/json';
 import type { Alias, Entity, Group, Pair } from './facts.ts';
 import { groupKey, membersPrefix } from './keys.ts';
 import { listedMax } from './limits.ts';
-import { directGroups, identityOf, readAlias, readEntity } from './read-identity.ts';
+import { directGroups, identityOf, isCurrentMember, readAlias, readEntity } from './read-identity.ts';
 
 const rfc3339 = (ms: number): string => new Date(ms).toISOString();
 const objectOf = (pairs: readonly Pair[]): JsonObject | null =>
@@ -68,7 +68,7 @@ export function entityHead(call: Call, { name, aliasIds }: Entity): JsonObject {
 
 /** A group in a list of all. */
 export async function groupHead(call: Call, group: Group): Promise<JsonObject> {
-  const members = await membersOf(call, group.id);
+  const members = await membersOf(call, group);
   const alias = group.aliasId === '' ? undefined : readAlias(call.state, group.aliasId);
   return {
     name: group.name,
@@ -79,13 +79,15 @@ export async function groupHead(call: Call, group: Group): Promise<JsonObject> {
 }
 
 /** Ids of a group's members. */
-export async function membersOf(call: Call, groupId: string): Promise<readonly string[]> {
-  const prefix = membersPrefix(groupId);
-  return (await call.state.keys({ prefix, limit: listedMax })).map((key) => key.slice(prefix.length));
+export async function membersOf(call: Call, group: Group): Promise<readonly string[]> {
+  const prefix = membersPrefix(group.id);
+  return (await call.state.keys({ prefix, limit: listedMax }))
+    .map((key) => key.slice(prefix.length))
+    .filter((id) => isCurrentMember(call.state, group, id));
 }
 
 export async function groupReply(call: Call, group: Group): Promise<JsonObject> {
-  const members = await membersOf(call, group.id);
+  const members = await membersOf(call, group);
   const isEntity = (id: string): boolean => readEntity(call.state, id) !== undefined;
   const alias = group.aliasId === '' ? undefined : readAlias(call.state, group.aliasId);
   return {
