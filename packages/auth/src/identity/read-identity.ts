@@ -85,8 +85,12 @@ export interface Identity {
   readonly aliasKeys: readonly string[];
 }
 
-/** Who a token's entity is, by points alone; undefined where it is gone. */
-export function identityOf(state: Points, entityId: string): Identity | undefined {
+/** Who a token's entity is, by points alone; undefined where it is gone. Omits memberships from disabled auth methods. */
+export function identityOf(
+  state: Points,
+  entityId: string,
+  isMountEnabled: (accessor: string) => boolean,
+): Identity | undefined {
   const keys: string[] = [];
   const noted: Points = {
     get: (key) => {
@@ -102,6 +106,8 @@ export function identityOf(state: Points, entityId: string): Identity | undefine
   for (let member = waiting.shift(); member !== undefined; member = waiting.shift()) {
     for (const one of directGroups(noted, member)) {
       if (groups.has(one.id) || groups.size >= groupsOfMemberMax) continue;
+      const isFromLogin = one.isExternal && member === entityId;
+      if (isFromLogin && !isMountEnabled(readAlias(noted, one.aliasId)?.mountAccessor ?? '')) continue;
       groups.set(one.id, one);
       waiting.push(one.id);
     }

@@ -38,8 +38,11 @@ export function aliasReply(call: Call, alias: Alias): JsonObject {
 }
 
 export function entityReply(call: Call, entity: Entity): JsonObject {
-  const groups = identityOf(call.state, entity.id)?.groups.map(({ id }) => id) ?? [];
-  const direct = directGroups(call.state, entity.id).map(({ id }) => id);
+  const isEnabled = (accessor: string): boolean => call.cluster.loginMount(accessor) !== undefined;
+  const groups = identityOf(call.state, entity.id, isEnabled)?.groups.map(({ id }) => id) ?? [];
+  const direct = directGroups(call.state, entity.id)
+    .map(({ id }) => id)
+    .filter((id) => groups.includes(id));
   return {
     id: entity.id,
     name: entity.name,

@@ -97,10 +97,19 @@ function withOldEntity(host: Host, general: Acl, entity: OldToken['oldEntity']):
 function identityOfToken(host: Host, { entityId }: Pick<Token, 'entityId'>): KnownIdentity | 'nobody' | undefined {
   if (entityId === '') return undefined;
   const state = host.state(host.mounts.identity);
-  const identity = identityOf(state, entityId);
+  const identity = readIdentity(host, entityId);
   if (identity === undefined || identity.entity.isDisabled) return 'nobody';
   const versionOf = (key: string): number => state.version(key);
   return { identity, versions: identity.keys.map(versionOf), aliasVersions: identity.aliasKeys.map(versionOf) };
+}
+
+/** Reads an entity with its current groups. Returns undefined if the entity does not exist. */
+export function readIdentity(host: Host, entityId: string): Identity | undefined {
+  return identityOf(host.state(host.mounts.identity), entityId, (accessor) =>
+    readMountTable(host.state(host.mounts.system)).mounts.some(
+      (mount) => mount.accessor === accessor && !mount.isClosing,
+    ),
+  );
 }
 
 function sameIdentity(

@@ -1,4 +1,3 @@
-import { identityOf } from '@lockstep/auth/identity/read-identity';
 import type { TokenHost } from '@lockstep/auth/token/token-host';
 import { LockstepError } from '@lockstep/contract/errors';
 import { rootPolicyName } from '@lockstep/policy/built-in';
@@ -8,14 +7,14 @@ import { renewLogin } from '../leases/renew-login.ts';
 import type { SealKeeper } from '../node/seal-keeper.ts';
 import { CurrentSealer } from './current-sealer.ts';
 import { entityOf } from './grants.ts';
-import { policiesOfIdentity } from './gate.ts';
+import { policiesOfIdentity, readIdentity } from './gate.ts';
 import type { Host } from './host.ts';
 
 /** What the tokens' engine needs of this node. */
 export function tokenHostOf(host: Host, keeper: SealKeeper): TokenHost {
   const sealer = new CurrentSealer(keeper, 'token');
   return {
-    identityPolicies: (entityId) => policiesOfIdentity(identityOf(host.state(host.mounts.identity), entityId)),
+    identityPolicies: (entityId) => policiesOfIdentity(readIdentity(host, entityId)),
     unknownPolicies: (names) =>
       names.filter((name) => name !== rootPolicyName && readPolicy(host.state(host.mounts.policy), name) === undefined),
     entityOfAlias: async (call, name) => {
