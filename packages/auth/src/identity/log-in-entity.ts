@@ -66,7 +66,7 @@ function newcomer(of: {
 }
 
 /** Groups of this mount that the method names from now on, or names no more. */
-function groupChanges(
+export function groupChanges(
   state: Pick<ReadableState, 'get'>,
   of: { readonly mountAccessor: string; readonly groups: readonly string[]; readonly entityId: string },
 ): readonly IdentityFact[] {
