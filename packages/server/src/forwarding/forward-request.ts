@@ -54,6 +54,7 @@ export async function forwardRequest(
   const caller = asker?.token ?? oldCaller;
   await audited.request({ caller, mount: { engine: { kind: 'old-vault' }, view: { path: to.mount?.path ?? '' } } });
   if (token !== undefined) await host.recordFacts(host.tokenUse(asker?.token), deadline);
+  host.chargedRequests.add(request);
   const { vault } = to;
   const asking = askingOf(host, request, to);
   const reply = await host.forwarding.underWay.run(asking, async () => {

@@ -1,4 +1,3 @@
-import type { Token } from '@lockstep/auth/token/lookup';
 import type { Capability } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { LogIndex, TimeMs } from '@lockstep/contract/ids';
@@ -9,6 +8,7 @@ import { isOutside, outsideError } from '../members/outside.ts';
 import { askerOf } from '../request/gate.ts';
 import { damagedState } from '../state/state-damage.ts';
 import { requireAllowed } from '../request/require-allowed.ts';
+import { chargeFailure, spendUse } from '../request/token-uses.ts';
 import type { NodeConfig } from './config.ts';
 import type { DoorRequest } from '../doors/door.ts';
 import type { Host } from '../request/host.ts';
@@ -20,7 +20,6 @@ import type { PendingWrites } from '../request/pending-writes.ts';
 import type { SealKeeper } from './seal-keeper.ts';
 import type { SelfUnsealer } from '../seals/self-unsealer.ts';
 import type { Traces } from '../tracing/traces.ts';
-import { encodeTransaction } from '../apply/transaction.ts';
 import { deadlineOf } from '../request/wait.ts';
 
 /** What a node is made of, once it is open. */
@@ -77,30 +76,19 @@ export async function requireCapability(
   const deadline = deadlineOf(request, performance.now());
   const now = await node.host.confirmRead(deadline);
   const asker = askerOf(node.host, request, now);
-  if (asker === undefined) throw new LockstepError('denied', 'permission denied');
-  const { token, acl } = asker;
-  requireAllowed(node.host, request, {
-    acl,
-    now,
-    anyOf: capabilities.filter((capability) => capability !== 'sudo'),
-    needsSudo: capabilities.includes('sudo'),
-  });
+  try {
+    if (asker === undefined) throw new LockstepError('denied', 'permission denied');
+    requireAllowed(node.host, request, {
+      acl: asker.acl,
+      now,
+      anyOf: capabilities.filter((capability) => capability !== 'sudo'),
+      needsSudo: capabilities.includes('sudo'),
+    });
+  } catch (error) {
+    throw await chargeFailure(node.host, request, { now, deadline }, error);
+  }
+  const { token } = asker;
   await node.host.audit.beginLocal(request, token);
   await spendUse(node.host, token, deadline);
   return now;
-}
-
-async function spendUse(host: Host, token: Token, deadline: number): Promise<void> {
-  const { restoredIndex } = host;
-  const { facts, expects } = host.tokenUse(token);
-  if (facts.length === 0) return;
-  const transaction = encodeTransaction({ facts, expects, remembered: undefined, restoredIndex });
-  const { kind } = await host.record(transaction, deadline, { allowedWhenDiskFull: false });
-  if (kind === 'applied') return;
-  // Another request has spent the last one.
-  if (kind === 'conflict') throw new LockstepError('denied', 'permission denied');
-  throw new LockstepError(
-    'unavailable',
-    'the use of this token could not be recorded; nothing else was done, try again',
-  );
 }

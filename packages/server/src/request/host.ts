@@ -66,6 +66,8 @@ export interface HostParts {
 export class Host {
   readonly audit: AuditedRequests;
   readonly acls: AclCache = new AclCache();
+  /** Requests in flight that have spent a token use, so that a later failure does not spend another. */
+  readonly chargedRequests: WeakSet<DoorRequest> = new WeakSet();
   readonly rateLimits: RateLimits = new RateLimits(() => performance.now());
   /** Whose requests it serves, and the mounts that it has from its beginning. */
   readonly namespace: NamespaceId = rootNamespace;

@@ -17,6 +17,7 @@ import { happenedFacts } from '../events/happened-facts.ts';
 import { takeFromQuotas } from './asked-role.ts';
 import { runEffects } from './run-effects.ts';
 import { tell } from './tell.ts';
+import { chargeFailure, type RequestProgress } from './token-uses.ts';
 import { encodeTransaction, type FactRecord, type HostExpect, type Remembered } from '../apply/transaction.ts';
 import type { RequestTrace } from '../tracing/request-trace.ts';
 import { deadlineOf } from './wait.ts';
@@ -28,11 +29,13 @@ import { deadlineOf } from './wait.ts';
 export async function handleRequest(host: Host, request: DoorRequest, trace?: RequestTrace): Promise<DoorReply> {
   const deadline = deadlineOf(request, performance.now());
   const audited = host.audit.begin(request);
+  let progress: RequestProgress | undefined;
   try {
     for (let attempt = 1; attempt <= decisionAttemptsMax; attempt++) {
       const begunMs = performance.now();
       const now = await host.confirmRead(deadline);
       trace?.did('confirm-read');
+      progress = { now, deadline };
       if (attempt === 1) {
         takeFromQuotas(host, request);
         const elsewhere = await forwardRequest(host, request, { now, deadline, audited });
@@ -40,6 +43,7 @@ export async function handleRequest(host: Host, request: DoorRequest, trace?: Re
       }
       const admitted = admit(host, request, now, deadline);
       trace?.admitted(admitted.mount);
+      progress = { now, deadline, token: admitted.token };
       if (attempt === 1) await audited.request(admitted);
       trace?.did('audit');
       const outcome = await decideAndRecord(host, { request, admitted, deadline, number: attempt, trace });
@@ -54,7 +58,8 @@ export async function handleRequest(host: Host, request: DoorRequest, trace?: Re
       `the state changed under this request ${decisionAttemptsMax} times; nothing was changed, try again`,
     );
   } catch (error) {
-    const refusal = host.refusalOf(error, request);
+    const failure = progress === undefined ? error : await chargeFailure(host, request, progress, error);
+    const refusal = host.refusalOf(failure, request);
     // Fail closed: if the error can't be audited, return only the audit failure.
     return await audited.refusal(refusal).then(
       () => refusal,
@@ -114,6 +119,7 @@ async function decideAndRecord(host: Host, attempt: Attempt): Promise<Outcome> {
         );
   trace?.did('record');
   if (outcome.kind === 'again') return outcome;
+  if (use.facts.length > 0) host.chargedRequests.add(request);
   if (decision.refusal !== undefined) throw decision.refusal;
   const reply =
     decision.effect === undefined

@@ -1,0 +1,74 @@
+import type { Token } from '@lockstep/auth/token/lookup';
+import { isWithin } from '@lockstep/contract/cidr';
+import { errorTable, LockstepError } from '@lockstep/contract/errors';
+import type { TimeMs } from '@lockstep/contract/ids';
+import { encodeTransaction, type HostExpect } from '../apply/transaction.ts';
+import type { DoorRequest } from '../doors/door.ts';
+import { tokenPresented } from './gate.ts';
+import type { Host } from './host.ts';
+import { resolveMount } from './resolve-mount.ts';
+
+/**
+ * Records one use of a token with `num_uses`, in its own transaction.
+ *
+ * @throws {LockstepError} `denied` if another request spent the last use.
+ */
+export async function spendUse(host: Host, token: Token, deadline: number): Promise<void> {
+  const { restoredIndex } = host;
+  const { facts, expects } = host.tokenUse(token);
+  if (facts.length === 0) return;
+  const alive: HostExpect = { kind: 'token-alive', tokenId: token.id };
+  const transaction = encodeTransaction({ facts, expects: [...expects, alive], remembered: undefined, restoredIndex });
+  const { kind } = await host.record(transaction, deadline, { allowedWhenDiskFull: false });
+  if (kind === 'applied') return;
+  if (kind === 'conflict') throw new LockstepError('denied', 'permission denied');
+  throw new LockstepError(
+    'unavailable',
+    'the use of this token could not be recorded; nothing else was done, try again',
+  );
+}
+
+/** How far a request got before it failed. */
+export interface RequestProgress {
+  readonly now: TimeMs;
+  readonly deadline: number;
+  /** The caller's token, if the request was admitted. */
+  readonly token?: Token | undefined;
+}
+
+/**
+ * Spends a token use for a failed request, unless it has spent one already.
+ *
+ * @returns The error to report. An error can reveal information, so it is replaced if the use cannot be recorded.
+ */
+export async function chargeFailure(
+  host: Host,
+  request: DoorRequest,
+  progress: RequestProgress,
+  error: unknown,
+): Promise<unknown> {
+  if (request.token === undefined || host.chargedRequests.has(request) || !isClientError(error)) return error;
+  try {
+    const token = progress.token ?? tokenPresented(host, request.token, progress.now);
+    if (token === undefined || token.numUses === 0 || isFree(host, request)) return error;
+    if (token.boundCidrs.length === 0 || isWithin(token.boundCidrs, request.remoteAddress))
+      await spendUse(host, token, progress.deadline);
+    return error;
+  } catch (cause) {
+    // Clients recognize a wrapping token that a concurrent request used by the original message.
+    return request.path === 'sys/wrapping/unwrap' ? error : cause;
+  }
+}
+
+/** Excludes the errors that clients retry automatically, and unknown outcomes, which may have spent a use. */
+function isClientError(error: unknown): boolean {
+  return error instanceof LockstepError && [400, 403, 404, 405, 413, 415].includes(errorTable[error.code].http);
+}
+
+/** As in OpenBao, unauthenticated routes and the CLI's mount lookup spend no use. */
+function isFree(host: Host, { operation, path }: DoorRequest): boolean {
+  if (path.startsWith('sys/internal/ui/mounts/')) return true;
+  const mount = resolveMount(host, operation, path);
+  const found = mount?.routes.find(operation, mount.relativePath);
+  return found?.kind === 'found' && found.match.route.isPublic;
+}
