@@ -246,8 +246,9 @@ function transactionOf({ admitted, decision, once, own }: Decided): Buffer {
     restoredIndex: admitted.restoredIndex,
     facts: [...facts, ...told, ...own.facts],
     // A request that changes nothing is safe to repeat, and its reply may contain a token, which must not be stored.
+    // A refusal is decided again, because replaying its empty reply would report success.
     remembered:
-      once === undefined || (!own.changesMore && facts.length === 0)
+      once === undefined || decision.refusal !== undefined || (!own.changesMore && facts.length === 0)
         ? undefined
         : rememberedOf(once, { admitted, decision }),
   });
