@@ -1,11 +1,11 @@
 import { isSubnet, requireCidr } from '@lockstep/contract/cidr';
-import { type Call, type Decision, observe } from '@lockstep/contract/engine';
+import { type Call, type Decision, type Expect, observe } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import type { AppRole, AppRoleFact, IssuedSecretId } from './facts.ts';
 import { requireRole } from './find-role.ts';
 import { isGood } from './find-secret-id.ts';
 import { drawId, idHash } from './id-hash.ts';
-import { saltKey, secretIdKey } from './keys.ts';
+import { saltKey, secretIdKey, usesKey } from './keys.ts';
 import { idBytes } from './limits.ts';
 import type { SecretIdValues } from './secret-id-fields.ts';
 
@@ -41,7 +41,7 @@ export function issueSecretId(
   const ended = former.value === undefined ? repeated : [...repeated, issued.hash];
   return {
     facts: [...forgetting(role.uid, ended), { type: 'secretIdIssued', ...issued }],
-    expects: [unchanged, former.unchanged],
+    expects: [unchanged, former.unchanged, ...repeated.flatMap((hash) => requireUnused(call, { uid: role.uid, hash }))],
     reply: { data: issuedReply(issued, secretId) },
   };
 }
@@ -78,6 +78,17 @@ function supersededHashes(call: Call, { uid }: AppRole): readonly string[] {
   return (call.supersedes ?? []).flatMap((result) =>
     result?.['uid'] === uid && typeof result['hash'] === 'string' ? [result['hash']] : [],
   );
+}
+
+/** A retry must not undo the destruction, expiry or use of the secret ID that it replaces. */
+function requireUnused(call: Call, name: Pick<IssuedSecretId, 'uid' | 'hash'>): readonly Expect[] {
+  const [record, uses] = [observe(call.state, secretIdKey(name)), observe(call.state, usesKey(name))];
+  if (!isGood(call, record.value) || uses.value !== undefined)
+    throw new LockstepError(
+      'failed-precondition',
+      'the secret ID issued under this idempotency key was destroyed, has expired or was used; use a new key',
+    );
+  return [record.unchanged, uses.unchanged];
 }
 
 function forgetting(uid: string, hashes: readonly string[]): readonly AppRoleFact[] {

@@ -14,3 +14,5 @@ export const metadataKeyLengthMax = 128;
 export const metadataValueLengthMax = 512;
 /** Secret ids that one transaction forgets once their role is gone: a few kilobytes of log. */
 export const forgottenAtOnceMax = 100;
+/** How long after its first retry a login can be retried with a spent secret ID: the lifetime of an idempotency key. */
+export const spentRetryMsMax = 600_000;

@@ -6,6 +6,7 @@ import { type AppRole, type AppRoleFact, type AppRoleLogin, appRoleLogin, type I
 import { appRoles, findByRoleId } from './find-role.ts';
 import { findSecretId, findSpentBefore, type FoundSecretId } from './find-secret-id.ts';
 import { saltKey } from './keys.ts';
+import { spentRetryMsMax } from './limits.ts';
 
 /**
  * Whoever knows a role id and one of its secret ids is the role. Every refusal is the same, and the same look-ups come before it, so that
@@ -32,7 +33,7 @@ export function logIn(
   if (!bounds.every((cidrs) => isWithin(cidrs, call.from?.address ?? ''))) throw refused();
   if (issued !== undefined && isInDoubt(call, issued)) throw refused();
   return {
-    facts: issued === undefined || issued.numUses === 0 ? [] : [...restored(issued, unspent), useOf(issued)],
+    facts: issued === undefined || issued.numUses === 0 ? [] : [...restored(call, issued, unspent), useOf(issued)],
     // The last use ends the secret id, so of two logins that spend it the second finds it changed.
     expects: secretId === undefined ? [found.unchanged] : [found.unchanged, secretId.unchanged],
     reply: {},
@@ -55,8 +56,10 @@ function isInDoubt(call: Call, { numUses, createdMs }: IssuedSecretId): boolean 
 }
 
 /** What a repeated login has spent before is spent again, so that the next repeat finds it too. */
-function restored(issued: IssuedSecretId, unspent: FoundSecretId | undefined): readonly AppRoleFact[] {
-  return unspent === undefined ? [{ type: 'secretIdIssued', ...issued, numUses: 1 }] : [];
+function restored(call: Call, issued: IssuedSecretId, unspent: FoundSecretId | undefined): readonly AppRoleFact[] {
+  // Each retry extends the idempotency record, so without an expiry the secret ID would work forever.
+  const expiresMs = Math.min(issued.expiresMs || Number.POSITIVE_INFINITY, call.now + spentRetryMsMax);
+  return unspent === undefined ? [{ type: 'secretIdIssued', ...issued, numUses: 1, expiresMs }] : [];
 }
 
 function useOf({ uid, hash }: IssuedSecretId): AppRoleFact {

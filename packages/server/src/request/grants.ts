@@ -1,4 +1,5 @@
-import { heldKey } from '@lockstep/auth/token/keys';
+import { heldKey, usesKey } from '@lockstep/auth/token/keys';
+import { isTokenAlive } from '@lockstep/auth/token/lookup';
 import { tokenFacts } from '@lockstep/auth/token/facts';
 import { identityFacts } from '@lockstep/auth/identity/facts';
 import { logInEntity } from '@lockstep/auth/identity/log-in-entity';
@@ -221,6 +222,33 @@ export function supersededFacts(
     ),
     ...(leases.length === 0 ? [] : [{ mount: host.mounts.lease, factVersion, fact: ending }]),
   ];
+}
+
+/**
+ * Checks that the tokens that a retry would replace are valid and have all their uses. Otherwise the retry would undo
+ * a revocation, an expiry or a use limit.
+ *
+ * @returns The preconditions that repeat this check at apply.
+ */
+export function requireReplaceable(
+  host: Host,
+  results: readonly (JsonObject | undefined)[],
+  nowMs: number,
+): readonly HostExpect[] {
+  const mount = host.mounts.token;
+  const ids = results.map((result) => result?.['issuedTokenId']).filter((id) => typeof id === 'string');
+  return ids.flatMap((tokenId): readonly HostExpect[] => {
+    const state = host.state(mount);
+    if (!isTokenAlive(state, tokenId, nowMs) || state.get(usesKey(tokenId)) !== undefined)
+      throw new LockstepError(
+        'failed-precondition',
+        'the token issued under this idempotency key was revoked, has expired or was used; use a new key',
+      );
+    return [
+      { kind: 'token-alive', tokenId },
+      { kind: 'absent', mount, key: usesKey(tokenId) },
+    ];
+  });
 }
 
 /** Whether an outcome gave somebody a token or a lease: then it is never told again, but replaced. */

@@ -7,7 +7,7 @@ import { type Admitted, admit } from './admit.ts';
 import type { FactResult } from '../apply/apply-transaction.ts';
 import type { DoorReply, DoorRequest } from '../doors/door.ts';
 import { forwardRequest } from '../forwarding/forward-request.ts';
-import { gaveCredentials, grantsOf, supersededFacts, withGrants } from './grants.ts';
+import { gaveCredentials, grantsOf, requireReplaceable, supersededFacts, withGrants } from './grants.ts';
 import type { Host } from './host.ts';
 import { type RememberedOutcome, recallOutcome, rememberedKey } from './idempotency.ts';
 import { decisionAttemptsMax, rememberedReplyBytesMax, repeaterLeavesMs } from '../limits.ts';
@@ -89,6 +89,7 @@ async function decideAndRecord(host: Host, attempt: Attempt): Promise<Outcome> {
   const mayReplay = route.onRepeat === 'replay' && !gaveCredentials(repeats?.results ?? []);
   if (repeats !== undefined && mayReplay) return { kind: 'answered', reply: replayed(repeats) };
   if (repeats !== undefined) await requireRepeater(attempt);
+  const replaceable = requireReplaceable(host, repeats?.results ?? [], call.now);
   const decide = async (): Promise<Decision<Uint8Array>> =>
     await route.handle({ ...call, supersedes: repeats?.results }, admitted.fields as never);
   const decision = await (admitted.caller === undefined
@@ -105,7 +106,7 @@ async function decideAndRecord(host: Host, attempt: Attempt): Promise<Outcome> {
   const superseded = route.onRepeat === 'replay' ? supersededFacts(host, repeats?.results) : [];
   const own = {
     facts: [...superseded, ...grants.facts, ...use.facts],
-    expects: [...grants.expects, ...use.expects],
+    expects: [...replaceable, ...grants.expects, ...use.expects],
     changesMore: grants.facts.length > 0,
   };
   const outcome =
