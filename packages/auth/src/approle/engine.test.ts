@@ -109,8 +109,11 @@ describe('a secret id', () => {
     expect(await refusal(mount.request('list', 'role/web/secret-id'))).toBe('not-found: ');
   });
 
-  it('that its last login has spent lets a repeat of that login in, and nobody else', async () => {
-    const mount = await mountWith({ secret_id_num_uses: 1, secret_id_ttl: '1m' });
+  it.each([
+    ['1m', 60_000],
+    ['0', 600_000],
+  ])('that is spent, with the TTL %s, allows only retries of its last login, for %i ms', async (ttl, retryMs) => {
+    const mount = await mountWith({ secret_id_num_uses: 1, secret_id_ttl: ttl });
     const { id } = await secretIdOf(mount);
     const other = await secretIdOf(mount);
     const fields = { role_id: 'web-id', secret_id: id };
@@ -136,7 +139,7 @@ describe('a secret id', () => {
     expect(await refusal(mount.logIn('login', fields))).toBe(wrong);
     await mount.write('role/web/secret-id/destroy', { secret_id: other.id });
     expect(await refusal(repeat({ ...fields, secret_id: other.id }))).toBe(wrong);
-    mount.advance(60_000);
+    mount.advance(retryMs);
     expect(await refusal(repeat())).toBe(wrong);
   });
 
