@@ -3,6 +3,7 @@ import type { Fields, FieldValues } from './fields.ts';
 import type { TemplateIdentity } from './identity-template.ts';
 import type { LogIndex, MountId, NamespaceId, TimeMs } from './ids.ts';
 import type { ClusterView } from './cluster-view.ts';
+import type { EngineGauge } from './engine-gauge.ts';
 import type { LockstepError } from './errors.ts';
 import type { Happening } from './happening.ts';
 import type { PluginFile } from './plugin-file.ts';
@@ -311,17 +312,6 @@ export interface AppliedAt {
   readonly timeMs: TimeMs;
   /** The version that the fact was written in. */
   readonly factVersion: number;
-}
-
-/** A metric computed at scrape time and summed over all mounts of an engine. */
-export interface EngineGauge {
-  /** Begins with `lockstep_`. */
-  readonly name: string;
-  readonly help: string;
-  /** Its values are a closed set: never a path, a name or anything that a caller chose. */
-  readonly label: string;
-  /** Returns a number for each label value. Must read only a bounded part of the state. */
-  readonly read: (state: ReadableState, nowMs: number) => Promise<{ readonly [value: string]: number }>;
 }
 
 export interface EngineSpec<Fact> {

@@ -1,4 +1,4 @@
-import type { EngineGauge } from '@lockstep/contract/engine';
+import type { EngineGauge } from '@lockstep/contract/engine-gauge';
 import { readCounter } from '@lockstep/contract/counter';
 import type { ReadableState } from '@lockstep/contract/state';
 import { expiringKey, expiringPrefix } from '../keys.ts';

@@ -1,4 +1,5 @@
-import type { Engine, EngineGauge } from '@lockstep/contract/engine';
+import type { Engine } from '@lockstep/contract/engine';
+import type { EngineGauge } from '@lockstep/contract/engine-gauge';
 import { MountId } from '@lockstep/contract/ids';
 import { classOf, readMountTable } from '@lockstep/engine-system/mount-table';
 import { Gauge, type Registry } from 'prom-client';
