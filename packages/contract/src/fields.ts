@@ -13,6 +13,16 @@ export interface FieldSpec<T> {
   readonly initial: T;
   /** Treats an empty string as a value, for example to clear a list. Otherwise it means that the field is unset. */
   readonly takesEmpty?: boolean;
+  /** Maps all spellings of a value, or of a list's element, to one. The ACL compares this form: see canonical.ts. */
+  readonly canonical?: (text: string) => string;
+  /** `parse` returns the client's spelling instead of the canonical form. */
+  readonly keepsSpelling?: boolean;
+  /** The field that this one is another name for. A policy's constraints on either name apply to both. */
+  readonly aliasOf?: string;
+  /** A string that the handler splits at commas. The ACL checks each element. */
+  readonly isCommaSeparated?: boolean;
+  /** For a list of requests: the fields that its items have besides the route's own. The ACL checks each item. */
+  readonly itemFields?: Fields;
   /** Throws `invalid-input`, naming the field and the rule. */
   readonly parse: (name: string, raw: unknown) => T;
 }
@@ -207,6 +217,11 @@ export function mapField(options: Described): FieldSpec<{ readonly [key: string]
   });
 }
 
+/** Whether the handler sees the field's initial value when the client sends `raw`. */
+export function isUnset(spec: FieldSpec<unknown>, raw: unknown): boolean {
+  return raw === undefined || raw === null || (raw === '' && spec.takesEmpty === false);
+}
+
 type RawFields = { readonly [name: string]: unknown };
 
 /**
@@ -230,7 +245,7 @@ export function parseFields<S extends Fields>(
       continue;
     }
     const given = Object.hasOwn(raw, name) ? raw[name] : undefined;
-    if (given === undefined || given === null || (given === '' && spec.takesEmpty === false)) {
+    if (isUnset(spec, given)) {
       if (spec.isRequired) refuse(name, 'is required');
       values[name] = spec.initial;
     } else values[name] = spec.parse(name, given);

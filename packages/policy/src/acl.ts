@@ -32,6 +32,8 @@ export interface Acl {
   readonly rules: () => readonly Rule[];
   /** The rule that decides on the path, whatever it says. */
   readonly deciding: (path: string) => Rule | undefined;
+  /** The same with every rule's path in lower case, for names that an engine looks up in any case. */
+  readonly inLowerCase: () => Acl;
   /** The same with the templates filled in for who asks; without, their rules are not there. */
   readonly of: (identity: TemplateIdentity) => Acl;
 }
@@ -52,6 +54,7 @@ const rootAcl: Acl = {
   capabilities: () => ['root'],
   rules: () => [],
   deciding: () => undefined,
+  inLowerCase: () => rootAcl,
   of: () => rootAcl,
 };
 
@@ -75,6 +78,11 @@ function aclOfTables(tables: readonly RuleTable[], templates: readonly TemplateR
     },
     rules: () => new Matcher(tables.flatMap((table) => table.matcher.rules)).rules,
     deciding: (path) => deciding(tables, path, path.endsWith('/')),
+    inLowerCase: () =>
+      aclOfTables(
+        tables.map((table) => table.inLowerCase),
+        [],
+      ),
     of: (identity) => {
       const rules = templates.flatMap((rule) => filledIn(rule, identity));
       const own = rules.length === 0 ? [] : [new RuleTable(rules)];
@@ -165,7 +173,7 @@ class RuleTable {
   /** It holds only denies, and they win over more specific rules too. */
   readonly overrides: boolean;
   readonly #rules: readonly Rule[];
-  #folded: Matcher | undefined;
+  #inLowerCase: RuleTable | undefined;
 
   constructor(rules: readonly Rule[], { overrides } = { overrides: false }) {
     this.overrides = overrides;
@@ -177,10 +185,16 @@ class RuleTable {
 
   /** The same with their paths in lower case: a deny also holds for every other spelling of its path. */
   get folded(): Matcher {
-    this.#folded ??= new Matcher(
+    return this.inLowerCase.matcher;
+  }
+
+  get inLowerCase(): RuleTable {
+    if (!this.hasCapitals) return this;
+    this.#inLowerCase ??= new RuleTable(
       this.#rules.map((rule) => ({ ...rule, pattern: patternOf(rule.pattern.text.toLowerCase()) })),
+      { overrides: this.overrides },
     );
-    return this.#folded;
+    return this.#inLowerCase;
   }
 
   grantsBelow(prefix: string): boolean {

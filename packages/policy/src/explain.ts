@@ -6,6 +6,7 @@ import type { TemplateIdentity } from '@lockstep/contract/identity-template';
 import { matchesPath, patternOf, type Rule } from './rule.ts';
 import { capabilityNames } from './rule-body.ts';
 import { ruleText } from './rule-text.ts';
+import { effectiveCapabilities, pathChecks, type PolicyPath } from './policy-path.ts';
 
 export interface NamedPolicy {
   readonly name: string;
@@ -13,9 +14,7 @@ export interface NamedPolicy {
 }
 
 /** What a request needed. */
-export interface Needed {
-  /** As policies see it: a list's ends in a slash. */
-  readonly path: string;
+export interface Needed extends PolicyPath {
   /** One of these is enough. */
   readonly anyOf: readonly Capability[];
   readonly needsSudo: boolean;
@@ -49,7 +48,7 @@ export function explain(
   { policies, identity }: { readonly policies: readonly NamedPolicy[]; readonly identity: TemplateIdentity },
 ): Explanation {
   const acl = aclOf(policies.map(({ policy }) => policy)).of(identity);
-  const rule = acl.deciding(needed.path);
+  const rule = decidingRule(acl, needed);
   const matched = policies.flatMap((policy) => matchedRules(policy, { needed, identity, deciding: rule }));
   const missing = missingOn(acl, needed);
   const broken = missing.length > 0 ? undefined : brokenBy(rule, needed);
@@ -63,8 +62,20 @@ export function explain(
   };
 }
 
-function missingOn(acl: Acl, { path, anyOf, needsSudo }: Needed): readonly Capability[] {
-  const granted = acl.capabilities(path);
+/** Returns the rule of the first check that fails, or of the first check if all pass. */
+function decidingRule(acl: Acl, needed: Needed): Rule | undefined {
+  const checks = pathChecks(acl, needed);
+  const failed = checks.find(
+    (check) =>
+      missingOn(check.acl, { ...needed, path: check.path, canonicalPath: undefined }).length > 0 ||
+      brokenBy(check.acl.deciding(check.path), needed) !== undefined,
+  );
+  const check = failed ?? checks[0];
+  return check.acl.deciding(check.path);
+}
+
+function missingOn(acl: Acl, { anyOf, needsSudo, ...target }: Needed): readonly Capability[] {
+  const granted = effectiveCapabilities(acl, target);
   if (granted.includes('root')) return [];
   const [first] = anyOf;
   const isGranted = first === undefined || anyOf.some((name) => granted.includes(name));
@@ -106,26 +117,28 @@ function matchedRules(
     ),
   ];
   return written
-    .filter(({ rule }) => isFor(rule, needed.path))
+    .filter(({ rule }) => isFor(rule, needed))
     .map(({ rule, path }) => ({
       policy: name,
       path,
       capabilities: rule.isDeny ? ['deny'] : capabilityNames.filter((one) => rule.capabilities.has(one)),
-      decides: isSamePattern(rule, deciding),
+      decides: isSamePattern(rule, deciding, needed),
     }));
 }
 
 /** A denial is for every spelling, and a list's for both its forms. */
-function isFor(rule: Rule, path: string): boolean {
+function isFor(rule: Rule, { path, canonicalPath }: PolicyPath): boolean {
   const spellings = path.endsWith('/') ? [path, path.slice(0, -1)] : [path];
   const small = rule.isDeny ? spellings.map((spelling) => spelling.toLowerCase()) : [];
+  if (canonicalPath !== undefined) small.push(canonicalPath);
   if (spellings.some((one) => matchesPath(rule.pattern, one))) return true;
   return small.some((one) => matchesPath(patternOf(rule.pattern.text.toLowerCase()), one));
 }
 
-function isSamePattern(rule: Rule, deciding: Rule | undefined): boolean {
+function isSamePattern(rule: Rule, deciding: Rule | undefined, { canonicalPath }: PolicyPath): boolean {
+  const ignoresCase = deciding?.isDeny === true || canonicalPath !== undefined;
   const text = deciding?.pattern.text;
-  return rule.pattern.text === text || (deciding?.isDeny === true && rule.pattern.text.toLowerCase() === text);
+  return rule.pattern.text === text || (ignoresCase && rule.pattern.text.toLowerCase() === text);
 }
 
 /**
@@ -144,7 +157,7 @@ function suggestionFor(
   const { acl, missing, policies, identity } = found;
   // A rule can't name such a path alone.
   if (/[*+]|\{\{|\}\}/.test(needed.path)) return undefined;
-  const rule = acl.deciding(needed.path);
+  const rule = decidingRule(acl, needed);
   const isThere = rule?.pattern.text === needed.path;
   const before = isThere || rule === undefined ? [] : [...rule.capabilities];
   const text = ruleText(needed.path, {

@@ -7,15 +7,17 @@ import { nobody } from '@lockstep/contract/identity-template';
 import type { TimeMs } from '@lockstep/contract/ids';
 import type { RouteLookup } from '@lockstep/contract/route-table';
 import { mountsKey } from '@lockstep/engine-system/keys';
+import { pathChecks, type PolicyPath } from '@lockstep/policy/policy-path';
 import type { DoorRequest } from '../doors/door.ts';
 import { templateIdentity } from './caller-acl.ts';
 import { isNodePath } from './describe/node-paths.ts';
 import { type Asker, askerOf } from './gate.ts';
 import type { Host } from './host.ts';
-import { policyPath, requireAllowed } from './require-allowed.ts';
+import { requireAllowed } from './require-allowed.ts';
 import { type ResolvedMount, resolveMount } from './resolve-mount.ts';
 import type { HostExpect } from '../apply/transaction.ts';
 import { noWrappingToken } from '../wrapping/no-wrapping-token.ts';
+import { canonicalize } from './canonicalize.ts';
 
 /** A request that may go ahead: who asks, for which route, with which checked fields, and what that relied on. */
 export interface Admitted {
@@ -55,9 +57,10 @@ export function admit(host: Host, request: DoorRequest, now: TimeMs, deadline: n
     if (acl !== undefined) requireAllowed(host, request, { acl, now, anyOf, needsSudo: false });
     throw noRoute(request, found?.kind);
   }
-  const { route, parameters } = found.match;
-  const parsed = parseFieldsAfterPolicy(route, request.data, parameters);
-  const caller = asker === undefined ? undefined : callerOf(asker, request);
+  const { route } = found.match;
+  const target = canonicalize(request, mount.view.path, found.match);
+  const parsed = parseFieldsAfterPolicy(route, request.data, target.pathParameters);
+  const caller = asker === undefined ? undefined : callerOf(asker, target);
   const call = host.callFor({
     mount,
     caller,
@@ -75,6 +78,7 @@ export function admit(host: Host, request: DoorRequest, now: TimeMs, deadline: n
       now,
       anyOf: neededCapabilities(route, call, parsed.kind === 'ok' ? parsed.values : undefined),
       needsSudo: route.needsSudo,
+      target,
     });
   if (request.rawBody !== undefined && !route.takesBody)
     throw new LockstepError('unsupported-media-type', 'this path takes JSON');
@@ -149,7 +153,7 @@ function neededCapabilities(route: Route<Uint8Array>, call: Call, fields: object
   return fields === undefined ? ['create', 'update'] : route.exists(call, fields as never) ? ['update'] : ['create'];
 }
 
-function callerOf({ token, acl, identity }: Asker, request: DoorRequest): Caller {
+function callerOf({ token, acl, identity }: Asker, target: PolicyPath): Caller {
   return {
     tokenId: token.id,
     accessor: token.accessor,
@@ -158,7 +162,7 @@ function callerOf({ token, acl, identity }: Asker, request: DoorRequest): Caller
     policies: token.policies,
     isRoot: token.policies.includes('root'),
     get hasSudo() {
-      return acl.allowsSudo(policyPath(request));
+      return pathChecks(acl, target).every((check) => check.acl.allowsSudo(check.path));
     },
     entityId: token.entityId,
     // Few roles have templates.

@@ -5,12 +5,14 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { listField, textField } from '@lockstep/contract/fields';
 import { Secret } from '@lockstep/contract/secret';
 import { resultantAcl } from '@lockstep/policy/resultant-acl';
+import { effectiveCapabilities } from '@lockstep/policy/policy-path';
 import { describeRoutes } from './describe/describe-routes.ts';
 import { explainDenial } from './explain-denial.ts';
 import { denialIdLengthMax } from './denials.ts';
 import { rightsOf, tokenPresented } from './gate.ts';
 import type { Host } from './host.ts';
 import { operatorRoutes } from './operator-routes.ts';
+import { canonicalizePath } from './canonicalize.ts';
 
 const pathFields = {
   paths: listField({ description: 'Paths to tell the capabilities on', default: [] }),
@@ -112,7 +114,8 @@ function answer(host: Host, token: Token, { paths, path }: Paths): Reply {
   const asked = paths.length > 0 ? paths : path;
   if (asked.length === 0) throw new LockstepError('invalid-input', 'paths must be supplied');
   const acl = rightsOf(host, token)?.acl;
-  const capabilities = (path: string): readonly string[] => acl?.capabilities(path.replace(/^\/+/, '')) ?? ['deny'];
+  const capabilities = (path: string): readonly string[] =>
+    acl === undefined ? ['deny'] : effectiveCapabilities(acl, canonicalizePath(host, path.replace(/^\/+/, '')));
   const byPath = Object.fromEntries(asked.map((one) => [one, capabilities(one)]));
   return { data: asked.length === 1 ? { ...byPath, capabilities: Object.values(byPath)[0] } : byPath };
 }

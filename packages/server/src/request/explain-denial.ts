@@ -8,6 +8,7 @@ import { readPolicy } from '@lockstep/policy/read-policy';
 import { templateIdentity } from './caller-acl.ts';
 import { rightsOf } from './gate.ts';
 import type { Host } from './host.ts';
+import { canonicalizePath } from './canonicalize.ts';
 
 /** Why the request of an id was refused, asked again of the policies as they are now. */
 export function explainDenial(host: Host, id: string, call: Pick<Call, 'now'>): JsonObject {
@@ -24,7 +25,11 @@ export function explainDenial(host: Host, id: string, call: Pick<Call, 'now'>): 
     const policy = readPolicy(host.state(host.mounts.policy), name);
     return policy === undefined ? [] : [{ name, policy }];
   });
-  const found = explain({ ...denial, given: undefined, brokenThen: denial.broken }, { policies, identity });
+  const { canonicalPath } = canonicalizePath(host, denial.path);
+  const found = explain(
+    { ...denial, canonicalPath, given: undefined, brokenThen: denial.broken },
+    { policies, identity },
+  );
   return {
     allowed_now: found.isAllowed && !isNobody,
     reason: isNobody ? 'whoever the token belongs to is gone or disabled' : found.reason,

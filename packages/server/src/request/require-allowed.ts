@@ -1,12 +1,13 @@
 import { parseDuration } from '@lockstep/contract/duration';
 import type { Capability } from '@lockstep/contract/engine';
-import { isListing } from '@lockstep/contract/operation';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { TimeMs } from '@lockstep/contract/ids';
 import type { Acl } from '@lockstep/policy/acl';
 import { brokenDemand, type Given } from '@lockstep/policy/demands';
+import { pathChecks } from '@lockstep/policy/policy-path';
 import type { DoorRequest } from '../doors/door.ts';
 import type { Host } from './host.ts';
+import { type CanonicalTarget, literalTarget } from './canonicalize.ts';
 
 /** What a request needs, and the policies of its caller. */
 export interface NeededRights {
@@ -15,16 +16,22 @@ export interface NeededRights {
   /** One of these is enough. */
   readonly anyOf: readonly Capability[];
   readonly needsSudo: boolean;
+  /** Defaults to the request's own path, with no declared fields. */
+  readonly target?: CanonicalTarget;
 }
 
 /** Throws `denied` unless the policies allow it, with an id by which whoever may can learn why. */
 export function requireAllowed(host: Host, request: DoorRequest, needed: NeededRights): void {
-  const { acl, now, anyOf, needsSudo } = needed;
-  const path = policyPath(request);
+  const { acl, now, anyOf, needsSudo, target = literalTarget(request) } = needed;
+  const { path } = target;
   const given = givenBy(request);
-  const isAllowed = anyOf.some((capability) => acl.allows(path, capability, given));
-  if (isAllowed && (!needsSudo || acl.allowsSudo(path))) return;
-  const rule = acl.deciding(path);
+  const failed = pathChecks(acl, target).find(
+    (check) =>
+      !anyOf.some((capability) => check.acl.allows(check.path, capability, given)) ||
+      (needsSudo && !check.acl.allowsSudo(check.path)),
+  );
+  if (failed === undefined) return;
+  const rule = failed.acl.deciding(failed.path);
   const capability = anyOf.find((name) => rule?.capabilities.has(name));
   const broken =
     rule?.demands === undefined || capability === undefined
@@ -32,11 +39,6 @@ export function requireAllowed(host: Host, request: DoorRequest, needed: NeededR
       : brokenDemand(rule.demands, { capability, given });
   const id = host.audit.denialOf(request, { atMs: now, path, anyOf, needsSudo, broken: broken ?? '' });
   throw new LockstepError('denied', 'permission denied', { hint: `to see why: lockstep policy explain ${id}` });
-}
-
-/** Policies see the path as asked; lists with their trailing slash, as Vault has it. */
-export function policyPath({ operation, path }: DoorRequest): string {
-  return isListing(operation) ? `${path}/` : path;
 }
 
 function givenBy({ data, wrapTtl }: DoorRequest): Given {

@@ -1,0 +1,42 @@
+// A handler may treat two spellings as one value only if the field declares it. Otherwise a client could choose the
+// spelling that a policy does not mention. The server's canonical-routes.test.ts checks the route tables for this.
+import type { FieldSpec } from './fields.ts';
+
+const lowerCase = (text: string): string => text.toLowerCase();
+/** Leaves look-alikes such as the Kelvin sign for validation to reject. */
+const lowerAscii = (text: string): string => text.replaceAll(/[A-Z]+/g, lowerCase);
+
+/** Declares an ASCII name that is stored in lower case. Both the ACL and the handler see the lower-case form. */
+export function lowerCaseField(spec: FieldSpec<string>): FieldSpec<string> {
+  return {
+    ...spec,
+    canonical: lowerAscii,
+    keepsSpelling: false,
+    parse: (name, raw) => lowerAscii(spec.parse(name, raw)),
+  };
+}
+
+/** Declares a name that is looked up in any case, but passed to the handler as the client spelled it. */
+export function caseInsensitiveField<T>(spec: FieldSpec<T>): FieldSpec<T> {
+  return withCanonicalForm(spec, lowerCase);
+}
+
+/**
+ * Declares equivalent spellings. The handler gets the client's spelling, and the ACL must allow both that and the
+ * canonical form.
+ *
+ * @param canonical - Must not throw: it also receives invalid input, and patterns from policies.
+ */
+export function withCanonicalForm<T>(spec: FieldSpec<T>, canonical: (text: string) => string): FieldSpec<T> {
+  return { ...spec, canonical, keepsSpelling: true };
+}
+
+/** Declares another name for the field `aliasOf`, which must not be an alias itself. */
+export function aliasField<T>(aliasOf: string, spec: FieldSpec<T>): FieldSpec<T> {
+  return { ...spec, aliasOf };
+}
+
+/** Declares a string that the handler splits at commas. */
+export function commaSeparatedField<T>(spec: FieldSpec<T>): FieldSpec<T> {
+  return { ...spec, isCommaSeparated: true };
+}

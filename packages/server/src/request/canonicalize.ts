@@ -1,0 +1,64 @@
+import type { Operation } from '@lockstep/contract/engine';
+import type { Fields } from '@lockstep/contract/fields';
+import { isListing } from '@lockstep/contract/operation';
+import type { RouteMatch } from '@lockstep/contract/route-table';
+import type { PolicyPath } from '@lockstep/policy/policy-path';
+import type { DoorRequest } from '../doors/door.ts';
+import { pathBytesMax, segmentsMax } from '../doors/limits.ts';
+import type { Host } from './host.ts';
+import { resolveMount } from './resolve-mount.ts';
+
+/** The target of a request, as both the ACL and the handler see it. */
+export interface CanonicalTarget extends PolicyPath {
+  readonly fields: Fields;
+  readonly pathParameters: { readonly [name: string]: string };
+}
+
+type Requested = Pick<DoorRequest, 'operation' | 'path'>;
+
+/** Applies the canonical forms that a route declares for its path parameters. `mountPath` ends in a slash. */
+export function canonicalize(
+  request: Requested,
+  mountPath: string,
+  { route, parameters }: RouteMatch<Uint8Array>,
+): CanonicalTarget {
+  const { fields } = route;
+  if (Object.keys(parameters).every((name) => fields[name]?.canonical === undefined))
+    return { path: policyPath(request), fields, pathParameters: parameters };
+  const [pathParameters, canonical] = [{ ...parameters }, { ...parameters }];
+  for (const [name, value] of Object.entries(parameters)) {
+    const form = fields[name]?.canonical?.(value) ?? value;
+    canonical[name] = form;
+    if (fields[name]?.keepsSpelling !== true) pathParameters[name] = form;
+  }
+  const buildPath = (values: typeof parameters): string => {
+    const relative = route.path.replaceAll(/:(\w+)\*?/g, (_match, name: string) => values[name] ?? '');
+    return policyPath({ operation: request.operation, path: `${mountPath}${relative}`.replace(/\/$/, '') });
+  };
+  return { path: buildPath(pathParameters), canonicalPath: buildPath(canonical).toLowerCase(), fields, pathParameters };
+}
+
+/** Returns the target of a request that has no row in a route table. */
+export function literalTarget(request: Requested): CanonicalTarget {
+  return { path: policyPath(request), fields: {}, pathParameters: {} };
+}
+
+/** Canonicalizes a path without an operation, for capability queries and explanations. A trailing slash means a list. */
+export function canonicalizePath(host: Host, path: string): PolicyPath {
+  // No request can have such a path, and routing it would be expensive.
+  if (path.length > pathBytesMax + 1 || path.split('/').length > segmentsMax + 1) return { path };
+  const operations: readonly [Operation, ...Operation[]] = path.endsWith('/') ? ['list'] : ['write', 'read', 'delete'];
+  const bare = path.replace(/\/$/, '');
+  const mount = resolveMount(host, operations[0], bare);
+  if (mount === undefined) return { path };
+  for (const operation of operations) {
+    const found = mount.routes.find(operation, mount.relativePath);
+    if (found.kind === 'found') return canonicalize({ operation, path: bare }, mount.view.path, found.match);
+  }
+  return { path };
+}
+
+/** Policies see a list with its trailing slash, as in Vault. */
+function policyPath({ operation, path }: Requested): string {
+  return isListing(operation) ? `${path}/` : path;
+}
