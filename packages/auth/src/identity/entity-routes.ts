@@ -2,6 +2,7 @@ import { type Call, type Decision, type Route, routesOf, unchanged } from '@lock
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, listField, mapField, textField } from '@lockstep/contract/fields';
 import { listPageFields } from '@lockstep/contract/list-page';
+import { caseInsensitiveField } from '@lockstep/contract/canonical';
 import { requireMetadata, requirePolicies } from './checked-values.ts';
 import { drawUuid } from './draw-uuid.ts';
 import type { Entity, IdentityFact } from './facts.ts';
@@ -13,7 +14,7 @@ import { entityNamed, readEntity } from './read-identity.ts';
 import { entityHead, entityReply } from './replies.ts';
 
 const route = routesOf<IdentityFact>();
-const name = textField({ description: 'Name of the entity', default: '', max: nameLengthMax });
+const name = caseInsensitiveField(textField({ description: 'Name of the entity', default: '', max: nameLengthMax }));
 const id = textField({ description: 'Id of the entity', default: '', max: nameLengthMax });
 const settings = {
   metadata: mapField({ description: 'For people, and for templates in policies' }),

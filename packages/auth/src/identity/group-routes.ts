@@ -3,6 +3,7 @@ import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { listField, mapField, textField } from '@lockstep/contract/fields';
 import { listPageFields } from '@lockstep/contract/list-page';
 import type { JsonObject } from '@lockstep/contract/json';
+import { caseInsensitiveField } from '@lockstep/contract/canonical';
 import { requireMetadata, requirePolicies } from './checked-values.ts';
 import { drawUuid } from './draw-uuid.ts';
 import type { Group, IdentityFact } from './facts.ts';
@@ -13,7 +14,7 @@ import { directGroups, groupNamed, readEntity, readGroup } from './read-identity
 import { groupHead, groupReply, membersOf } from './replies.ts';
 
 const route = routesOf<IdentityFact>();
-const name = textField({ description: 'Name of the group', default: '', max: nameLengthMax });
+const name = caseInsensitiveField(textField({ description: 'Name of the group', default: '', max: nameLengthMax }));
 const id = textField({ description: 'Id of the group', default: '', max: nameLengthMax });
 const settings = {
   type: textField({

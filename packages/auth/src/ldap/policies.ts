@@ -1,6 +1,7 @@
 import { type Call, type Decision, type Route, routesOf, unchanged } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, listField, textField } from '@lockstep/contract/fields';
+import { caseInsensitiveField } from '@lockstep/contract/canonical';
 import { requirePolicies } from '../identity/checked-values.ts';
 import { listNames, pageFields } from '../roles/list-names.ts';
 import { findConfig } from './config.ts';
@@ -55,7 +56,7 @@ export function findGroup(call: Pick<Call, 'state'>, name: string): LdapGroup | 
   return stored === undefined ? undefined : ldapGroup.decode(stored);
 }
 
-const named = { name: personName };
+const named = { name: caseInsensitiveField(personName) };
 const policies = listField({ description: 'Policies that he gets besides those of all', default: [], max: listMax });
 const groups = listField({ description: 'Groups that he is in besides', default: [], max: listMax });
 

@@ -1,12 +1,13 @@
 import { fieldError } from '@lockstep/contract/errors';
 import { type FieldSpec, textField } from '@lockstep/contract/fields';
+import { caseInsensitiveField } from '@lockstep/contract/canonical';
 import { roleNameLengthMax } from './limits.ts';
 
 const namePattern = /^\w(?:[\w.-]*\w)?$/;
 
 /** A role's name in a path: ASCII letters, digits, `_`, and `-` or `.` inside. */
-export const roleNameField: FieldSpec<string> = parsedName(
-  textField({ description: "The role's name", required: true, max: roleNameLengthMax }),
+export const roleNameField: FieldSpec<string> = caseInsensitiveField(
+  parsedName(textField({ description: "The role's name", required: true, max: roleNameLengthMax })),
 );
 
 function parsedName(spec: FieldSpec<string>): FieldSpec<string> {

@@ -10,7 +10,7 @@ import { logIn, renewLogin } from './log-in.ts';
 import { changeUser, passwordFields, policyFields, readUser, userFields, users, writeUser } from './users.ts';
 
 const route = routesOf<UserpassFact>();
-const named = { username: roleNameField };
+const named = { username: userFields.username };
 
 export const userpass: Engine = defineEngine<UserpassFact>({
   class: 'auth',
@@ -66,7 +66,7 @@ export const userpass: Engine = defineEngine<UserpassFact>({
       path: 'login/:username',
       summary: 'Log in',
       fields: {
-        ...named,
+        username: roleNameField,
         password: textField({ description: 'The password', default: '', max: passwordBytesMax }),
       },
       isPublic: true,

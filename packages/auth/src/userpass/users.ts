@@ -3,6 +3,7 @@ import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, type FieldValues, parseFields, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { changedTerms, restoredTerms, tokenTermFields } from '@lockstep/contract/token-terms';
+import { lowerCaseField } from '@lockstep/contract/canonical';
 import { type Roles, rolesOf } from '../roles/find-role.ts';
 import { oldNamesUsed, oldTermFields, termsReplyWithOldNames, underNewNames } from '../roles/old-terms.ts';
 import { roleKey, roleNameField } from '../roles/role-name.ts';
@@ -21,19 +22,19 @@ export const userFields: typeof tokenTermFields &
   } = {
   ...tokenTermFields,
   ...oldTermFields,
-  username: roleNameField,
+  username: lowerCaseField(roleNameField),
   password: textField({ description: 'The password', default: '', max: passwordBytesMax }),
   password_hash: textField({ description: 'Or what bcrypt made of it', default: '' }),
 };
 
 /** Who may change a password alone, as people may their own, must not give themselves policies; nor the other way round. */
 export const passwordFields: Pick<typeof userFields, 'username' | 'password' | 'password_hash'> = {
-  username: userFields.username,
+  username: roleNameField,
   password: userFields.password,
   password_hash: userFields.password_hash,
 };
 export const policyFields: Pick<typeof userFields, 'username' | 'token_policies' | 'policies'> = {
-  username: userFields.username,
+  username: roleNameField,
   token_policies: userFields.token_policies,
   policies: userFields.policies,
 };
@@ -90,6 +91,6 @@ async function hashOf(call: Call, fields: Pick<Given, 'password' | 'password_has
 }
 
 export function readUser(call: Call, name: string): { readonly reply: { readonly data: JsonObject } } {
-  const { role } = users.require(call.state, name.toLowerCase());
+  const { role } = users.require(call.state, name);
   return { reply: { data: termsReplyWithOldNames(restoredTerms(role.terms), role.oldNames) } };
 }

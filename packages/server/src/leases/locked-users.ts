@@ -5,6 +5,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import type { LeaseFact } from '@lockstep/engine-system/leases/facts';
 import { lockoutKinds } from '@lockstep/engine-system/mount-lockout';
 import { type FoundMount, mountOf, readMountTable } from '@lockstep/engine-system/mount-table';
+import { caseInsensitiveField } from '@lockstep/contract/canonical';
 import { requestDeadlineMs } from '../limits.ts';
 import type { Host } from '../request/host.ts';
 
@@ -27,7 +28,9 @@ export function lockedUserRoutes(host: Host): readonly Route<LeaseFact>[] {
       summary: 'Let somebody in again before his time',
       fields: {
         mount_accessor: accessor,
-        alias_identifier: textField({ description: 'The name that he logs in by', required: true }),
+        alias_identifier: caseInsensitiveField(
+          textField({ description: 'The name that he logs in by', required: true }),
+        ),
       },
       handle: async (_call, fields) => {
         await unlock(host, fields.mount_accessor, fields.alias_identifier);
