@@ -3,13 +3,16 @@ import { type Call, defineEngine, type Engine, type Route, routesOf, unchanged }
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
+import { caseInsensitiveField } from '@lockstep/contract/canonical';
 import { shownHeadersMax, toldNodesMax } from '../limits.ts';
 import { apply } from './apply.ts';
 import { type AuditFact, auditFacts } from './facts.ts';
 import { headersKey, headsPrefix, readHeaders, readHeads } from './records.ts';
 
 const route = routesOf<AuditFact>();
-const header = textField({ description: 'Name of the header; case does not matter', required: true, max: 128 });
+const header = caseInsensitiveField(
+  textField({ description: 'Name of the header; case does not matter', required: true, max: 128 }),
+);
 
 export const auditEngine: Engine = defineEngine<AuditFact>({
   kind: 'audit',

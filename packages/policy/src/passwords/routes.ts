@@ -5,13 +5,14 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
 import { policyName } from '@lockstep/contract/policy-name';
 import type { ReadableState } from '@lockstep/contract/state';
+import { caseInsensitiveField } from '@lockstep/contract/canonical';
 import type { PolicyFact } from '../facts.ts';
 import { passwordPolicyKey, passwordPolicyPrefix } from '../keys.ts';
 import { listPageKeys, policyBytesMax } from '../limits.ts';
 import { readPasswordPolicy } from './password-policy.ts';
 
 const route = routesOf<PolicyFact>();
-const name = textField({ description: 'Name of the password policy', required: true });
+const name = caseInsensitiveField(textField({ description: 'Name of the password policy', required: true }));
 
 // biome-ignore format: a table, one row for each route
 export const passwordRoutes: readonly Route<PolicyFact>[] = [
