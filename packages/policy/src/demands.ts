@@ -1,7 +1,9 @@
 import type { Capability } from '@lockstep/contract/engine';
 import { isListing } from '@lockstep/contract/operation';
 import type { Json } from '@lockstep/contract/json';
-import { isDeepStrictEqual } from 'node:util';
+import type { Fields } from '@lockstep/contract/fields';
+import { findCanonicalViolation } from './canonical-parameters.ts';
+import { isSame } from './match-value.ts';
 
 /** Values by a parameter's name in small letters; none stands for all values, the name `*` for all parameters. */
 export type ParameterValues = ReadonlyMap<string, readonly Json[]>;
@@ -21,6 +23,9 @@ export interface Demands {
 /** What a request brings that rules may be about. */
 export interface Given {
   readonly parameters: { readonly [name: string]: unknown };
+  /** The route's fields. Without them, as in an offline policy test, values are compared only literally. */
+  readonly fields?: Fields;
+  readonly pathParameters?: { readonly [name: string]: string };
   /** Undefined where the answer is not to be wrapped. */
   readonly wrapSeconds: number | undefined;
 }
@@ -45,7 +50,7 @@ export function brokenDemand(
     if (taken === undefined && !allowed.has('*')) return `the parameter "${name}" is not among the allowed`;
     if (taken !== undefined && !isAmong(value, taken)) return `the value of the parameter "${name}" is not allowed`;
   }
-  return undefined;
+  return given.fields === undefined ? undefined : findCanonicalViolation(demands, given, given.fields);
 }
 
 function brokenWrapping(
@@ -69,26 +74,6 @@ function isAmongDenied(value: unknown, listed: readonly Json[]): boolean {
   return typeof value === 'string' && value.includes(',')
     ? value.split(',').some((part) => isAmong(part.trim(), listed))
     : false;
-}
-
-function isSame(value: unknown, listed: Json): boolean {
-  if (isScalar(value) && isScalar(listed)) return matchesEnds(String(listed), String(value));
-  return isDeepStrictEqual(value, listed);
-}
-
-/** `5` and `"5"` mean the same to every field, so they do here. */
-function isScalar(value: unknown): value is string | number | boolean {
-  return typeof value === 'string' || typeof value === 'number' || typeof value === 'boolean';
-}
-
-/** A `*` stands for any text at the beginning and at the end; alone, as in Vault, for itself. */
-function matchesEnds(pattern: string, text: string): boolean {
-  if (pattern.length < 2) return pattern === text;
-  const [isOpenBefore, isOpenAfter] = [pattern.startsWith('*'), pattern.endsWith('*')];
-  const middle = pattern.slice(isOpenBefore ? 1 : 0, isOpenAfter ? -1 : undefined);
-  if (isOpenBefore && isOpenAfter) return text.includes(middle);
-  if (isOpenBefore) return text.endsWith(middle);
-  return isOpenAfter ? text.startsWith(middle) : text === pattern;
 }
 
 /**

@@ -24,7 +24,7 @@ export interface NeededRights {
 export function requireAllowed(host: Host, request: DoorRequest, needed: NeededRights): void {
   const { acl, now, anyOf, needsSudo, target = literalTarget(request) } = needed;
   const { path } = target;
-  const given = givenBy(request);
+  const given = { ...givenBy(request), fields: target.fields, pathParameters: target.pathParameters };
   const failed = pathChecks(acl, target).find(
     (check) =>
       !anyOf.some((capability) => check.acl.allows(check.path, capability, given)) ||

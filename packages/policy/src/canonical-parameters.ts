@@ -1,0 +1,121 @@
+// Checks parameter constraints against values as the handler will read them. Vault's literal comparison (demands.ts)
+// runs first, so these checks can only deny more.
+import { LockstepError } from '@lockstep/contract/errors';
+import { booleanField, durationField, type Fields, type FieldSpec, isObject, isUnset } from '@lockstep/contract/fields';
+import type { Json } from '@lockstep/contract/json';
+import type { Demands, Given } from './demands.ts';
+import { isSame, isScalar } from './match-value.ts';
+
+type Spec = FieldSpec<unknown>;
+
+/** The values that a request gives one field: under any of its names, and in any item of a batch. */
+interface Supplied {
+  /** Undefined if the route does not declare the field. */
+  readonly spec: Spec | undefined;
+  readonly values: { readonly name: string; readonly raw: unknown; readonly isInPath: boolean }[];
+}
+
+/** The types that an undeclared field might have, for example on a forwarded mount. */
+const possibleTypes = [undefined, booleanField({ description: '' }), durationField({ description: '' })];
+
+/** Describes the first constraint that the canonical values violate. Returns undefined if they violate none. */
+export function findCanonicalViolation(demands: Demands, given: Given, fields: Fields): string | undefined {
+  const { allowed, denied, required } = demands;
+  for (const name of required) {
+    const spec = findSpec(fields, name);
+    if (spec !== undefined && isUnset(spec, given.parameters[name])) return `the parameter "${name}" is required`;
+  }
+  const supplied = collectValues(given, fields);
+  for (const [name, listed] of denied) {
+    const found = supplied.get(primaryName(fields, name));
+    if (found !== undefined && isDenied(found, listed)) return `the parameter "${name}" is denied`;
+  }
+  for (const [name, listed] of allowed) {
+    const found = supplied.get(primaryName(fields, name));
+    if (found === undefined || listed.length === 0) continue;
+    // An alias with its own entry is checked against that entry.
+    const values = found.values.filter((value) => value.name === name || !allowed.has(value.name));
+    if (!isAllowed({ ...found, values }, listed)) return `the value of the parameter "${name}" is not allowed`;
+  }
+  return undefined;
+}
+
+function findSpec(fields: Fields, name: string): Spec | undefined {
+  return Object.hasOwn(fields, name) ? fields[name] : undefined;
+}
+
+function primaryName(fields: Fields, name: string): string {
+  return findSpec(fields, name)?.aliasOf ?? name;
+}
+
+/** Groups a request's values by primary name. Skips the keys of a free-form body, such as a secret's data. */
+function collectValues({ parameters, pathParameters = {} }: Given, fields: Fields): ReadonlyMap<string, Supplied> {
+  const supplied = new Map<string, Supplied>();
+  const isFreeForm = Object.values(fields).some(({ type }) => type === 'body');
+  const add = (specs: Fields, values: Given['parameters'], isInPath = false): void => {
+    for (const [name, raw] of Object.entries(values)) {
+      const spec = findSpec(specs, name);
+      if (isFreeForm && (spec === undefined || spec.type === 'body' || Object.hasOwn(pathParameters, name))) continue;
+      if (isInPath && spec?.aliasOf === undefined) continue;
+      const entry: Supplied = supplied.get(spec?.aliasOf ?? name) ?? { spec, values: [] };
+      supplied.set(spec?.aliasOf ?? name, entry);
+      entry.values.push({ name, raw, isInPath });
+    }
+  };
+  for (const [name, { itemFields }] of Object.entries(fields)) {
+    const items = parameters[name];
+    if (itemFields === undefined || !Array.isArray(items)) continue;
+    const specs = { ...fields, ...itemFields };
+    for (const item of items.filter(isObject)) add(specs, item);
+  }
+  add(fields, parameters);
+  add(fields, pathParameters, true);
+  return supplied;
+}
+
+/** Like a deny rule's path, a denied value ignores case. A denied list matches every list that has all its elements. */
+function isDenied({ spec, values }: Supplied, listed: readonly Json[]): boolean {
+  // Denying a parameter outright is how a policy makes clients use the path, which its rules control.
+  if (listed.length === 0) return values.some(({ isInPath }) => !isInPath);
+  return (spec === undefined ? possibleTypes : [spec]).some((type) => {
+    const fold = (raw: unknown): readonly unknown[] =>
+      canonicalElements(type, raw).map((one) => (typeof one === 'string' ? one.trim().toLowerCase() : one));
+    const entries = listed.map(fold);
+    return values.some(({ raw }) => {
+      const elements = fold(raw);
+      const isPresent = (pattern: unknown): boolean => elements.some((element) => isSame(element, pattern));
+      return entries.some((patterns) => (patterns.length === 0 ? elements.length === 0 : patterns.every(isPresent)));
+    });
+  });
+}
+
+/** Each element of a list must be allowed: the pattern `web-*` must not admit `web-a,admin`. */
+function isAllowed({ spec, values }: Supplied, listed: readonly Json[]): boolean {
+  const entries = listed.map((one) => canonicalElements(spec, one));
+  const patterns = [...entries.flat(), ...listed];
+  const isListed = (element: unknown): boolean => patterns.some((pattern) => isSame(element, pattern));
+  return values.every(({ raw }) => {
+    if (spec?.type !== 'list' && spec?.isCommaSeparated !== true && isListed(raw)) return true;
+    const elements = canonicalElements(spec, raw);
+    return elements.length === 0 ? entries.some(({ length }) => length === 0) : elements.every(isListed);
+  });
+}
+
+/** Returns a list's elements, or a single value, in canonical form. Scalars become strings. */
+function canonicalElements(spec: Spec | undefined, raw: unknown): readonly unknown[] {
+  const value = parseIfValid(spec, raw);
+  const isSplit = typeof value === 'string' && spec?.isCommaSeparated === true;
+  const elements = isSplit ? value.split(',').flatMap((part) => part.trim() || []) : [value].flat();
+  return elements.map((one) => (isScalar(one) ? (spec?.canonical?.(String(one)) ?? String(one)) : one));
+}
+
+/** Returns invalid values unchanged: a policy's value may be a pattern, and a request's is rejected after the ACL. */
+function parseIfValid(spec: Spec | undefined, raw: unknown): unknown {
+  if (spec === undefined || isUnset(spec, raw)) return raw;
+  try {
+    return spec.parse('value', raw) ?? raw;
+  } catch (error) {
+    if (error instanceof LockstepError) return raw;
+    throw error;
+  }
+}

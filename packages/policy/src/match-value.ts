@@ -1,0 +1,22 @@
+import { isDeepStrictEqual } from 'node:util';
+
+/** Whether a parameter's value matches a value or pattern that a policy lists. */
+export function isSame(value: unknown, listed: unknown): boolean {
+  if (isScalar(value) && isScalar(listed)) return matchesEnds(String(listed), String(value));
+  return isDeepStrictEqual(value, listed);
+}
+
+/** `5` and `"5"` mean the same to every field, so they do here. */
+export function isScalar(value: unknown): value is string | number | boolean {
+  return typeof value === 'string' || typeof value === 'number' || typeof value === 'boolean';
+}
+
+/** A `*` stands for any text at the beginning and at the end; alone, as in Vault, for itself. */
+function matchesEnds(pattern: string, text: string): boolean {
+  if (pattern.length < 2) return pattern === text;
+  const [isOpenBefore, isOpenAfter] = [pattern.startsWith('*'), pattern.endsWith('*')];
+  const middle = pattern.slice(isOpenBefore ? 1 : 0, isOpenAfter ? -1 : undefined);
+  if (isOpenBefore && isOpenAfter) return text.includes(middle);
+  if (isOpenBefore) return text.endsWith(middle);
+  return isOpenAfter ? text.startsWith(middle) : text === pattern;
+}
