@@ -2,6 +2,7 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldsOf, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
+import { aliasField } from '@lockstep/contract/canonical';
 import { requireBase64 } from './base64.ts';
 import { type Batch, batchField, referenceField, runBatch } from './batches.ts';
 import type { TransitFact } from './facts.ts';
@@ -25,7 +26,7 @@ export interface MacRequest extends MacItem {
 export const macFields: FieldsOf<MacRequest> = {
   ...itemFields,
   algorithm: textField({ description: 'sha1, sha2-… or sha3-…', default: 'sha2-256' }),
-  urlalgorithm: textField({ description: 'The same, in the path' }),
+  urlalgorithm: aliasField('algorithm', textField({ description: 'The same, in the path' })),
   key_version: keyVersionField,
   name: nameField,
   batch_input: batchField,

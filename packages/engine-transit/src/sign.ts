@@ -3,6 +3,7 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldsOf, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
+import { aliasField } from '@lockstep/contract/canonical';
 import { requireBase64 } from './base64.ts';
 import { type Batch, batchField, referenceField, runBatch } from './batches.ts';
 import type { KeyVersion, TransitFact } from './facts.ts';
@@ -36,8 +37,8 @@ export interface SchemeRequest {
 }
 export const schemeFields: FieldsOf<SchemeRequest> = {
   hash_algorithm: textField({ description: 'sha1, sha2-…, sha3-… or none; only for ECDSA and RSA' }),
-  algorithm: textField({ description: 'Older name of hash_algorithm' }),
-  urlalgorithm: textField({ description: 'The same, in the path' }),
+  algorithm: aliasField('hash_algorithm', textField({ description: 'Older name of hash_algorithm' })),
+  urlalgorithm: aliasField('hash_algorithm', textField({ description: 'The same, in the path' })),
   signature_algorithm: textField({ description: 'For RSA: pss or pkcs1v15', default: '' }),
   marshaling_algorithm: textField({ description: 'asn1, or jws for what a JWT holds', default: 'asn1' }),
   salt_length: textField({ description: 'Of PSS: auto, hash, or a number of bytes', default: 'auto' }),

@@ -3,6 +3,7 @@ import { hash as hashOf } from 'node:crypto';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldsOf, integerField, textField } from '@lockstep/contract/fields';
+import { aliasField } from '@lockstep/contract/canonical';
 import { requireBase64 } from './base64.ts';
 import { requireHash } from './hashes.ts';
 import { inputField } from './input-fields.ts';
@@ -17,7 +18,7 @@ export interface HashRequest {
 export const hashFields: FieldsOf<HashRequest> = {
   input: inputField('Base64 of what to hash'),
   algorithm: textField({ description: 'sha2-… or sha3-…', default: 'sha2-256' }),
-  urlalgorithm: textField({ description: 'The same, in the path' }),
+  urlalgorithm: aliasField('algorithm', textField({ description: 'The same, in the path' })),
   format: textField({ description: 'hex or base64', default: 'hex' }),
 };
 
@@ -37,7 +38,7 @@ export interface RandomRequest {
 }
 export const randomFields: FieldsOf<RandomRequest> = {
   bytes: integerField({ description: 'How many', default: 32 }),
-  urlbytes: textField({ description: 'The same, in the path, or the source' }),
+  urlbytes: aliasField('bytes', textField({ description: 'The same, in the path, or the source' })),
   source: textField({ description: 'platform, seal or all: it is the same here', default: 'platform' }),
   format: textField({ description: 'base64 or hex', default: 'base64' }),
 };

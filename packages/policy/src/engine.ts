@@ -5,7 +5,7 @@ import { textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { policyName } from '@lockstep/contract/policy-name';
 import { unsupportedField } from '@lockstep/contract/unsupported-field';
-import { lowerCaseField } from '@lockstep/contract/canonical';
+import { aliasField, lowerCaseField } from '@lockstep/contract/canonical';
 import { apply } from './apply.ts';
 import { defaultPolicyName, defaultPolicyText, rootPolicyName } from './built-in.ts';
 import { deletePolicy } from './delete-policy.ts';
@@ -18,7 +18,10 @@ import { writePolicy } from './write-policy.ts';
 
 const name = lowerCaseField(textField({ description: 'Name of the policy', required: true }));
 const policyText = textField({ description: 'The rules, in HCL or JSON', default: '', max: policyBytesMax });
-const olderText = textField({ description: 'Deprecated: use policy', default: '', max: policyBytesMax });
+const olderText = aliasField(
+  'policy',
+  textField({ description: 'Deprecated: use policy', default: '', max: policyBytesMax }),
+);
 const prefix = textField({ description: 'List only the policies in this folder', default: '' });
 /** OpenBao has these. Ignoring them would keep a temporary policy forever, or overwrite a concurrent change. */
 const refused = {

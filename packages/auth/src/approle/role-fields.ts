@@ -8,6 +8,7 @@ import {
   textField,
 } from '@lockstep/contract/fields';
 import { tokenTermFields } from '@lockstep/contract/token-terms';
+import { aliasField } from '@lockstep/contract/canonical';
 import { oldTermFields } from '../roles/old-terms.ts';
 import { idLengthMax, usesMax } from './limits.ts';
 
@@ -28,7 +29,7 @@ export const roleFields: typeof tokenTermFields &
   role_id: textField({ description: 'Names the role at logins; drawn when not given', max: idLengthMax }),
   bind_secret_id: booleanField({ description: 'Whether a login needs a secret id; it does unless told otherwise' }),
   secret_id_bound_cidrs: listField({ description: 'Logins may come from these networks only' }),
-  bound_cidr_list: listField({ description: 'Old name of secret_id_bound_cidrs' }),
+  bound_cidr_list: aliasField('secret_id_bound_cidrs', listField({ description: 'Old name of secret_id_bound_cidrs' })),
   secret_id_num_uses: integerField({ description: 'How often a secret id is good; 0 is always', max: usesMax }),
   secret_id_ttl: durationField({ description: 'How long a secret id is good; 0 is for ever' }),
   local_secret_ids: booleanField({

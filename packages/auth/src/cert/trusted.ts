@@ -11,6 +11,7 @@ import {
 } from '@lockstep/contract/fields';
 import { type JsonObject, orNull } from '@lockstep/contract/json';
 import { changedTerms, restoredTerms, tokenTermFields } from '@lockstep/contract/token-terms';
+import { aliasField } from '@lockstep/contract/canonical';
 import { type Roles, rolesOf } from '../roles/find-role.ts';
 import { oldNamesUsed, oldTermFields, termsReplyWithOldNames, underNewNames } from '../roles/old-terms.ts';
 import { requireSameSpelling, roleKey, roleNameField } from '../roles/role-name.ts';
@@ -46,7 +47,7 @@ export const trustedFields: typeof tokenTermFields &
   ...tokenTermFields,
   ...oldTermFields,
   name: roleNameField,
-  lease: durationField({ description: 'Older name of token_ttl' }),
+  lease: aliasField('token_ttl', durationField({ description: 'Older name of token_ttl' })),
   certificate: textField({
     description: 'PEM: an authority whose certificates are let in, or one certificate itself',
     max: certificateLengthMax,

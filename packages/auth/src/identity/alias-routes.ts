@@ -2,6 +2,7 @@ import { type Call, type Decision, type Expect, type Route, routesOf, unchanged 
 import { LockstepError } from '@lockstep/contract/errors';
 import { mapField, textField } from '@lockstep/contract/fields';
 import { listPageFields } from '@lockstep/contract/list-page';
+import { aliasField } from '@lockstep/contract/canonical';
 import { requireMetadata } from './checked-values.ts';
 import { drawUuid } from './draw-uuid.ts';
 import type { Alias, IdentityFact } from './facts.ts';
@@ -17,7 +18,7 @@ const fields = {
   name: textField({ description: 'By which the mount knows him', default: '', max: nameLengthMax }),
   mount_accessor: textField({ description: 'Accessor of the login mount', default: '' }),
   canonical_id: textField({ description: 'Whose it is; a new entity unless given', default: '' }),
-  entity_id: textField({ description: 'Old name of canonical_id', default: '' }),
+  entity_id: aliasField('canonical_id', textField({ description: 'Old name of canonical_id', default: '' })),
   custom_metadata: mapField({ description: 'For people, and for templates in policies' }),
 };
 

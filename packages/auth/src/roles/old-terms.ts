@@ -1,6 +1,7 @@
 import { durationField, type FieldSpec, type FieldValues, integerField, listField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { termsReply, type tokenTermFields, type TokenTerms } from '@lockstep/contract/token-terms';
+import { aliasField } from '@lockstep/contract/canonical';
 
 type TermValues = FieldValues<typeof tokenTermFields>;
 
@@ -24,12 +25,12 @@ export const oldTermFields: {
   readonly num_uses: FieldSpec<number | undefined>;
   readonly bound_cidrs: FieldSpec<readonly string[] | undefined>;
 } = {
-  policies: listField({ description: 'Old name of token_policies' }),
-  ttl: durationField({ description: 'Old name of token_ttl' }),
-  max_ttl: durationField({ description: 'Old name of token_max_ttl' }),
-  period: durationField({ description: 'Old name of token_period' }),
-  num_uses: integerField({ description: 'Old name of token_num_uses' }),
-  bound_cidrs: listField({ description: 'Old name of token_bound_cidrs' }),
+  policies: aliasField('token_policies', listField({ description: 'Old name of token_policies' })),
+  ttl: aliasField('token_ttl', durationField({ description: 'Old name of token_ttl' })),
+  max_ttl: aliasField('token_max_ttl', durationField({ description: 'Old name of token_max_ttl' })),
+  period: aliasField('token_period', durationField({ description: 'Old name of token_period' })),
+  num_uses: aliasField('token_num_uses', integerField({ description: 'Old name of token_num_uses' })),
+  bound_cidrs: aliasField('token_bound_cidrs', listField({ description: 'Old name of token_bound_cidrs' })),
 };
 type OldValues = Partial<FieldValues<typeof oldTermFields>>;
 

@@ -1,5 +1,6 @@
 import { booleanField, durationField, integerField, listField, mapField, textField } from '@lockstep/contract/fields';
 import type { FieldSpec } from '@lockstep/contract/fields';
+import { aliasField } from '@lockstep/contract/canonical';
 import { displayNameLengthMax, usesMax } from './limits.ts';
 
 /** Of `create` and `create-orphan`, as Vault names them. */
@@ -27,7 +28,7 @@ export const createFields: {
   no_default_policy: booleanField({ description: 'Leave out the policy `default`', default: false }),
   renewable: booleanField({ description: 'Whether it can be renewed', default: true }),
   ttl: durationField({ description: "How long it lives; without it, the mount's default", default: 0 }),
-  lease: durationField({ description: 'Old name of ttl', default: 0 }),
+  lease: aliasField('ttl', durationField({ description: 'Old name of ttl', default: 0 })),
   explicit_max_ttl: durationField({ description: 'When it ends whatever its renewals', default: 0 }),
   display_name: textField({ description: 'A name for the audit log', default: '', max: 256 }),
   num_uses: integerField({ description: 'Requests that it may make; 0 is any number', default: 0, max: usesMax }),

@@ -3,6 +3,7 @@ import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, durationField, type FieldValues, listField, textField } from '@lockstep/contract/fields';
 import { type JsonObject, orNull } from '@lockstep/contract/json';
 import { changedTerms, restoredTerms, termsReply, tokenTermFields } from '@lockstep/contract/token-terms';
+import { aliasField } from '@lockstep/contract/canonical';
 import { createFields } from './create-fields.ts';
 import { createToken } from './create-token.ts';
 import { type TokenFact, type TokenRole, tokenRole } from './facts.ts';
@@ -25,9 +26,12 @@ const fields = {
     description: 'Names that its tokens may be made for (entity_alias), with * at an end',
   }),
   path_suffix: textField({ description: 'Ends the path that its tokens say they come from' }),
-  period: durationField({ description: 'Deprecated: use token_period' }),
-  explicit_max_ttl: durationField({ description: 'Deprecated: use token_explicit_max_ttl' }),
-  bound_cidrs: listField({ description: 'Deprecated: use token_bound_cidrs' }),
+  period: aliasField('token_period', durationField({ description: 'Deprecated: use token_period' })),
+  explicit_max_ttl: aliasField(
+    'token_explicit_max_ttl',
+    durationField({ description: 'Deprecated: use token_explicit_max_ttl' }),
+  ),
+  bound_cidrs: aliasField('token_bound_cidrs', listField({ description: 'Deprecated: use token_bound_cidrs' })),
   ...terms,
 };
 

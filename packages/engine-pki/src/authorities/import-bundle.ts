@@ -5,6 +5,7 @@ import { importPrivateKey, isPrivateKey } from '@lockstep/x509/import-key';
 import { type ParsedCertificate, parseCertificate } from '@lockstep/x509/parse-certificate';
 import { type PemBlock, pemBlocks } from '@lockstep/x509/pem';
 import type { PublicKey } from '@lockstep/x509/public-key';
+import { aliasField } from '@lockstep/contract/canonical';
 import type { PkiFact } from '../facts.ts';
 import { defaultKeyKey } from '../keys.ts';
 import { bundleTextMax, issuersMax } from '../limits.ts';
@@ -20,7 +21,10 @@ export interface BundleValues {
 }
 export const bundleFields: { readonly [K in keyof BundleValues]: FieldSpec<BundleValues[K]> } = {
   pem_bundle: textField({ default: '', max: bundleTextMax, description: 'certificates and private keys in PEM' }),
-  certificate: textField({ default: '', max: bundleTextMax, description: 'the same, by the name of set-signed' }),
+  certificate: aliasField(
+    'pem_bundle',
+    textField({ default: '', max: bundleTextMax, description: 'the same, by the name of set-signed' }),
+  ),
 };
 
 /** Certificates alone: what `set-signed` and `issuers/import/cert` take. */

@@ -2,6 +2,7 @@
 import { fieldError } from '@lockstep/contract/errors';
 import { booleanField, durationField, type FieldSpec, integerField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
+import { aliasField } from '@lockstep/contract/canonical';
 import { tidyPageDefault, tidyPageMax } from '../limits.ts';
 import type { TidyWork } from '../records.ts';
 
@@ -24,7 +25,7 @@ export interface TidyValues {
 export const tidyFields: { readonly [K in keyof TidyValues]: FieldSpec<TidyValues[K]> } = {
   tidy_cert_store: booleanField({ description: 'takes expired certificates away' }),
   tidy_revoked_certs: booleanField({ description: 'takes expired certificates away that were revoked' }),
-  tidy_revocation_list: booleanField({ description: 'the same, by its old name' }),
+  tidy_revocation_list: aliasField('tidy_revoked_certs', booleanField({ description: 'the same, by its old name' })),
   tidy_invalid_certs: booleanField({ description: 'has nothing to do here: what is stored can be read' }),
   tidy_revoked_cert_issuer_associations: booleanField({
     description: 'has nothing to do here: a revocation knows its issuer',

@@ -10,6 +10,7 @@ import {
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, durationField, integerField, textField } from '@lockstep/contract/fields';
 import { type LeaseFact, leaseFacts } from '@lockstep/engine-system/leases/facts';
+import { aliasField } from '@lockstep/contract/canonical';
 import type { Host } from '../request/host.ts';
 import { leasesAtOnceMax } from '../limits.ts';
 import { lockedUserRoutes } from './locked-users.ts';
@@ -19,7 +20,7 @@ import { resumeRoutes } from './resume.ts';
 import { revokeLease, revokePrefix } from './revoke-leases.ts';
 
 const id = textField({ description: 'The lease', default: '' });
-const urlId = textField({ description: 'The lease, in the path', default: '' });
+const urlId = aliasField('lease_id', textField({ description: 'The lease, in the path', default: '' }));
 const increment = durationField({ description: 'The time to live asked for', default: 0 });
 const sync = booleanField({ description: 'Answer only once it is taken back', default: true });
 const prefix = textField({ description: 'The path that gave the leases out, or the beginning of it', default: '' });

@@ -17,6 +17,7 @@ import { type RegisteredPlugin, type SystemFact, systemFacts } from '@lockstep/e
 import { pluginsKey } from '@lockstep/engine-system/keys';
 import { pluginSettingLengthMax, pluginSettingsMax, pluginsMax } from '@lockstep/engine-system/limits';
 import { readPlugins } from '@lockstep/engine-system/plugin-catalog';
+import { aliasField } from '@lockstep/contract/canonical';
 import * as engines from '../engines.ts';
 import { version as ownVersion } from '../node/version.ts';
 import type { KnownPlugins } from './known-plugins.ts';
@@ -32,7 +33,7 @@ const named = {
 const registration = {
   ...named,
   sha256: textField({ description: 'SHA-256 of the file, in hexadecimal', default: '', max: 64 }),
-  sha_256: textField({ description: 'The same', default: '', max: 64 }),
+  sha_256: aliasField('sha256', textField({ description: 'The same', default: '', max: 64 })),
   command: textField({ description: "The file's name in the plugin directory", default: '', max: 256 }),
   args: listField({ description: 'What it is started with', default: [], max: pluginSettingsMax }),
   env: listField({ description: 'Settings of its environment, as NAME=value', default: [], max: pluginSettingsMax }),

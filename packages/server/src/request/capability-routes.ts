@@ -6,6 +6,7 @@ import { listField, textField } from '@lockstep/contract/fields';
 import { Secret } from '@lockstep/contract/secret';
 import { resultantAcl } from '@lockstep/policy/resultant-acl';
 import { effectiveCapabilities } from '@lockstep/policy/policy-path';
+import { aliasField } from '@lockstep/contract/canonical';
 import { describeRoutes } from './describe/describe-routes.ts';
 import { explainDenial } from './explain-denial.ts';
 import { denialIdLengthMax } from './denials.ts';
@@ -16,7 +17,7 @@ import { canonicalizePath } from './canonicalize.ts';
 
 const pathFields = {
   paths: listField({ description: 'Paths to tell the capabilities on', default: [] }),
-  path: listField({ description: 'Deprecated: use paths', default: [] }),
+  path: aliasField('paths', listField({ description: 'Deprecated: use paths', default: [] })),
 };
 type Paths = { readonly paths: readonly string[]; readonly path: readonly string[] };
 
