@@ -1,6 +1,7 @@
 import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, integerField, listField } from '@lockstep/contract/fields';
+import { withCanonicalForm } from '@lockstep/contract/canonical';
 import type { KvFact } from './facts.ts';
 import { metadataKey } from './keys.ts';
 import { versionsPerRequestMax } from './limits.ts';
@@ -14,7 +15,7 @@ const versionList = listField({
 });
 /** A list, or one number. */
 export const versionsField: FieldSpec<readonly string[]> = {
-  ...versionList,
+  ...withCanonicalForm(versionList, (text) => text.replace(/^0+(?=\d)/, '')),
   parse: (name, raw) => versionList.parse(name, typeof raw === 'number' ? [raw] : raw),
 };
 

@@ -5,6 +5,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { durationField, type FieldsOf, integerField, mapField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { memoise } from '@lockstep/contract/state';
+import { commaSeparatedField } from '@lockstep/contract/canonical';
 import { type CertificateTerms, signCertificate, type SigningAuthority } from './certificate.ts';
 import type { Issuer, Role, SshFact } from './facts.ts';
 import { newKeyPair, requireIssuer } from './issuers.ts';
@@ -30,7 +31,9 @@ interface CertificateRequest {
 const certificateFields: FieldsOf<CertificateRequest> = {
   role: roleName,
   ttl: durationField({ description: "The role's unless given", default: 0 }),
-  valid_principals: textField({ description: 'Users or hosts, separated by commas', max: listTextLengthMax }),
+  valid_principals: commaSeparatedField(
+    textField({ description: 'Users or hosts, separated by commas', max: listTextLengthMax }),
+  ),
   cert_type: textField({ description: 'user or host', default: 'user' }),
   key_id: textField({ description: 'What servers log', default: '' }),
   critical_options: mapField({ description: 'What a server must know and do', default: {} }),

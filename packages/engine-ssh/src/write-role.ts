@@ -12,6 +12,7 @@ import {
   textField,
 } from '@lockstep/contract/fields';
 import type { Json, JsonObject } from '@lockstep/contract/json';
+import { commaSeparatedField } from '@lockstep/contract/canonical';
 import { networksOf } from './addresses.ts';
 import type { KeyLengths, NamedText, Role, SshFact } from './facts.ts';
 import { zeroAddressKey } from './keys.ts';
@@ -64,13 +65,15 @@ export const roleName: FieldSpec<string> = textField({
   max: nameLengthMax,
 });
 const list = (description: string): FieldSpec<string> =>
-  textField({ description: `${description}, separated by commas`, default: '', max: listTextLengthMax });
+  commaSeparatedField(
+    textField({ description: `${description}, separated by commas`, default: '', max: listTextLengthMax }),
+  );
 const flag = (description: string): FieldSpec<boolean> => booleanField({ description, default: false });
 
 export const roleFields: FieldsOf<RoleRequest> = {
   role: roleName,
   key_type: textField({ description: 'ca for certificates, otp for one-time passwords', default: '' }),
-  default_user: textField({ description: 'Whom a request is for that names nobody', default: '' }),
+  default_user: commaSeparatedField(textField({ description: 'Whom a request is for that names nobody', default: '' })),
   allowed_users: list('Users; * is anybody'),
   allowed_domains: list('Domains of hosts; * is any'),
   allowed_critical_options: list('Critical options that a request may set; any unless given'),

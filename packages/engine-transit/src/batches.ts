@@ -24,6 +24,7 @@ export const batchField: FieldSpec<Batch | undefined> = {
   description: 'Items, each with the fields of a single request; those beside it are not looked at then',
   isRequired: false,
   initial: undefined,
+  itemFields: {},
   parse: (name, raw) => {
     if (!Array.isArray(raw)) throw fieldError(name, 'must be a list of objects');
     if (raw.length === 0) throw new LockstepError('invalid-input', 'missing batch input to process');

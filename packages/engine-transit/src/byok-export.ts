@@ -10,6 +10,7 @@ import type { KeyType } from './key-types.ts';
 import { mlDsaPkcs8 } from './ml-dsa.ts';
 import { byVersion } from './read-key.ts';
 import { privateKeyOf, publicKeyOf, requireUsableKey, versionForNew } from './usable-key.ts';
+import { exportVersionField } from './input-fields.ts';
 
 export interface ByokExportRequest {
   readonly destination: string;
@@ -23,7 +24,7 @@ export const byokExportFields: FieldsOf<ByokExportRequest> = {
     required: true,
   }),
   source: textField({ description: 'The key that goes there', required: true }),
-  version: textField({ description: 'A number or latest; all unless given', default: '' }),
+  version: exportVersionField,
   hash: textField({ description: 'SHA1, SHA224, SHA256, SHA384 or SHA512', default: 'SHA256' }),
 };
 

@@ -3,7 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldsOf, textField } from '@lockstep/contract/fields';
 import { pem } from '@lockstep/x509/pem';
 import type { KeySettings, KeyVersion, NumberedVersion, TransitFact } from './facts.ts';
-import { nameField } from './input-fields.ts';
+import { exportVersionField, nameField } from './input-fields.ts';
 import { canAgree, type KeyType } from './key-types.ts';
 import { mlDsaPkcs8 } from './ml-dsa.ts';
 import { byVersion, chainText, keptVersions, publicKeyText } from './read-key.ts';
@@ -22,7 +22,7 @@ export const exportFields: FieldsOf<ExportRequest> = {
     description: 'encryption-key, signing-key, hmac-key, public-key or certificate-chain',
     required: true,
   }),
-  version: textField({ description: 'A number or latest; all unless given', default: '' }),
+  version: exportVersionField,
   format: textField({ description: 'raw, der or pem; what the type usually has unless given', default: '' }),
 };
 

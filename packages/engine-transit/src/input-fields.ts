@@ -1,5 +1,6 @@
 // Fields that several operations on data have.
 import { type FieldSpec, integerField, textField } from '@lockstep/contract/fields';
+import { withCanonicalForm } from '@lockstep/contract/canonical';
 import { inputLengthMax, nameLengthMax } from './limits.ts';
 
 export const nameField: FieldSpec<string> = textField({
@@ -27,3 +28,9 @@ export const associatedDataField: FieldSpec<string> = textField({
 export function inputField(description: string): FieldSpec<string | undefined> {
   return textField({ description, max: inputLengthMax });
 }
+
+/** `1`, `01` and `v1` name the same version. */
+export const exportVersionField: FieldSpec<string> = withCanonicalForm(
+  textField({ description: 'A number or latest; all unless given', default: '' }),
+  (text) => text.replace(/^v?0*(?=\d)/, ''),
+);

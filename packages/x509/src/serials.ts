@@ -4,10 +4,15 @@ import { serialBytes, serialTextMax } from './limits.ts';
 
 /** Lower-case hex of a serial as callers write it: with colons, hyphens or nothing between the bytes. */
 export function parseSerial(field: string, text: string): string {
-  const hex = text.replaceAll(/[:-]/g, '').toLowerCase();
+  const hex = canonicalSerial(text);
   if (text.length > serialTextMax || !/^([0-9a-f]{2})+$/.test(hex))
     throw fieldError(field, 'must be hexadecimal bytes, such as 17:6f:03');
   return hex;
+}
+
+/** Removes a serial's separators and lowers its case, without validating it. */
+export function canonicalSerial(text: string): string {
+  return text.replaceAll(/[:-]/g, '').toLowerCase();
 }
 
 /** `01:ab:…`, as replies have serials. */

@@ -14,6 +14,7 @@ import { networkOf } from '@lockstep/x509/general-names';
 import type { Der } from '@lockstep/x509/der';
 import { signatureBitsAllowed } from '@lockstep/x509/sign-der';
 import type { Organisation } from '@lockstep/x509/subject';
+import { withCanonicalForm } from '@lockstep/contract/canonical';
 import {
   type FormatValues,
   formatFields,
@@ -23,6 +24,7 @@ import {
   timeFields,
 } from '../certificates/issue-fields.ts';
 import { nameLengthMax, notBeforeSecondsDefault } from '../limits.ts';
+import { canonicalKeyUsage } from '../canonical-forms.ts';
 
 const list = (description: string): FieldSpec<readonly string[]> => listField({ default: [], description });
 const name = (description: string): FieldSpec<string> => textField({ default: '', max: nameLengthMax, description });
@@ -113,8 +115,8 @@ const constraintFields: { readonly [K in keyof ConstraintValues]: FieldSpec<Cons
     default: notBeforeSecondsDefault,
     description: 'backdating, against clocks that differ',
   }),
-  key_usage: list('key usages besides signing certificates and CRLs'),
-  ext_key_usage: list('extended key usages by name, such as ServerAuth'),
+  key_usage: withCanonicalForm(list('key usages besides signing certificates and CRLs'), canonicalKeyUsage),
+  ext_key_usage: withCanonicalForm(list('extended key usages by name, such as ServerAuth'), canonicalKeyUsage),
   ext_key_usage_oids: list('extended key usages by object identifier'),
 };
 

@@ -8,9 +8,11 @@ import {
   textField,
 } from '@lockstep/contract/fields';
 import { csrTextMax } from '@lockstep/x509/limits';
+import { withCanonicalForm } from '@lockstep/contract/canonical';
 import { nameLengthMax } from '../limits.ts';
 import type { AskedNames } from '../roles/name-rules.ts';
 import { parseIps, parseOtherName } from '../roles/name-rules.ts';
+import { canonicalIp, canonicalName } from '../canonical-forms.ts';
 
 const list = (description: string): FieldSpec<readonly string[]> => listField({ default: [], description });
 const text = (max: number, description: string): FieldSpec<string | undefined> => textField({ max, description });
@@ -24,9 +26,9 @@ export interface NameValues {
   readonly exclude_cn_from_sans: boolean;
 }
 export const nameFields: { readonly [K in keyof NameValues]: FieldSpec<NameValues[K]> } = {
-  common_name: text(512, "the subject's common name"),
-  alt_names: list('hostnames, wildcards and email addresses'),
-  ip_sans: list('IP addresses'),
+  common_name: withCanonicalForm(text(512, "the subject's common name"), canonicalName),
+  alt_names: withCanonicalForm(list('hostnames, wildcards and email addresses'), canonicalName),
+  ip_sans: withCanonicalForm(list('IP addresses'), canonicalIp),
   uri_sans: list('URIs'),
   other_sans: list('<oid>;UTF8:<text>'),
   exclude_cn_from_sans: booleanField({

@@ -22,6 +22,7 @@ export const manyFields: { readonly [K in keyof ManyValues]: FieldSpec<ManyValue
     description: `at most ${batchMax} objects, each with the fields of one request`,
     isRequired: true,
     initial: [],
+    itemFields: { ...issueFields, ...signFields },
     parse: (name, raw) => {
       if (!Array.isArray(raw) || !raw.every(isObject)) throw fieldError(name, 'must be a list of objects');
       if (raw.length === 0 || raw.length > batchMax) throw fieldError(name, `must have from 1 to ${batchMax} elements`);

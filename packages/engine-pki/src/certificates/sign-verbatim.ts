@@ -12,6 +12,7 @@ import { drawSerial } from '@lockstep/x509/serials';
 import { signatureAlgorithm } from '@lockstep/x509/sign-der';
 import { type VerifiedCsr, verifyCsr } from '@lockstep/x509/verify-csr';
 import { writeCertificate } from '@lockstep/x509/write-certificate';
+import { withCanonicalForm } from '@lockstep/contract/canonical';
 import { refuseSignature } from '../authorities/authority-fields.ts';
 import { locationsFor, requireSigner, signingKeyOf } from '../authorities/load-issuer.ts';
 import type { PkiFact } from '../facts.ts';
@@ -28,6 +29,7 @@ import {
   timeFields,
 } from './issue-fields.ts';
 import { leafValidity } from './validity.ts';
+import { canonicalKeyUsage } from '../canonical-forms.ts';
 
 export interface VerbatimValues extends TimeValues, FormatValues {
   readonly csr: string;
@@ -42,11 +44,17 @@ export const verbatimFields: { readonly [K in keyof VerbatimValues]: FieldSpec<V
   ...timeFields,
   ...formatFields,
   csr: textField({ default: '', max: csrTextMax, description: 'the certificate request (PKCS #10) in PEM' }),
-  key_usage: listField({
-    default: ['DigitalSignature', 'KeyAgreement', 'KeyEncipherment'],
-    description: 'key usages, where the request names none',
-  }),
-  ext_key_usage: listField({ default: [], description: 'extended key usages by name, where the request names none' }),
+  key_usage: withCanonicalForm(
+    listField({
+      default: ['DigitalSignature', 'KeyAgreement', 'KeyEncipherment'],
+      description: 'key usages, where the request names none',
+    }),
+    canonicalKeyUsage,
+  ),
+  ext_key_usage: withCanonicalForm(
+    listField({ default: [], description: 'extended key usages by name, where the request names none' }),
+    canonicalKeyUsage,
+  ),
   ext_key_usage_oids: listField({ default: [], description: 'the same by object identifier' }),
   signature_bits: integerField({ default: 0, max: 512, description: 'SHA-2 variant for RSA: 256, 384 or 512' }),
   use_pss: booleanField({ default: false, description: 'signs by RSASSA-PSS, where the issuer has an RSA key' }),

@@ -5,7 +5,8 @@ import type { ReadableState } from '@lockstep/contract/state';
 import { certificateBytesMax, certificateTextMax, serialTextMax } from '@lockstep/x509/limits';
 import { isIssuedBy, type ParsedCertificate, parseCertificate } from '@lockstep/x509/parse-certificate';
 import { derFromPem } from '@lockstep/x509/pem';
-import { colonSerial, parseSerial } from '@lockstep/x509/serials';
+import { canonicalSerial, colonSerial, parseSerial } from '@lockstep/x509/serials';
+import { withCanonicalForm } from '@lockstep/contract/canonical';
 import { crlConfigOf } from '../apply.ts';
 import { issuerOfId } from '../authorities/load-issuer.ts';
 import type { CertificateRevoked, PkiFact } from '../facts.ts';
@@ -19,10 +20,13 @@ export interface RevokeValues {
   readonly certificate: string | undefined;
 }
 export const revokeFields: { readonly [K in keyof RevokeValues]: FieldSpec<RevokeValues[K]> } = {
-  serial_number: textField({
-    max: serialTextMax,
-    description: 'the serial of the certificate, with colons or hyphens',
-  }),
+  serial_number: withCanonicalForm(
+    textField({
+      max: serialTextMax,
+      description: 'the serial of the certificate, with colons or hyphens',
+    }),
+    canonicalSerial,
+  ),
   certificate: textField({
     max: certificateTextMax,
     description: 'the certificate in PEM, which need not be stored here',

@@ -10,8 +10,10 @@ import {
   listField,
   textField,
 } from '@lockstep/contract/fields';
+import { withCanonicalForm } from '@lockstep/contract/canonical';
 import { nameLengthMax, notBeforeSecondsDefault } from '../limits.ts';
 import type { Role } from '../records.ts';
+import { canonicalKeyUsage, canonicalName } from '../canonical-forms.ts';
 
 const list = (description: string): FieldSpec<readonly string[]> => listField({ default: [], description });
 const no = (description: string): FieldSpec<boolean> => booleanField({ default: false, description });
@@ -28,7 +30,7 @@ export const roleFields: { readonly [K in keyof Role]: FieldSpec<Role[K]> } = {
   ttl: seconds("a certificate's validity where the request names none; 0 is the mount's default"),
   max_ttl: seconds("the longest validity; 0 is the mount's longest, which always holds"),
   allow_localhost: yes('allows localhost and localdomain'),
-  allowed_domains: list('domains that the other flags refer to'),
+  allowed_domains: withCanonicalForm(list('domains that the other flags refer to'), canonicalName),
   allow_bare_domains: no('allows the domains themselves'),
   allow_subdomains: no('allows names below the domains, and wildcards there'),
   allow_glob_domains: no('a * in a domain stands for any text'),
@@ -62,11 +64,14 @@ export const roleFields: { readonly [K in keyof Role]: FieldSpec<Role[K]> } = {
     max: 512,
     description: 'SHA-2 variant for RSA issuers: 256, 384 or 512; curves have their own',
   }),
-  key_usage: listField({
-    default: ['DigitalSignature', 'KeyAgreement', 'KeyEncipherment'],
-    description: 'key usages; those that the type of key cannot have are left out (RFC 8813 §3, RFC 8410 §5)',
-  }),
-  ext_key_usage: list('extended key usages by name, such as ServerAuth'),
+  key_usage: withCanonicalForm(
+    listField({
+      default: ['DigitalSignature', 'KeyAgreement', 'KeyEncipherment'],
+      description: 'key usages; those that the type of key cannot have are left out (RFC 8813 §3, RFC 8410 §5)',
+    }),
+    canonicalKeyUsage,
+  ),
+  ext_key_usage: withCanonicalForm(list('extended key usages by name, such as ServerAuth'), canonicalKeyUsage),
   ext_key_usage_oids: list('extended key usages by object identifier'),
   use_csr_common_name: yes("takes a CSR's common name, not the request's"),
   use_csr_sans: yes("takes a CSR's alternative names, not the request's"),

@@ -1,0 +1,17 @@
+// Canonical forms of request values, for the ACL. Invalid input is rejected later, by the handlers.
+import { ipBytes, ipText } from '@lockstep/x509/general-names';
+import { parseName } from '@lockstep/x509/hostnames';
+
+/** Converts the host in a hostname, wildcard or email address to lower-case ASCII. */
+export function canonicalName(text: string): string {
+  return parseName(text)?.name ?? text;
+}
+
+export function canonicalIp(text: string): string {
+  const bytes = ipBytes(text);
+  return bytes === undefined ? text : ipText(bytes);
+}
+
+export function canonicalKeyUsage(text: string): string {
+  return text.toLowerCase().replace(/^(?:ext)?keyusage/, '');
+}
