@@ -135,7 +135,8 @@ function secondsOf(text: string, value: Value, name: string): number {
   if (value.kind !== 'text' && value.kind !== 'number')
     throw refusalAt(text, value.at, `${name} must be a duration such as "90s"`);
   try {
-    return parseDuration(name, value.text);
+    // A bound below one second must not become 0, which means no bound.
+    return Math.max(parseDuration(name, value.text), /[1-9]/.test(value.text) ? 1 : 0);
   } catch (error) {
     if (error instanceof LockstepError) throw refusalAt(text, value.at, error.message);
     throw error;

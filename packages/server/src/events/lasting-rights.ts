@@ -47,7 +47,7 @@ export class LastingRights {
     const asker = askerOf(host, this.#request, now);
     if (asker === undefined) throw new LockstepError('denied', 'permission denied');
     const { acl, expects, token } = asker;
-    requireAllowed(host, this.#request, { acl, now, anyOf: ['read'], needsSudo: false });
+    requireAllowed(host, this.#request, { acl, now, anyOf: ['read'], needsSudo: false, canWrap: false });
     return { acl, token, expects: [...expects, mounts], restoredIndex };
   }
 }

@@ -83,6 +83,7 @@ export async function requireCapability(
       now,
       anyOf: capabilities.filter((capability) => capability !== 'sudo'),
       needsSudo: capabilities.includes('sudo'),
+      canWrap: false,
     });
   } catch (error) {
     throw await chargeFailure(node.host, request, { now, deadline }, error);

@@ -18,13 +18,15 @@ export interface NeededRights {
   readonly needsSudo: boolean;
   /** Defaults to the request's own path, with no declared fields. */
   readonly target?: CanonicalTarget;
+  /** False if the route never wraps its response, and so cannot satisfy a rule that requires wrapping. */
+  readonly canWrap?: boolean;
 }
 
 /** Throws `denied` unless the policies allow it, with an id by which whoever may can learn why. */
 export function requireAllowed(host: Host, request: DoorRequest, needed: NeededRights): void {
   const { acl, now, anyOf, needsSudo, target = literalTarget(request) } = needed;
   const { path } = target;
-  const given = { ...givenBy(request), fields: target.fields, pathParameters: target.pathParameters };
+  const given = { ...givenBy(request, needed), fields: target.fields, pathParameters: target.pathParameters };
   const failed = pathChecks(acl, target).find(
     (check) =>
       !anyOf.some((capability) => check.acl.allows(check.path, capability, given)) ||
@@ -41,9 +43,11 @@ export function requireAllowed(host: Host, request: DoorRequest, needed: NeededR
   throw new LockstepError('denied', 'permission denied', { hint: `to see why: lockstep policy explain ${id}` });
 }
 
-function givenBy({ data, wrapTtl }: DoorRequest): Given {
+function givenBy({ data, wrapTtl }: DoorRequest, { canWrap = true }: NeededRights): Given {
+  const seconds = parseDuration('X-Vault-Wrap-TTL', wrapTtl ?? 0);
   return {
     parameters: data,
-    wrapSeconds: wrapTtl === undefined ? undefined : parseDuration('X-Vault-Wrap-TTL', wrapTtl),
+    // A TTL below one second turns wrapping off.
+    wrapSeconds: canWrap && seconds > 0 ? seconds : undefined,
   };
 }
