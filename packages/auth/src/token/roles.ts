@@ -38,7 +38,19 @@ const fields = {
 /** The role of that name; undefined where there is none. */
 export function readRole(call: Pick<Call, 'state'>, role: string): TokenRole | undefined {
   const stored = call.state.get(roleKey(role));
-  return stored === undefined ? undefined : tokenRole.decode(stored);
+  return stored === undefined ? undefined : withLowerCasePolicies(tokenRole.decode(stored));
+}
+
+/** Policy names are case-insensitive. Folding on read also covers roles that earlier versions stored. */
+function withLowerCasePolicies(role: TokenRole): TokenRole {
+  const fold = (names: readonly string[]): readonly string[] => [...new Set(names.map((one) => one.toLowerCase()))];
+  return {
+    ...role,
+    allowedPolicies: fold(role.allowedPolicies),
+    disallowedPolicies: fold(role.disallowedPolicies),
+    allowedGlobs: fold(role.allowedGlobs),
+    disallowedGlobs: fold(role.disallowedGlobs),
+  };
 }
 
 function writeRole(call: Call, given: FieldValues<typeof fields>): Decision<TokenFact> {
