@@ -6,7 +6,7 @@ import { aliasField } from '@lockstep/contract/canonical';
 import { requireMetadata } from './checked-values.ts';
 import { drawUuid } from './draw-uuid.ts';
 import type { Alias, IdentityFact } from './facts.ts';
-import { aliasKey, aliasPrefix, groupKey, knownAsKey } from './keys.ts';
+import { aliasKey, aliasLookupKeys, aliasPrefix, groupKey, knownAsKey } from './keys.ts';
 import { nameLengthMax } from './limits.ts';
 import { listRecords } from './list-records.ts';
 import { aliasKnownAs, readAlias, readEntity, readGroup } from './read-identity.ts';
@@ -67,7 +67,11 @@ function writeAlias(call: Call, given: Given, isOfGroup: boolean): Decision<Iden
   const reset = resetGroups(call, former, alias);
   return {
     facts: [...(isAlone ? [entityOf(call, ownerId)] : []), ...reset.facts, { type: 'aliasStored', ...alias }],
-    expects: [unchanged(call.state, aliasKey(alias.id)), unchanged(call.state, knownAsKey(alias)), ...reset.expects],
+    expects: [
+      unchanged(call.state, aliasKey(alias.id)),
+      ...aliasLookupKeys(alias).map((key) => unchanged(call.state, key)),
+      ...reset.expects,
+    ],
     reply: { data: { id: alias.id, canonical_id: ownerId } },
   };
 }

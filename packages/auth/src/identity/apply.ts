@@ -1,10 +1,13 @@
 import { counterValue } from '@lockstep/contract/counter';
+import type { AppliedAt } from '@lockstep/contract/engine';
 import { emptyValue, type WritableState } from '@lockstep/contract/state';
 import { type Alias, alias, type Entity, entity, type Group, group, type IdentityFact, memberships } from './facts.ts';
 import {
   aliasKey,
   entityKey,
   entityNameKey,
+  foldAliasName,
+  foldedAliasKey,
   groupKey,
   groupNameKey,
   knownAsKey,
@@ -16,14 +19,16 @@ import {
 } from './keys.ts';
 import { oidcConfig, oidcKey, oidcRole } from './oidc/records.ts';
 
-export function apply(state: WritableState, fact: IdentityFact): undefined {
+export function apply(state: WritableState, fact: IdentityFact, at: AppliedAt): undefined {
   switch (fact.type) {
     case 'entityStored':
-      return storeEntity(state, fact);
+      storeEntity(state, fact);
+      return indexAliases(state, fact.aliasIds, at);
     case 'entityRemoved':
       return removeEntity(state, fact.id);
     case 'aliasStored':
-      return storeAlias(state, fact);
+      storeAlias(state, fact);
+      return indexAliases(state, [fact.id], at);
     case 'aliasRemoved':
       return removeAlias(state, fact.id);
     case 'aliasDescribed':
@@ -86,12 +91,28 @@ function removeEntity(state: WritableState, id: string): undefined {
 function storeAlias(state: WritableState, stored: Alias): undefined {
   const before = read(state, aliasKey(stored.id), alias);
   if (before !== undefined) {
-    state.delete(knownAsKey(before));
+    unindexAlias(state, before);
     if (before.ownerId !== stored.ownerId) disown(state, before);
   }
   state.put(aliasKey(stored.id), alias.encode(stored));
   state.put(knownAsKey(stored), Buffer.from(stored.id));
   own(state, stored);
+}
+
+/** Adds aliases to the case-insensitive index. An older alias is added when it or its entity is next written. */
+function indexAliases(state: WritableState, ids: readonly string[], { factVersion }: AppliedAt): undefined {
+  if (factVersion < 4) return;
+  for (const id of ids) {
+    const stored = read(state, aliasKey(id), alias);
+    if (stored === undefined || stored.name === foldAliasName(stored.name)) continue;
+    if (state.get(foldedAliasKey(stored)) === undefined) state.put(foldedAliasKey(stored), Buffer.from(id));
+  }
+}
+
+function unindexAlias(state: WritableState, stored: Alias): void {
+  state.delete(knownAsKey(stored));
+  const id = state.get(foldedAliasKey(stored));
+  if (id !== undefined && Buffer.from(stored.id).equals(id)) state.delete(foldedAliasKey(stored));
 }
 
 /** Nothing but the record itself changes: whoever logs in by it relies on its other keys alone. */
@@ -112,7 +133,7 @@ function removeAlias(state: WritableState, id: string): undefined {
 function dropAlias(state: WritableState, id: string): void {
   const before = read(state, aliasKey(id), alias);
   if (before === undefined) return;
-  state.delete(knownAsKey(before));
+  unindexAlias(state, before);
   state.delete(aliasKey(id));
 }
 

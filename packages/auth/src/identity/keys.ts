@@ -35,6 +35,23 @@ export function knownAsKey(by: {
   return `${by.isOfGroup ? 'group' : 'entity'}-known-as/${by.mountAccessor}/${by.name}`;
 }
 
+/** Holds the id of an alias whose name has capitals, under the name in lower case. Written since fact version 4. */
+export function foldedAliasKey(by: Parameters<typeof knownAsKey>[0]): string {
+  return `folded-${knownAsKey({ ...by, name: foldAliasName(by.name) })}`;
+}
+
+/** The keys that may hold an alias's id. The exact name is first, because older data may have both `Ann` and `ann`. */
+export function aliasLookupKeys(by: Parameters<typeof knownAsKey>[0]): readonly string[] {
+  return [...new Set([knownAsKey(by), knownAsKey({ ...by, name: foldAliasName(by.name) }), foldedAliasKey(by)])];
+}
+
+/** Folds only reversible case pairs, so that a look-alike such as the Kelvin sign cannot claim another user's entity. */
+export function foldAliasName(name: string): string {
+  return name.replaceAll(/\p{Lu}/gu, (upper) =>
+    upper.toLowerCase().toUpperCase() === upper ? upper.toLowerCase() : upper,
+  );
+}
+
 /** The groups that an entity, or a group, is in itself. */
 export function membershipsKey(memberId: string): string {
   return `in/${memberId}`;

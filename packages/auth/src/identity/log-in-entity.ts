@@ -2,7 +2,7 @@ import type { Call, LoginGrant } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { ReadableState } from '@lockstep/contract/state';
 import type { IdentityFact, Pair } from './facts.ts';
-import { groupKey, knownAsKey, membershipsKey } from './keys.ts';
+import { aliasLookupKeys, groupKey, membershipsKey } from './keys.ts';
 import { drawUuid } from './draw-uuid.ts';
 import { groupsOfMemberMax } from './limits.ts';
 import { aliasKnownAs, directGroups, readAlias, readEntity, readGroup } from './read-identity.ts';
@@ -43,7 +43,7 @@ export function logInEntity(of: {
   return {
     entityId,
     facts,
-    keys: [knownAsKey({ mountAccessor, name, isOfGroup: false }), membershipsKey(entityId), ...groupKeys],
+    keys: [...aliasLookupKeys({ mountAccessor, name, isOfGroup: false }), membershipsKey(entityId), ...groupKeys],
   };
 }
 

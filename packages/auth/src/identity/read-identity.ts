@@ -3,11 +3,11 @@ import { memoise, type ReadableState } from '@lockstep/contract/state';
 import { type Alias, alias, type Entity, entity, type Group, group, memberships, type Pair } from './facts.ts';
 import {
   aliasKey,
+  aliasLookupKeys,
   entityKey,
   entityNameKey,
   groupKey,
   groupNameKey,
-  knownAsKey,
   membershipsKey,
   membersPrefix,
 } from './keys.ts';
@@ -41,9 +41,11 @@ export function readAlias(state: Points, id: string): Alias | undefined {
   return read(state, aliasKey(id), decodeAlias);
 }
 
-/** The alias by which a mount knows somebody. */
-export function aliasKnownAs(state: Points, by: Parameters<typeof knownAsKey>[0]): Alias | undefined {
-  const id = textAt(state, knownAsKey(by));
+/** Finds a mount's alias by name, ignoring case as OpenBao does. */
+export function aliasKnownAs(state: Points, by: Parameters<typeof aliasLookupKeys>[0]): Alias | undefined {
+  const id = aliasLookupKeys(by)
+    .map((key) => textAt(state, key))
+    .find((found) => found !== undefined);
   return id === undefined ? undefined : readAlias(state, id);
 }
 
