@@ -30,7 +30,8 @@ export async function openSession(address: ServerAddress, signal: AbortSignal): 
   });
   const client = new Client({
     user,
-    password,
+    // Given an empty string, the library would send the node's own PGPASSWORD or ~/.pgpass entry.
+    password: () => password,
     database,
     application_name: applicationName ?? 'lockstep',
     ssl: false,

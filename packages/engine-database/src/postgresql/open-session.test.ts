@@ -1,0 +1,30 @@
+import { once } from 'node:events';
+import { createServer } from 'node:net';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { openSession } from './open-session.ts';
+
+it("does not send the node's PGPASSWORD when a connection has no password", async () => {
+  vi.stubEnv('PGPASSWORD', 'ambient');
+  const authenticationCleartextPassword = Buffer.from('520000000800000003', 'hex');
+  let received = '';
+  const server = createServer((socket) => {
+    socket.once('data', () => {
+      socket.write(authenticationCleartextPassword);
+      socket.once('data', (message) => {
+        received = message.toString();
+        socket.destroy();
+      });
+    });
+  }).listen(0, '127.0.0.1');
+  onTestFinished(() => {
+    vi.unstubAllEnvs();
+    server.close();
+  });
+  await once(server, 'listening');
+  const bound = server.address();
+  const port = typeof bound === 'object' ? (bound?.port ?? 0) : 0;
+  const login = { username: 'admin', password: '', database: 'shop', applicationName: undefined };
+  const session = openSession({ host: '127.0.0.1', port, ...login, tls: { kind: 'off' } }, AbortSignal.timeout(10_000));
+  await expect(session).rejects.toThrow(/terminated/);
+  expect(received).toBe('p\0\0\0\u0005\0');
+});
