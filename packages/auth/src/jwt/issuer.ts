@@ -1,11 +1,13 @@
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
+import { configCache } from '../roles/config-cache.ts';
 import { keysFreshMs } from '../signed-token/limits.ts';
 import { type ParsedToken, parseToken } from '../signed-token/parse-token.ts';
 import { publishedKeys, RemoteDocument, someKeys } from '../signed-token/remote-document.ts';
 import { isSignedBy, pemKeys, type VerificationKey } from '../signed-token/verify-signature.ts';
 import type { JwtConfig } from './facts.ts';
+import { configKey } from './keys.ts';
 import { refused } from './validate-token.ts';
 
 /** What a provider tells of itself (OpenID Connect Discovery 1.0 §3). */
@@ -37,9 +39,9 @@ export async function verifyToken(call: Call, config: JwtConfig, jwt: string): P
 async function keysOf(call: Call, config: JwtConfig, token: ParsedToken): Promise<readonly VerificationKey[]> {
   if (config.publicKeys.length > 0) return pemKeys('jwt_validation_pubkeys', config.publicKeys);
   if (config.jwksUrl !== '')
-    return await publishedKeys(call, { url: config.jwksUrl, ca: orNone(config.jwksCa) }, token);
+    return await publishedKeys(call, { url: config.jwksUrl, ca: orNone(config.jwksCa), configKey }, token);
   const { jwksUrl } = await discover(call, config);
-  return await publishedKeys(call, { url: jwksUrl, ca: orNone(config.discoveryCa) }, token);
+  return await publishedKeys(call, { url: jwksUrl, ca: orNone(config.discoveryCa), configKey }, token);
 }
 
 function orNone(pem: string): string | undefined {
@@ -47,7 +49,10 @@ function orNone(pem: string): string | undefined {
 }
 
 export async function discover(call: Call, config: JwtConfig): Promise<Provider> {
-  return await call.keep('provider', () => new RemoteDocument(providerOf)).get(call, discoveryOf(config), keysFreshMs);
+  const document = configCache(call, { name: 'provider', configKey }, () => new RemoteDocument(providerOf));
+  const provider = await document.get(call, discoveryOf(config), keysFreshMs);
+  requireMatchingIssuer(config, provider);
+  return provider;
 }
 
 function discoveryOf(config: JwtConfig) {
@@ -77,8 +82,11 @@ export async function requireReachable(call: Call, config: JwtConfig): Promise<v
     await new RemoteDocument(someKeys).get(call, { url: config.jwksUrl, ca: orNone(config.jwksCa) }, keysFreshMs);
     return;
   }
-  const { issuer } = await new RemoteDocument(providerOf).get(call, discoveryOf(config), keysFreshMs);
-  // §4.3: or one provider could speak for another.
+  requireMatchingIssuer(config, await new RemoteDocument(providerOf).get(call, discoveryOf(config), keysFreshMs));
+}
+
+/** Prevents one provider from impersonating another (OpenID Connect Discovery 1.0 §4.3). */
+function requireMatchingIssuer(config: JwtConfig, { issuer }: Provider): void {
   if (issuer.replace(/\/+$/, '') !== config.discoveryUrl)
     throw new LockstepError('invalid-input', `the provider at ${config.discoveryUrl} calls itself ${issuer}`);
 }

@@ -168,6 +168,15 @@ describe('an API server', () => {
   });
 });
 
+it('rewriting the configuration discards cached keys', async () => {
+  await configure({ verify_locally: true });
+  const token = await api.accounts.token('shop/web');
+  await logIn(token);
+  await api.accounts.rotateKeys();
+  await configure({ verify_locally: true });
+  expect(await refusal(logIn(token))).toBe(refused);
+});
+
 describe('in a pod', () => {
   it('a mount needs no configuration, and reads the token again when it changes', async () => {
     const folder = await mkdtemp(join(tmpdir(), 'lockstep-pod-'));

@@ -6,6 +6,7 @@ import { type ParsedToken, parseToken } from '../signed-token/parse-token.ts';
 import { publishedKeys } from '../signed-token/remote-document.ts';
 import { isSignedBy, pemKeys } from '../signed-token/verify-signature.ts';
 import type { Cluster } from './cluster.ts';
+import { configKey } from './keys.ts';
 import { answerBytesMax, reviewsAtOnceMax } from './limits.ts';
 
 /** A service account that has proven who it is. */
@@ -36,7 +37,7 @@ export async function proveAccount(
   if (!verifiesLocally) return await reviewToken(call, cluster, { token, audience });
   if (publicKeys.length === 0) {
     const source = { url: `${cluster.url}/openid/v1/jwks`, ca: cluster.ca, bearer: cluster.ownToken ?? jwt };
-    if (!(await isSignedBy(await publishedKeys(call, source, token), token))) return undefined;
+    if (!(await isSignedBy(await publishedKeys(call, { ...source, configKey }, token), token))) return undefined;
   }
   return accountInClaims(token, call.now, audience);
 }

@@ -1,5 +1,7 @@
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
+import { isObject } from '@lockstep/contract/fields';
+import { configCache } from '../roles/config-cache.ts';
 import { answerMsMax, keysFreshMs, keysRefetchMs, keysStaleMs } from './limits.ts';
 import type { ParsedToken } from './parse-token.ts';
 import { jwksKeys, keysFor, type VerificationKey } from './verify-signature.ts';
@@ -85,12 +87,17 @@ export class RemoteDocument<T> {
 /** Of an issuer's published keys, those that may have signed the token. One that we don't know yet is asked for. */
 export async function publishedKeys(
   call: Call,
-  source: DocumentSource,
+  { configKey, ...source }: DocumentSource & { readonly configKey: string },
   token: ParsedToken,
 ): Promise<readonly VerificationKey[]> {
-  const document = call.keep('keys', () => new RemoteDocument(someKeys));
+  const document = configCache(call, { name: 'keys', configKey }, () => new RemoteDocument(readKeySet));
   const known = keysFor(await document.get(call, source, keysFreshMs), token);
   return known.length > 0 ? known : keysFor(await document.get(call, source, keysRefetchMs), token);
+}
+
+/** An empty set is valid: the issuer has withdrawn its keys. Treating it as an outage would keep them in use. */
+function readKeySet(jwks: unknown): readonly VerificationKey[] | undefined {
+  return isObject(jwks) && Array.isArray(jwks['keys']) ? jwksKeys(jwks) : undefined;
 }
 
 export function someKeys(jwks: unknown): readonly VerificationKey[] | undefined {
