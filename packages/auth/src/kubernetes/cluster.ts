@@ -1,6 +1,4 @@
 import { X509Certificate } from 'node:crypto';
-import { readFile } from 'node:fs/promises';
-import { join } from 'node:path';
 import { type Call, type Decision, type Expect, observe } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldSpec, type FieldValues, listField, textField } from '@lockstep/contract/fields';
@@ -10,6 +8,7 @@ import { pemLengthMax, tokenLengthMax } from '../signed-token/limits.ts';
 import { pemKeys } from '../signed-token/verify-signature.ts';
 import { type KubernetesConfig, type KubernetesFact, kubernetesConfig } from './facts.ts';
 import { configKey } from './keys.ts';
+import { resolveConnection } from './pod.ts';
 
 /** How to reach the API server, and what to know of its tokens. */
 export interface Cluster {
@@ -40,7 +39,7 @@ export const configFields: {
   }),
   token_reviewer_jwt: textField({
     description:
-      "Shown to the API server when it reviews tokens; in a pod, the pod's own unless given, else the one under review",
+      "Shown to the API server when it reviews tokens; the default is the pod's token if the host may receive it, else the token under review",
     default: '',
     max: tokenLengthMax,
   }),
@@ -74,12 +73,18 @@ export async function writeConfig(
     throw fieldError('kubernetes_host', 'must be an address such as https://10.96.0.1:443');
   if (config.caCertificate !== '') requireCertificate(config.caCertificate);
   pemKeys('pem_keys', config.publicKeys);
-  const pod = await readPod(call, config);
-  if (config.host === '' && pod.host === undefined) throw new LockstepError('invalid-input', 'no host provided');
-  if (config.caCertificate === '' && pod.ca === undefined)
+  const { url, ca, isPodTokenWithheld } = await resolveConnection(call.environment, config);
+  if (url === undefined) throw new LockstepError('invalid-input', 'no host provided');
+  if (ca === undefined)
     throw fieldError('kubernetes_ca_cert', 'must be given: no CA certificate from a local pod is available');
-  return { facts: [{ type: 'configWritten', ...config }], reply: {} };
+  return {
+    facts: [{ type: 'configWritten', ...config }],
+    reply: isPodTokenWithheld ? { warnings: [podTokenWithheld] } : {},
+  };
 }
+
+const podTokenWithheld =
+  "this node does not send its pod's token to kubernetes_host, so each client's token must review itself; set token_reviewer_jwt, or list the host in the node's LOCKSTEP_POD_TOKEN_HOSTS";
 
 function requireCertificate(pem: string): void {
   try {
@@ -115,36 +120,11 @@ const noConfig: KubernetesConfig = { ...kubernetesConfig.initial, ignoresIssuer:
 export async function findCluster(call: Call): Promise<Cluster> {
   const { value, unchanged } = observe(call.state, configKey);
   const config = value === undefined ? noConfig : decodeConfig(value);
-  const pod = await readPod(call, config);
-  const url = config.host === '' ? pod.host : config.host;
-  const ca = config.caCertificate === '' ? pod.ca : config.caCertificate;
+  const { url, ca, token } = await resolveConnection(call.environment, config);
   if (url === undefined || ca === undefined)
     throw new LockstepError(
       'failed-precondition',
       'could not load backend configuration: the mount has none, and this node runs in no pod',
     );
-  return { url, ca, ownToken: config.reviewerToken === '' ? pod.token : config.reviewerToken, config, unchanged };
-}
-
-interface Pod {
-  readonly host: string | undefined;
-  readonly ca: string | undefined;
-  readonly token: string | undefined;
-}
-
-/** What Kubernetes gives to each pod. Read anew each time: the token is another every hour, and the file lies in memory. */
-async function readPod({ environment }: Call, { ignoresPod }: KubernetesConfig): Promise<Pod> {
-  const address = environment['KUBERNETES_SERVICE_HOST'];
-  const port = environment['KUBERNETES_SERVICE_PORT'] ?? '443';
-  const host =
-    address === undefined ? undefined : `https://${address.includes(':') ? `[${address}]` : address}:${port}`;
-  if (ignoresPod) return { host, ca: undefined, token: undefined };
-  const folder = environment['LOCKSTEP_POD_FILES'] ?? '/var/run/secrets/kubernetes.io/serviceaccount';
-  const read = async (name: string): Promise<string | undefined> =>
-    await readFile(join(folder, name), 'utf8').then(
-      (text) => text.trim(),
-      () => undefined,
-    );
-  const [ca, token] = await Promise.all([read('ca.crt'), read('token')]);
-  return { host, ca, token };
+  return { url, ca, ownToken: token, config, unchanged };
 }

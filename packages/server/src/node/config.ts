@@ -110,8 +110,13 @@ export type StartConfig =
   | { readonly kind: 'configured'; readonly config: NodeConfig }
   | { readonly kind: 'kept'; readonly config: KeptNodeConfig };
 
-/** Kubernetes sets the first two in each pod; the last names the folder of the pod's own token, where it is another than usual. */
-const podVariables: readonly string[] = ['KUBERNETES_SERVICE_HOST', 'KUBERNETES_SERVICE_PORT', 'LOCKSTEP_POD_FILES'];
+/** Kubernetes sets the first two. The others name the folder of the pod's token, and further hosts that may receive it. */
+const podVariables: readonly string[] = [
+  'KUBERNETES_SERVICE_HOST',
+  'KUBERNETES_SERVICE_PORT',
+  'LOCKSTEP_POD_FILES',
+  'LOCKSTEP_POD_TOKEN_HOSTS',
+];
 
 const commonKeys = [
   'node',

@@ -1,0 +1,64 @@
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { Call } from '@lockstep/contract/engine';
+import type { KubernetesConfig } from './facts.ts';
+
+/** A mount's connection to its API server. A field is undefined if neither the mount nor the pod provides it. */
+export interface Connection {
+  readonly url: string | undefined;
+  readonly ca: string | undefined;
+  readonly token: string | undefined;
+  /** The mount would use the pod's token, but its host may not receive it. */
+  readonly isPodTokenWithheld: boolean;
+}
+
+const inClusterUrls: readonly string[] = [
+  'https://kubernetes',
+  'https://kubernetes.default',
+  'https://kubernetes.default.svc',
+  'https://kubernetes.default.svc.cluster.local',
+];
+
+/**
+ * Completes a mount's configuration from this node's pod. The pod's token belongs to the node, not to the mount's administrator. It goes only to
+ * the pod's own API server, verified with the pod's own CA, and to the HTTPS URLs in `LOCKSTEP_POD_TOKEN_HOSTS`.
+ */
+export async function resolveConnection(
+  environment: Call['environment'],
+  config: KubernetesConfig,
+): Promise<Connection> {
+  const [podCa, podToken] = config.ignoresPod
+    ? []
+    : await Promise.all(['ca.crt', 'token'].map((name) => readPodFile(environment, name)));
+  const ownUrl = ownApiServer(environment);
+  const url = config.host === '' ? ownUrl : config.host;
+  const ca = config.caCertificate === '' ? podCa : config.caCertificate;
+  const connection = { url, ca, token: undefined, isPodTokenWithheld: false };
+  if (config.reviewerToken !== '') return { ...connection, token: config.reviewerToken };
+  if (podToken === undefined || url === undefined) return connection;
+  if (isListed(url, environment['LOCKSTEP_POD_TOKEN_HOSTS']?.split(',') ?? []))
+    return { ...connection, token: podToken };
+  if (podCa !== undefined && isListed(url, [ownUrl ?? '', ...inClusterUrls]))
+    return { ...connection, ca: podCa, token: podToken };
+  return { ...connection, isPodTokenWithheld: true };
+}
+
+/** Compares whole URLs: a path or query could direct the token to any other endpoint of the API server. */
+function isListed(url: string, allowed: readonly string[]): boolean {
+  const normalize = (text: string): string => URL.parse(text)?.href.replace(/\/$/, '') ?? '';
+  const target = normalize(url);
+  return target.startsWith('https://') && allowed.map(normalize).includes(target);
+}
+
+function ownApiServer(environment: Call['environment']): string | undefined {
+  const address = environment['KUBERNETES_SERVICE_HOST'];
+  const port = environment['KUBERNETES_SERVICE_PORT'] ?? '443';
+  return address === undefined ? undefined : `https://${address.includes(':') ? `[${address}]` : address}:${port}`;
+}
+
+/** Not cached: Kubernetes rotates the token, and the files are in memory. */
+async function readPodFile(environment: Call['environment'], name: string): Promise<string | undefined> {
+  const folder = environment['LOCKSTEP_POD_FILES'] ?? '/var/run/secrets/kubernetes.io/serviceaccount';
+  const text = (await readFile(join(folder, name), 'utf8').catch(() => '')).trim();
+  return text === '' ? undefined : text;
+}
