@@ -5,6 +5,7 @@ import { DerReader } from './der-reader.ts';
 import { ocspQuestionsMax } from './limits.ts';
 import * as oids from './oids.ts';
 import { isIssuedBy, type ParsedCertificate, parseCertificate, publicKeyOf } from './parse-certificate.ts';
+import { parsePathCertificate } from './path/path-certificate.ts';
 import { algorithmOf, isSignature } from './sign-der.ts';
 
 /** One certificate, by its issuer and its serial (lower-case hex). */
@@ -88,11 +89,8 @@ function certificatesIn(list: DerReader): readonly ParsedCertificate[] {
   return found;
 }
 
-/** `id-kp-OCSPSigning` among the purposes of its key. */
-const ocspSigning = Buffer.from('06082b06010505070309', 'hex');
-
-function isForOcsp({ extensions }: ParsedCertificate): boolean {
-  return extensions.some(({ id, der }) => oids.extendedKeyUsage.equals(id) && Buffer.from(der).includes(ocspSigning));
+function isForOcsp({ der }: ParsedCertificate): boolean {
+  return parsePathCertificate(der, what).purposes?.has(oids.ocspSigning.toString('hex')) === true;
 }
 
 function statusIn(tbs: DerReader, question: OcspQuestion): OcspStatus {

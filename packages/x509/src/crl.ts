@@ -35,6 +35,7 @@ export interface ReadCrl {
   readonly algorithm: Uint8Array;
   readonly signature: Uint8Array;
   readonly entries: readonly CrlEntry[];
+  readonly thisUpdateMs: number;
   /** Undefined where it doesn't say when there will be another. */
   readonly nextUpdateMs: number | undefined;
 }
@@ -59,7 +60,7 @@ export function readCrl(der: Uint8Array, what: string): ReadCrl {
   reader.optional(0x02);
   reader.next(0x30);
   const issuer = reader.next(0x30).whole;
-  reader.time();
+  const thisUpdateMs = reader.time();
   const nextUpdateMs = reader.peek === 0x17 || reader.peek === 0x18 ? reader.time() : undefined;
   const list = reader.peek === 0x30 ? reader.enter(0x30) : undefined;
   const entries: CrlEntry[] = [];
@@ -69,5 +70,5 @@ export function readCrl(der: Uint8Array, what: string): ReadCrl {
     const serial = Buffer.from(inside.positiveInteger()).toString('hex');
     entries.push({ serial, revokedAtMs: inside.time(), der: entry.whole });
   }
-  return { issuer, tbs: tbs.whole, algorithm, signature, entries, nextUpdateMs };
+  return { issuer, tbs: tbs.whole, algorithm, signature, entries, thisUpdateMs, nextUpdateMs };
 }

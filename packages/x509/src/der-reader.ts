@@ -89,6 +89,13 @@ export class DerReader {
     return this.inside(this.next(tag));
   }
 
+  /** Calls `read`, which must consume an element, until the end of the input. */
+  readAll<T>(read: (from: DerReader) => T): readonly T[] {
+    const items: T[] = [];
+    while (!this.isAtEnd) items.push(read(this));
+    return items;
+  }
+
   inside(element: DerElement): DerReader {
     return new DerReader(element.content, this.#what, element.contentOffset);
   }

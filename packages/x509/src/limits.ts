@@ -21,6 +21,13 @@ export const subjectAttributesMax = 64;
 export const rsaBitsMin = 2048;
 export const rsaBitsMax = 8192;
 
+/** Presented intermediates that path building considers. */
+export const intermediatesMax = 8;
+/** Total work of building one leaf's paths, in comparisons of names or policies. It allows `namesMax` names under 500 constraints. */
+export const pathWorkMax = 200_000;
+/** The cost of one signature in that unit: at most 40 are verified, and the slowest (P-521) takes a few milliseconds. */
+export const signatureWork = 5_000;
+
 /** Random bytes in a serial: RFC 5280 §4.1.2.2 allows 20; the top two bits are fixed, so 158 are random. */
 export const serialBytes = 20;
 /** A serial as callers write it: 20 bytes with colons are 59 characters. */

@@ -26,7 +26,8 @@ export function commonNameOf(name: Uint8Array, what: string): string {
   return found === undefined ? '' : (textOf(found) ?? '');
 }
 
-function attributesOf(name: Uint8Array, what: string): readonly (readonly Attribute[])[] {
+/** Returns the attributes of each RDN in a DER name. */
+export function attributesOf(name: Uint8Array, what: string): readonly (readonly Attribute[])[] {
   const reader = new DerReader(name, what).enter(0x30);
   const sets: Attribute[][] = [];
   while (!reader.isAtEnd) {

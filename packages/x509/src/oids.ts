@@ -48,10 +48,18 @@ export const freshestCrl: Buffer = oid('2.5.29.46');
 export const deltaCrlIndicator: Buffer = oid('2.5.29.27');
 export const issuingDistributionPoint: Buffer = oid('2.5.29.28');
 export const certificatePolicies: Buffer = oid('2.5.29.32');
+export const policyMappings: Buffer = oid('2.5.29.33');
+export const policyConstraints: Buffer = oid('2.5.29.36');
+export const inhibitAnyPolicy: Buffer = oid('2.5.29.54');
 export const authorityKeyIdentifier: Buffer = oid('2.5.29.35');
 export const extendedKeyUsage: Buffer = oid('2.5.29.37');
 export const authorityInfoAccess: Buffer = oid('1.3.6.1.5.5.7.1.1');
 export const accessOcsp: Buffer = oid('1.3.6.1.5.5.7.48.1');
 export const accessCaIssuers: Buffer = oid('1.3.6.1.5.5.7.48.2');
 
+export const clientAuth: Buffer = oid('1.3.6.1.5.5.7.3.2');
+export const ocspSigning: Buffer = oid('1.3.6.1.5.5.7.3.9');
+
 export const commonName: Buffer = oid('2.5.4.3');
+export const organizationalUnit: Buffer = oid('2.5.4.11');
+export const emailAddress: Buffer = oid('1.2.840.113549.1.9.1');

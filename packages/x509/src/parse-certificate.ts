@@ -45,7 +45,8 @@ export function parseCertificate(der: Uint8Array, what: string): ParsedCertifica
   const signature = certificate.bitString();
   certificate.finish();
   const reader = certificate.inside(tbs);
-  reader.enter(0xa0);
+  // Version 1 omits the version.
+  reader.optional(0xa0);
   const serial = reader.positiveInteger();
   reader.next(0x30);
   const issuer = reader.next(0x30).whole;
@@ -131,11 +132,18 @@ function readAlternatives(from: DerReader): AlternativeTexts {
 
 /** Is the certificate signed by the key of `issuer`, under that one's name? */
 export function isIssuedBy(certificate: ParsedCertificate, issuer: ParsedCertificate): boolean {
-  if (Buffer.compare(issuer.subject, certificate.issuer) !== 0) return false;
-  const algorithm = algorithmOf(certificate.algorithm);
+  return Buffer.compare(issuer.subject, certificate.issuer) === 0 && isSignedBy(certificate, issuer);
+}
+
+/** Verifies the signature of a certificate or CRL. Returns false for an unsupported algorithm, such as SHA-1. */
+export function isSignedBy(
+  signed: Pick<ParsedCertificate, 'tbs' | 'algorithm' | 'signature'>,
+  issuer: ParsedCertificate,
+): boolean {
+  const algorithm = algorithmOf(signed.algorithm);
   if (algorithm?.type !== issuer.publicKey.type) return false;
   const key = publicKeyOf(issuer, 'issuer');
-  return isSignature(certificate.signature, { over: certificate.tbs, key, algorithm });
+  return isSignature(signed.signature, { over: signed.tbs, key, algorithm });
 }
 
 export const isSelfIssued = ({ issuer, subject }: ParsedCertificate): boolean => Buffer.compare(issuer, subject) === 0;

@@ -39,8 +39,13 @@ const plain = (type: KeyType, name: string, hash: string | null, ...parts: reado
 });
 
 /** RFC 4055 §3.1: mask and salt are of the hash's own kind and length. */
-function pss(name: string, hash: string, hashOid: Buffer): SignatureAlgorithm {
-  const digest = sequence(hashOid, derNull);
+function pss(
+  name: string,
+  hash: string,
+  hashOid: Buffer,
+  hashParameters: readonly Der[] = [derNull],
+): SignatureAlgorithm {
+  const digest = sequence(hashOid, ...hashParameters);
   const parameters = sequence(
     explicit(0, digest),
     explicit(1, sequence(oids.mgf1, digest)),
@@ -86,7 +91,12 @@ export function signatureAlgorithm(key: KeptKey, { bits, isPss }: SignatureWish 
   return found;
 }
 
-const all = [ed25519, ...Object.values(ecdsa), ...Object.values(rsa), ...Object.values(rsaPss)];
+/** RFC 4055 §2.1: verifiers accept hash identifiers with and without NULL. */
+const pssWithoutNull = (['sha256', 'sha384', 'sha512'] as const).map((hash) =>
+  pss(`${hash.toUpperCase()}WithRSAPSS`, hash, oids[hash], []),
+);
+
+const all = [ed25519, ...Object.values(ecdsa), ...Object.values(rsa), ...Object.values(rsaPss), ...pssWithoutNull];
 
 /** RFC 4055 §5 wants NULL with RSA, and verifiers to take it without. */
 const rsaWithoutNull = Object.values(rsa).map((known): readonly [Buffer, SignatureAlgorithm] => [

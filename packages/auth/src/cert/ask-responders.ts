@@ -2,26 +2,34 @@ import type { X509Certificate } from 'node:crypto';
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type OcspQuestion, type OcspStatus, readOcspResponse, writeOcspRequest } from '@lockstep/x509/ask-ocsp';
+import type { Chain } from '@lockstep/x509/path/chain-builder';
+import { roleKey } from '../roles/role-name.ts';
+import { parseSupported } from './anchors.ts';
 import type { TrustedCertificate } from './facts.ts';
-import { answerMsMax, ocspAnswerBytesMax, ocspCacheUsual, ocspServersMax } from './limits.ts';
+import {
+  answerMsMax,
+  clockSkewMs,
+  ocspAgeMsMax,
+  ocspAnswerBytesMax,
+  ocspCacheUsual,
+  ocspServersMax,
+} from './limits.ts';
 import { readConfig } from './settings.ts';
 import { certificatesIn } from './trusted.ts';
-import { parsed } from './way-to-trust.ts';
-
-/** How far a responder's clock may be from ours. */
-const skewMs = 300_000;
 
 /** Whether responders (RFC 6960) say that the certificate is good, as far as the role wants to know. */
 export async function isGoodByOcsp(
   call: Call,
   role: TrustedCertificate,
-  [holder, issuer]: readonly X509Certificate[],
+  holder: X509Certificate,
+  [leaf, issuer]: Chain,
 ): Promise<boolean> {
   // One that is trusted itself has no issuer that we know.
-  if (!role.asksOcsp || holder === undefined || issuer === undefined) return true;
-  const question = { issuer: parsed(issuer), serial: parsed(holder).serial };
+  if (!role.asksOcsp || leaf === undefined || issuer === undefined) return true;
+  const question = { issuer, serial: leaf.serial };
   const known = call.keep('ocsp', () => new Answers());
-  const key = `${Buffer.from(question.issuer.publicKey.raw).toString('base64')} ${question.serial}`;
+  // Each version of each role trusts its own responders.
+  const key = [role.name, call.state.version(roleKey(role.name)), issuer.fingerprint, leaf.serial].join(' ');
   const remembered = known.find(key, call.now);
   if (remembered !== undefined) return remembered;
   const servers = role.ocspServers.length > 0 ? role.ocspServers : respondersOf(holder);
@@ -29,7 +37,8 @@ export async function isGoodByOcsp(
   if (answers.some(({ status }) => status === 'revoked')) return false;
   const isAnswered = answers.length > 0 && (!role.asksAllServers || answers.length === servers.length);
   const isGood = isAnswered && answers.every(({ status }) => status === 'good');
-  if (isGood) known.keep(key, { untilMs: answers[0]?.nextUpdateMs ?? 0, max: readConfig(call).ocspCacheSize });
+  const untilMs = Math.min(...answers.map(({ nextUpdateMs }) => nextUpdateMs ?? 0));
+  if (isGood) known.keep(key, { untilMs, max: readConfig(call).ocspCacheSize });
   return isGood || (role.opensOnFailure && !answers.some(({ status }) => status === 'unknown'));
 }
 
@@ -65,12 +74,11 @@ async function ask(
       answerBytesMax: ocspAnswerBytesMax,
     });
     const der = new Uint8Array(await answer.arrayBuffer());
-    const alsoTrusted = certificatesIn(role.ocspAuthorities).map(parsed);
+    const alsoTrusted = parseSupported(certificatesIn(role.ocspAuthorities).map(({ raw }) => raw));
     const said = readOcspResponse(der, question, { alsoTrusted, nowMs: call.now });
-    const isCurrent =
-      said.thisUpdateMs <= call.now + skewMs &&
-      (said.nextUpdateMs === undefined || said.nextUpdateMs + skewMs > call.now);
-    return answer.ok && isCurrent ? said : undefined;
+    const expiresMs = said.nextUpdateMs ?? said.thisUpdateMs + ocspAgeMsMax;
+    const isCurrent = said.thisUpdateMs <= call.now + clockSkewMs && expiresMs + clockSkewMs > call.now;
+    return said.status === 'revoked' || (answer.ok && isCurrent) ? said : undefined;
   } catch (error) {
     if (error instanceof LockstepError) return undefined;
     throw error;

@@ -3,25 +3,27 @@ import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
 import { memoise } from '@lockstep/contract/state';
 import { readCrl } from '@lockstep/x509/crl';
-import type { ParsedCertificate } from '@lockstep/x509/parse-certificate';
+import { canonicalName } from '@lockstep/x509/path/distinguished-name';
+import type { PathCertificate } from '@lockstep/x509/path/path-certificate';
 import { pemBlocks } from '@lockstep/x509/pem';
 import { roleNameField } from '../roles/role-name.ts';
 import { type CertFact, type StoredCrl, storedCrl } from './facts.ts';
 import { crlEditionKey, crlKey, crlPrefix } from './keys.ts';
 import { answerMsMax, crlBytesMax, crlRefreshMsMax, crlRefreshMsMin, crlsMax } from './limits.ts';
+import { verifyCrl } from './verify-crl.ts';
 
 const route = routesOf<CertFact>();
 
 /** A list as logins need it, read once for as long as it is the same. */
 const revokedIn = memoise((stored) => {
   const { issuer, entries } = readCrl(storedCrl.decode(stored).der, 'crl');
-  return { issuer: Buffer.from(issuer), serials: new Set(entries.map(({ serial }) => serial)) };
+  return { issuerName: canonicalName(issuer), serials: new Set(entries.map(({ serial }) => serial)) };
 });
 
 /** Tells of the mount's lists whether a certificate stands in one of its issuer, and what that relied on. */
 export async function revocations(
   call: Call,
-): Promise<{ readonly isRevoked: (one: ParsedCertificate) => boolean; readonly unchanged: Expect }> {
+): Promise<{ readonly isRevoked: (one: PathCertificate) => boolean; readonly unchanged: Expect }> {
   // First: a list that comes while we read makes the decision void.
   const edition = unchanged(call.state, crlEditionKey);
   const keys = await call.state.keys({ prefix: crlPrefix, limit: crlsMax });
@@ -30,7 +32,8 @@ export async function revocations(
     return stored === undefined ? [] : [revokedIn(stored)];
   });
   return {
-    isRevoked: ({ issuer, serial }) => lists.some((list) => list.issuer.equals(issuer) && list.serials.has(serial)),
+    isRevoked: ({ issuerName, serial }) =>
+      lists.some((list) => list.issuerName === issuerName && list.serials.has(serial)),
     unchanged: edition,
   };
 }
@@ -54,9 +57,14 @@ async function fetched(call: Call, url: string): Promise<Uint8Array> {
   return new Uint8Array(await answer.arrayBuffer());
 }
 
-function stored(call: Call, of: Pick<StoredCrl, 'name' | 'url'> & { readonly bytes: Uint8Array }): CertFact {
+function stored(
+  call: Call,
+  of: Pick<StoredCrl, 'name' | 'url'> & { readonly bytes: Uint8Array },
+): CertFact & StoredCrl {
   const der = crlDer(of.bytes);
-  const { nextUpdateMs } = readCrl(der, 'crl');
+  const { issuer, nextUpdateMs } = readCrl(der, 'crl');
+  // Rejects a malformed name now, instead of at every login.
+  canonicalName(issuer);
   const soonest = call.now + crlRefreshMsMin;
   const next = Math.min(Math.max(nextUpdateMs ?? soonest, soonest), call.now + crlRefreshMsMax);
   return { type: 'crlStored', name: of.name, url: of.url, der, refreshMs: of.url === '' ? 0 : next };
@@ -74,16 +82,24 @@ async function writeCrl(
     if (others.length >= crlsMax) throw new LockstepError('invalid-input', `a mount has at most ${crlsMax} CRLs`);
   }
   const bytes = fields.crl === '' ? await fetched(call, url) : Buffer.from(fields.crl, 'latin1');
-  return { facts: [stored(call, { name, url, bytes })], expects: [unchanged(call.state, crlKey(name))], reply: {} };
+  const fact = stored(call, { name, url, bytes });
+  const warnings = fields.crl === '' ? await verifyCrl(call, fact.der) : [];
+  return {
+    facts: [fact],
+    expects: [unchanged(call.state, crlKey(name))],
+    reply: warnings.length === 0 ? {} : { warnings },
+  };
 }
 
 /** Fetches a published list again. Until that works the former one holds. */
 export async function refreshCrl(call: Call, key: string): Promise<Decision<CertFact>> {
   const present = call.state.get(key);
   if (present === undefined) return { reply: {} };
-  const { name, url } = storedCrl.decode(present);
+  const { name, url, der } = storedCrl.decode(present);
   const expects = [unchanged(call.state, key)];
-  return { facts: [stored(call, { name, url, bytes: await fetched(call, url) })], expects, reply: {} };
+  const fact = stored(call, { name, url, bytes: await fetched(call, url) });
+  await verifyCrl(call, fact.der, der);
+  return { facts: [fact], expects, reply: {} };
 }
 
 function requireCrl(call: Call, name: string): StoredCrl {

@@ -106,11 +106,46 @@ describe('a way over authorities that the client has sent', () => {
       isAuthority: true,
       extensions: bounds === undefined ? [] : [bounds],
     });
-    await expect(as(await bound.issue({ commonName: 'x' }), bound)).rejects.toMatchObject(refused);
+    await as(await bound.issue({ commonName: 'x.example.com' }), bound);
+    await expect(as(await bound.issue({ commonName: 'x.example.org' }), bound)).rejects.toMatchObject(refused);
+  });
+
+  it('shares one work limit between all roles, and counts a CA that they share once', async () => {
+    const { tried, as } = await withRole();
+    const names = Array.from({ length: 60 }, (_, index) => `certs/a${index}`);
+    for (const name of names) await tried.request('write', name, { certificate: root.pem, allowed_names: 'other' });
+    await as(web);
+    for (const name of names)
+      await tried.request('write', name, { certificate: (await TrialAuthority.root('root', nowMs)).pem });
+    await as(web);
+    // Without an authority key identifier, every CA of that name is a candidate.
+    await expect(as(await TrialAuthority.root('root', nowMs))).rejects.toThrow('too complex');
   });
 });
 
 describe('a revocation list', () => {
+  it.each<[string, () => Promise<string>]>([
+    ['is not signed', async () => (await TrialAuthority.root('root', nowMs)).crl([], nowMs + 1)],
+    ['has another issuer', async () => (await TrialAuthority.root('other', nowMs)).crl([], nowMs + 1)],
+    ['is older', () => root.crl([], nowMs + 1, nowMs - 1_000)],
+    ['is dated in the future', () => root.crl([], nowMs + 1, nowMs + 86_400_000)],
+  ])('is not replaced by a download that %s', async (message, replacement) => {
+    let published = await root.crl([web], nowMs + 1);
+    const { tried, as } = await withRole({}, () => Promise.resolve(new Response(published)));
+    await tried.request('write', 'crls/own', { url: 'http://crl.example/' });
+    published = await replacement();
+    tried.advance(60_000);
+    await expect(tried.runDue()).rejects.toThrow(message);
+    await expect(as(web)).rejects.toMatchObject(refused);
+  });
+
+  it('is stored with a warning if no role has its issuer', async () => {
+    const issuing = await root.issue({ commonName: 'issuing', isAuthority: true });
+    const { tried } = await withRole({}, async () => new Response(await issuing.crl([], nowMs + 1)));
+    const { warnings } = await tried.request('write', 'crls/own', { url: 'http://crl.example/' });
+    expect(warnings).toEqual([expect.stringContaining('not verified')]);
+  });
+
   it('keeps out whom it names, of its own issuer alone, until it is forgotten', async () => {
     const { tried, as } = await withRole();
     const foreign = await TrialAuthority.root('foreign', nowMs);
@@ -190,6 +225,38 @@ describe('a responder', () => {
       );
       expect([ocsp_fail_open, entered]).toEqual([ocsp_fail_open, wanted]);
     }
+  });
+
+  it('vouches only for the role that trusts it, until that role is rewritten', async () => {
+    const other = await TrialAuthority.root('other', nowMs);
+    const { tried, as } = await withRole(
+      { ocsp_enabled: true, ocsp_ca_certificates: other.pem },
+      responder(() => 'of another', other),
+    );
+    await as(web);
+    await tried.request('write', 'certs/strict', { certificate: root.pem, ocsp_enabled: true });
+    await expect(tried.logIn('login', { name: 'strict' })).rejects.toMatchObject(refused);
+    await tried.request('write', 'certs/web', { ocsp_ca_certificates: root.pem });
+    await expect(as(web)).rejects.toMatchObject(refused);
+  });
+
+  it('vouches for one day with a response that has no nextUpdate', async () => {
+    const { tried, as } = await withRole({ ocsp_enabled: true }, (_url, { body } = {}) =>
+      Promise.resolve(new Response(new Uint8Array(root.ocsp(Buffer.from(body ?? ''), 'good', false)))),
+    );
+    tried.advance(86_400_000);
+    await as(web);
+    tried.advance(300_000);
+    await expect(as(web)).rejects.toMatchObject(refused);
+  });
+
+  it('revokes with an outdated response, despite ocsp_fail_open', async () => {
+    const { tried, as } = await withRole(
+      { ocsp_enabled: true, ocsp_fail_open: true },
+      responder(() => 'revoked', root),
+    );
+    tried.advance(2 * 86_400_000);
+    await expect(as(web)).rejects.toMatchObject(refused);
   });
 
   it('is asked again only once it has news, and every one of them where the role wants that', async () => {

@@ -1,8 +1,8 @@
-import type { X509Certificate } from 'node:crypto';
 import { fieldError } from '@lockstep/contract/errors';
 import { matchesGlob, requireMatchable } from '@lockstep/contract/glob';
 import { oidTextOf } from '@lockstep/x509/der';
-import { parsed, valueOf } from './way-to-trust.ts';
+import { DerReader } from '@lockstep/x509/der-reader';
+import type { ParsedCertificate } from '@lockstep/x509/parse-certificate';
 
 interface Extension {
   /** `1.2.3.4`. */
@@ -13,14 +13,21 @@ interface Extension {
   readonly text: string;
 }
 
-function extensionsOf(holder: X509Certificate): readonly Extension[] {
-  return parsed(holder).extensions.map(({ id, der }) => {
+function extensionsOf(holder: ParsedCertificate): readonly Extension[] {
+  return holder.extensions.map(({ id, der }) => {
     const value = valueOf(der);
     const hex = Buffer.from(bytesOf(der)).toString('hex');
     // UTF8String, PrintableString, IA5String.
     const isText = value.peek === 0x0c || value.peek === 0x13 || value.peek === 0x16;
     return { id: oidTextOf(id) ?? '', hex, text: isText ? Buffer.from(value.any().content).toString('utf8') : '' };
   });
+}
+
+function valueOf(extension: Uint8Array): DerReader {
+  const reader = new DerReader(extension, 'certificate').enter(0x30);
+  reader.next(0x06);
+  reader.optional(0x01);
+  return reader.enter(0x04);
 }
 
 function bytesOf(extension: Uint8Array): Uint8Array {
@@ -47,7 +54,7 @@ export function requireOids(field: string, oids: readonly string[]): readonly st
 }
 
 /** Whether a certificate has all of them. */
-export function hasExtensions(holder: X509Certificate, rules: readonly string[]): boolean {
+export function hasExtensions(holder: ParsedCertificate, rules: readonly string[]): boolean {
   if (rules.length === 0) return true;
   const present = extensionsOf(holder);
   requireMatchable('required_extensions', { patterns: rules, texts: present.map(({ hex }) => hex) });
@@ -62,7 +69,7 @@ export function hasExtensions(holder: X509Certificate, rules: readonly string[])
 
 /** The texts of these extensions, for a token's metadata: `1-2-3-4` names 1.2.3.4, as in Vault. */
 export function extensionMetadata(
-  holder: X509Certificate,
+  holder: ParsedCertificate,
   oids: readonly string[],
 ): { readonly [key: string]: string } {
   if (oids.length === 0) return {};

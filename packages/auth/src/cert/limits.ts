@@ -19,7 +19,9 @@ export const ocspAnswerBytesMax: number = 64 * 1024;
 export const ocspServersMax = 8;
 /** Answers of responders that a node remembers; as in Vault. */
 export const ocspCacheUsual = 100;
-/** Certificates between a holder's and the one that a role trusts. */
-export const pathLengthMax = 8;
+/** Allowed difference between our clock and that of an OCSP responder or a CRL issuer. */
+export const clockSkewMs = 300_000;
+/** Lifetime of an OCSP response without `nextUpdate`, which could otherwise be replayed forever. */
+export const ocspAgeMsMax = 86_400_000;
 /** Extensions that a role asks for, or tells of. */
 export const extensionsMax = 64;

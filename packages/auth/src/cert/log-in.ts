@@ -4,8 +4,11 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { matchesGlob, requireMatchable } from '@lockstep/contract/glob';
 import { restoredTerms } from '@lockstep/contract/token-terms';
 import * as oids from '@lockstep/x509/oids';
+import { ChainBuilder } from '@lockstep/x509/path/chain-builder';
+import { type PathCertificate, parsePathCertificate } from '@lockstep/x509/path/path-certificate';
 import type { FoundRole } from '../roles/find-role.ts';
 import { roleKey, rolePrefix } from '../roles/role-name.ts';
+import { loadAnchors, parseSupported } from './anchors.ts';
 import { isGoodByOcsp } from './ask-responders.ts';
 import { revocations } from './crls.ts';
 import type { CertFact, TrustedCertificate } from './facts.ts';
@@ -13,15 +16,17 @@ import { extensionMetadata, hasExtensions } from './holder-extensions.ts';
 import { rolesTriedMax } from './limits.ts';
 import { type HolderNames, namesOf } from './names-of.ts';
 import { readConfig } from './settings.ts';
-import { certificatesIn, trusted } from './trusted.ts';
-import { parsed, readable, valueOf, wayToTrust } from './way-to-trust.ts';
+import { trusted } from './trusted.ts';
 
-const forClients = '1.3.6.1.5.5.7.3.2';
-
-/** What a client has shown in its handshake. */
+/** The certificates that a client presented in its handshake. */
 interface Shown {
+  readonly leaf: PathCertificate;
+  /** The leaf as Node parses it. */
   readonly holder: X509Certificate;
-  readonly authorities: readonly X509Certificate[];
+  readonly names: HolderNames;
+  readonly intermediates: readonly PathCertificate[];
+  /** One for all roles, so that its work limit applies to the whole request. */
+  readonly chains: ChainBuilder;
 }
 
 /** Who holds a certificate that a role trusts is let in by that role: the named one, or the first that fits. */
@@ -33,15 +38,23 @@ export async function logIn(call: Call, fields: { readonly name: string }): Prom
     const found = trusted.at(call.state, key);
     const expects = found === undefined ? undefined : await trustOf(call, found, shown);
     if (found !== undefined && expects !== undefined)
-      return { expects, reply: {}, login: grantOf(call, found.role, shown.holder) };
+      return { expects, reply: {}, login: grantOf(call, found.role, shown) };
   }
   throw new LockstepError('invalid-input', 'invalid certificate or no client certificate supplied');
 }
 
-function requireShown({ from }: Pick<Call, 'from'>): Shown {
+function requireShown({ from, now }: Pick<Call, 'from' | 'now'>): Shown {
   if (from?.certificate === undefined) throw new LockstepError('invalid-input', 'client certificate must be supplied');
+  return parsePresented(from.certificate, from.authorities ?? [], now);
+}
+
+function parsePresented(der: Uint8Array, issuers: readonly Uint8Array[], nowMs: number): Shown {
+  const leaf = parsePathCertificate(der, 'client certificate');
+  const intermediates = parseSupported(issuers);
+  const chains = new ChainBuilder({ leaf, intermediates, purpose: oids.clientAuth, nowMs });
   try {
-    return { holder: new X509Certificate(from.certificate), authorities: readable(from.authorities ?? []) };
+    const holder = new X509Certificate(der);
+    return { leaf, holder, names: namesOf(holder, leaf.subject), intermediates, chains };
   } catch (cause) {
     throw new LockstepError('invalid-input', 'the client certificate cannot be read', { cause });
   }
@@ -51,15 +64,15 @@ function requireShown({ from }: Pick<Call, 'from'>): Shown {
 async function trustOf(
   call: Call,
   { role, unchanged }: FoundRole<TrustedCertificate>,
-  { holder, authorities }: Shown,
+  { leaf, holder, names, chains }: Shown,
 ): Promise<readonly Expect[] | undefined> {
-  const isForClients = holder.keyUsage === undefined || holder.keyUsage.includes(forClients);
-  if (!isForClients || !hasAllowedNames(namesOf(holder), role)) return undefined;
-  const way = wayToTrust({ holder, trusted: certificatesIn(role.certificate), shown: authorities, nowMs: call.now });
-  // After the signatures: what a stranger has made up is not looked into further.
-  if (way === undefined || !hasExtensions(holder, role.requiredExtensions)) return undefined;
+  const paths = (await loadAnchors(call.state, roleKey(role.name))).flatMap((anchor) => chains.build(anchor));
+  // Patterns are matched only against a certificate that the role's CA has issued.
+  if (paths.length === 0 || !hasAllowedNames(names, role) || !hasExtensions(leaf, role.requiredExtensions))
+    return undefined;
   const revoked = await revocations(call);
-  if (way.map(parsed).some(revoked.isRevoked) || !(await isGoodByOcsp(call, role, way))) return undefined;
+  const path = paths.find((one) => !one.some(revoked.isRevoked));
+  if (path === undefined || !(await isGoodByOcsp(call, role, holder, path))) return undefined;
   return [unchanged, revoked.unchanged];
 }
 
@@ -86,9 +99,9 @@ function hasAllowedNames(names: HolderNames, role: TrustedCertificate): boolean 
 export async function renewLogin(call: Call, held: Held): Promise<Decision<CertFact>> {
   const [name = '', der = '', ...authorities] = Buffer.from(held.payload).toString().split('\n');
   const decoded = (text: string): Buffer => Buffer.from(text, 'base64');
-  const former = { holder: new X509Certificate(decoded(der)), authorities: readable(authorities.map(decoded)) };
+  const former = parsePresented(decoded(der), authorities.map(decoded), call.now);
   const shown = readConfig(call).renewsWithoutCertificate ? former : requireShown(call);
-  if (!keyOf(shown.holder).equals(keyOf(former.holder)))
+  if (Buffer.compare(shown.leaf.publicKey.spki, former.leaf.publicKey.spki) !== 0)
     throw new LockstepError('denied', 'client identity during renewal not matching client identity used during login');
   const found = trusted.find(call.state, name);
   const expects = found === undefined ? undefined : await trustOf(call, found, shown);
@@ -97,21 +110,20 @@ export async function renewLogin(call: Call, held: Held): Promise<Decision<CertF
       'failed-precondition',
       'the certificate that this token was given for is not trusted any more',
     );
-  return { expects, reply: {}, login: grantOf(call, found.role, shown.holder) };
+  return { expects, reply: {}, login: grantOf(call, found.role, shown) };
 }
 
-const keyOf = (certificate: X509Certificate): Buffer => certificate.publicKey.export({ type: 'spki', format: 'der' });
-
-function grantOf(call: Call, role: TrustedCertificate, holder: X509Certificate): LoginGrant {
-  const { commonName } = namesOf(holder);
+function grantOf(call: Call, role: TrustedCertificate, { leaf, holder, names, intermediates }: Shown): LoginGrant {
+  const { commonName } = names;
   const metadata = {
     cert_name: role.name,
     common_name: commonName,
     serial_number: BigInt(`0x${holder.serialNumber}`).toString(),
-    ...keyIdsOf(holder),
-    ...extensionMetadata(holder, role.metadataExtensions),
+    subject_key_id: withColons(leaf.keyId),
+    authority_key_id: withColons(leaf.authorityKeyId),
+    ...extensionMetadata(leaf, role.metadataExtensions),
   };
-  const authorities = readable(call.from?.authorities ?? []);
+  const certificates = [leaf, ...intermediates].map(({ der }) => Buffer.from(der).toString('base64'));
   return {
     alias: {
       name: commonName === '' ? holder.fingerprint256 : commonName,
@@ -121,23 +133,8 @@ function grantOf(call: Call, role: TrustedCertificate, holder: X509Certificate):
     displayName: role.displayName === '' ? role.name : role.displayName,
     metadata,
     terms: restoredTerms(role.terms),
-    payload: Buffer.from([role.name, ...[holder, ...authorities].map(({ raw }) => raw.toString('base64'))].join('\n')),
+    payload: Buffer.from([role.name, ...certificates].join('\n')),
   };
 }
 
-/** The holder's key and its issuer's, as certificates name them. */
-function keyIdsOf(holder: X509Certificate): { readonly subject_key_id: string; readonly authority_key_id: string } {
-  const { extensions } = parsed(holder);
-  const colons = (id: Uint8Array | undefined): string =>
-    Buffer.from(id ?? [])
-      .toString('hex')
-      .replaceAll(/(..)(?=.)/g, '$1:');
-  const own = extensions.find(({ id }) => oids.subjectKeyIdentifier.equals(id));
-  const issuers = extensions.find(({ id }) => oids.authorityKeyIdentifier.equals(id));
-  return {
-    subject_key_id: colons(own === undefined ? undefined : valueOf(own.der).next(0x04).content),
-    authority_key_id: colons(
-      issuers === undefined ? undefined : valueOf(issuers.der).enter(0x30).optional(0x80)?.content,
-    ),
-  };
-}
+const withColons = (hex = ''): string => hex.replaceAll(/(..)(?=.)/g, '$1:');

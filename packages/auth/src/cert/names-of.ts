@@ -1,6 +1,6 @@
 import type { X509Certificate } from 'node:crypto';
-// In Node 24, `toLegacyObject` leaves `tls.createSecureContext` undefined for the whole process unless `node:tls` was loaded first.
-import 'node:tls';
+import * as oids from '@lockstep/x509/oids';
+import { attributeValues } from '@lockstep/x509/path/distinguished-name';
 
 /** What a certificate says of its holder. */
 export interface HolderNames {
@@ -13,16 +13,14 @@ export interface HolderNames {
 
 const kinds = { dns: 'DNS', emails: 'email', uris: 'URI' } as const;
 
-export function namesOf(certificate: X509Certificate): HolderNames {
-  const subject = certificate.toLegacyObject().subject;
-  const listed = (value: unknown): readonly string[] =>
-    Array.isArray(value) ? value.map(String) : typeof value === 'string' ? [value] : [];
+/** `subject` is DER. Node 24's `toLegacyObject` would decode it too, but crashes the process on a key that OpenSSL cannot decode. */
+export function namesOf(certificate: X509Certificate, subject: Uint8Array): HolderNames {
   const alternatives = alternativeNames(certificate.subjectAltName ?? '');
   const of = (kind: string): readonly string[] =>
     alternatives.filter((name) => name.kind === kind).map((name) => name.value);
   return {
-    commonName: listed(subject.CN).at(-1) ?? '',
-    organizationalUnits: listed(subject.OU),
+    commonName: attributeValues(subject, oids.commonName).at(-1) ?? '',
+    organizationalUnits: attributeValues(subject, oids.organizationalUnit),
     dns: of(kinds.dns),
     emails: of(kinds.emails),
     uris: of(kinds.uris),

@@ -53,13 +53,17 @@ export class TrialAuthority {
     return await make(wanted, this.#nowMs, this);
   }
 
-  async crl(revoked: readonly TrialAuthority[], nextUpdateMs: number): Promise<string> {
+  async crl(
+    revoked: readonly TrialAuthority[],
+    nextUpdateMs: number,
+    thisUpdateMs: number = this.#nowMs,
+  ): Promise<string> {
     const entries = revoked.map(({ parsed: { serial } }) =>
       encode(sequence(Buffer.concat([Buffer.from([0x02, serial.length / 2]), Buffer.from(serial, 'hex')]), utcTime)),
     );
     const content = {
       issuer: this.parsed.subject,
-      thisUpdateMs: this.#nowMs,
+      thisUpdateMs,
       nextUpdateMs,
       entries: Buffer.concat(entries),
       extensions: [],
@@ -68,13 +72,13 @@ export class TrialAuthority {
   }
 
   /** What its responder answers. */
-  ocsp(request: Uint8Array, status: OcspAnswer['status']): Buffer {
+  ocsp(request: Uint8Array, status: OcspAnswer['status'], hasNextUpdate = true): Buffer {
     const { questions, nonce } = readOcspRequest(request);
     const content = {
       responder: this.parsed,
       answers: questions.map((asked) => ({ asked, status })),
       nowMs: this.#nowMs,
-      untilMs: this.#nowMs + dayMs,
+      untilMs: hasNextUpdate ? this.#nowMs + dayMs : undefined,
       nonce,
     };
     return writeOcspResponse(content, this.#key, signatureAlgorithm(this.#key.record));

@@ -1,0 +1,34 @@
+import { setImmediate } from 'node:timers/promises';
+import { LockstepError } from '@lockstep/contract/errors';
+import { memoise, type ReadableState } from '@lockstep/contract/state';
+import { type PathCertificate, parsePathCertificate } from '@lockstep/x509/path/path-certificate';
+import { trustedCertificate } from './facts.ts';
+
+const cacheOf = memoise((): { anchors?: readonly PathCertificate[] } => ({}));
+
+/** Returns the trust anchors of the role at `key`. Yields after parsing them, because one request may read every role. */
+export async function loadAnchors(state: ReadableState, key: string): Promise<readonly PathCertificate[]> {
+  const stored = state.get(key);
+  if (stored === undefined) return [];
+  const cache = cacheOf(stored);
+  if (cache.anchors === undefined) {
+    const blocks = trustedCertificate
+      .decode(stored)
+      .certificate.matchAll(/-----BEGIN CERTIFICATE-----([^-]+)-----END CERTIFICATE-----/g);
+    cache.anchors = parseSupported([...blocks].map(([, base64 = '']) => Buffer.from(base64, 'base64')));
+    await setImmediate();
+  }
+  return cache.anchors;
+}
+
+/** Parses DER certificates, omitting those that are malformed or have an unsupported key. */
+export function parseSupported(certificates: readonly Uint8Array[]): readonly PathCertificate[] {
+  return certificates.flatMap((der) => {
+    try {
+      return [parsePathCertificate(der, 'certificate')];
+    } catch (error) {
+      if (error instanceof LockstepError) return [];
+      throw error;
+    }
+  });
+}

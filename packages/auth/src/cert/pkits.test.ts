@@ -1,0 +1,55 @@
+// NIST's Public Key Interoperability Test Suite with its default inputs, through the login route.
+import { randomBytes, X509Certificate } from 'node:crypto';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { delimiter, join } from 'node:path';
+import { tryEngine } from '@lockstep/contract/try-engine';
+import { pem } from '@lockstep/x509/pem';
+import { expect, it } from 'vitest';
+import { refusal } from '../roles/refusal.fixture.ts';
+import { cert } from './engine.ts';
+
+const folder = (process.env['PATH'] ?? '')
+  .split(delimiter)
+  .map((bin) => join(bin, '../share/pkits'))
+  .find((path) => existsSync(path));
+
+/** These require a current CRL of the right scope for each certificate. A mount treats its CRLs as deny lists. */
+const needsCrlCoverage = /^Invalid(?!BasicSelfIssued).*(CRL|cRL|distributionPoint|onlyContains|onlySomeReasons)/;
+const invalid = /^Invalid|^DifferentPoliciesTest(4|5|7|8|9|12)EE/;
+const unsupported = /^ValidDSA/;
+const needsCrls = /Revoked|LongSerial|BasicSelfIssued/;
+const crlFiles = /^(GoodCACRL|LongSerial|BasicSelfIssued)/;
+
+function readFiles(directory: string) {
+  return readdirSync(directory).map((name) => ({ name, der: readFileSync(join(directory, name)) }));
+}
+
+/** Looser than RFC 5280, so that the client also presents CAs whose names nearly match. */
+const looseName = (name = ''): string => name.toLowerCase().replaceAll(/[ \\]/g, '').split('\n').sort().join();
+
+it('certificate login gives the results that PKITS specifies', async (context) => {
+  if (folder === undefined) return context.skip('PKITS is not installed: see .ci/install-tools');
+  const files = readFiles(join(folder, 'certs')).map((file) => {
+    const { subject, issuer } = new X509Certificate(file.der);
+    return { ...file, subject: looseName(subject), issuer: looseName(issuer) };
+  });
+  const crls = readFiles(join(folder, 'crls')).filter(({ name }) => crlFiles.test(name));
+  const anchor = pem('CERTIFICATE', readFileSync(join(folder, 'certs/TrustAnchorRootCertificate.crt')));
+  const cas = files.filter(({ name }) => !name.endsWith('EE.crt'));
+  const leaves = files.filter(({ name }) => name.endsWith('EE.crt') && !needsCrlCoverage.test(name));
+  const wrong: string[] = [];
+  for (const leaf of leaves) {
+    const chain = new Set([leaf]);
+    for (const { issuer } of chain) for (const ca of cas.filter(({ subject }) => subject === issuer)) chain.add(ca);
+    const [certificate, ...authorities] = [...chain].map(({ der }) => der);
+    const from = { address: '127.0.0.1', certificate, authorities };
+    const mount = tryEngine(cert, { random: randomBytes, startMs: Date.UTC(2020, 0, 1), from });
+    await mount.request('write', 'certs/pkits', { certificate: anchor });
+    for (const [index, { der }] of needsCrls.test(leaf.name) ? crls.entries() : [])
+      await mount.request('write', `crls/${index}`, { crl: pem('X509 CRL', der) });
+    const expected = invalid.test(leaf.name) || unsupported.test(leaf.name) ? 'invalid-input' : 'no refusal: undefined';
+    const outcome = await refusal(mount.logIn('login', {}));
+    if (!outcome.startsWith(expected)) wrong.push(`${leaf.name}: ${outcome}`);
+  }
+  expect({ cases: leaves.length, wrong }).toEqual({ cases: 184, wrong: [] });
+});

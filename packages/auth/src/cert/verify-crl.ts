@@ -1,0 +1,47 @@
+import { setImmediate } from 'node:timers/promises';
+import type { Call } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import type { ReadableState } from '@lockstep/contract/state';
+import { readCrl } from '@lockstep/x509/crl';
+import { isSignedBy } from '@lockstep/x509/parse-certificate';
+import { canonicalName } from '@lockstep/x509/path/distinguished-name';
+import type { PathCertificate } from '@lockstep/x509/path/path-certificate';
+import { rolePrefix } from '../roles/role-name.ts';
+import { loadAnchors } from './anchors.ts';
+import { clockSkewMs, rolesTriedMax } from './limits.ts';
+
+/**
+ * Verifies a downloaded CRL. CRLs usually travel over plain HTTP, and a forged or replayed one would undo revocations.
+ *
+ * @param previousDer - The CRL that this one is to replace.
+ * @returns A warning if no role has the issuer's certificate, so that the signature cannot be verified.
+ * @throws {LockstepError} `invalid-input` if the CRL must not be stored.
+ */
+export async function verifyCrl(call: Call, der: Uint8Array, previousDer?: Uint8Array): Promise<readonly string[]> {
+  const crl = readCrl(der, 'crl');
+  const previous = previousDer === undefined ? crl : readCrl(previousDer, 'crl');
+  const issuerName = canonicalName(crl.issuer);
+  if (issuerName !== canonicalName(previous.issuer))
+    throw rejected('has another issuer than the stored one; write its url again to accept it');
+  if (crl.thisUpdateMs < previous.thisUpdateMs) throw rejected('is older than the stored one');
+  if (crl.thisUpdateMs > call.now + clockSkewMs) throw rejected('is dated in the future');
+  let isIssuerKnown = false;
+  for await (const anchor of allAnchors(call.state)) {
+    if (anchor.subjectName !== issuerName) continue;
+    if (anchor.signsCrls && isSignedBy(crl, anchor)) return [];
+    isIssuerKnown = true;
+    await setImmediate();
+  }
+  if (isIssuerKnown) throw rejected('is not signed by a trusted CA that may sign CRLs');
+  return ["the CRL's signature is not verified until a role has its issuer's certificate"];
+}
+
+const rejected = (reason: string): LockstepError => new LockstepError('invalid-input', `the downloaded CRL ${reason}`);
+
+async function* allAnchors(state: ReadableState): AsyncGenerator<PathCertificate> {
+  for (let from: string | undefined = rolePrefix; from !== undefined; ) {
+    const keys: readonly string[] = await state.keys({ prefix: rolePrefix, from, limit: rolesTriedMax + 1 });
+    for (const key of keys.slice(0, rolesTriedMax)) yield* await loadAnchors(state, key);
+    from = keys[rolesTriedMax];
+  }
+}

@@ -1,0 +1,119 @@
+import { LockstepError } from '@lockstep/contract/errors';
+import { intermediatesMax, pathWorkMax, signatureWork } from '../limits.ts';
+import { isSignedBy } from '../parse-certificate.ts';
+import { commonNameHosts, satisfiesConstraints } from './name-constraints.ts';
+import type { PathCertificate } from './path-certificate.ts';
+import { satisfiesPolicies } from './policies.ts';
+
+/** A certification path, from the leaf to the trust anchor. */
+export type Chain = readonly PathCertificate[];
+
+export interface ChainRequest {
+  readonly leaf: PathCertificate;
+  /** Untrusted, in any order. */
+  readonly intermediates: readonly PathCertificate[];
+  /** The extended key usage that every certificate must allow, as a DER object identifier. */
+  readonly purpose: Buffer;
+  /** Validation time, in milliseconds since the Unix epoch. */
+  readonly nowMs: number;
+}
+
+/** 2.5.29.37.0 */
+const anyPurpose = '0604551d2500';
+
+/**
+ * Builds and validates the certification paths of one leaf (RFC 5280 §6.1). The anchor's own validity and constraints apply too. The caller
+ * checks revocation.
+ *
+ * The search starts at the anchor, so it verifies signatures only with keys that the anchor has certified. All calls share one work limit.
+ */
+export class ChainBuilder {
+  readonly #leaf: PathCertificate;
+  readonly #request: ChainRequest;
+  readonly #candidates: readonly PathCertificate[];
+  readonly #chainsByAnchor = new Map<string, readonly Chain[]>();
+  #workLeft = pathWorkMax;
+
+  constructor(request: ChainRequest) {
+    this.#leaf = request.leaf;
+    this.#request = request;
+    const issuers = request.intermediates.slice(0, intermediatesMax).filter((one) => one.signsCertificates);
+    this.#candidates = [request.leaf, ...issuers].filter((one) => this.#isUsable(one));
+  }
+
+  /**
+   * Returns every valid path to `anchor`. A leaf that is itself the anchor has a path of length one.
+   *
+   * @throws {LockstepError} `invalid-input` if the work limit is exceeded.
+   */
+  build(anchor: PathCertificate): readonly Chain[] {
+    if (!this.#isUsable(anchor)) return [];
+    if (anchor.fingerprint === this.#leaf.fingerprint) return [[this.#leaf]];
+    if (!anchor.signsCertificates) return [];
+    const chains = this.#chainsByAnchor.get(anchor.fingerprint) ?? this.#extend(anchor, []);
+    this.#chainsByAnchor.set(anchor.fingerprint, chains);
+    return chains;
+  }
+
+  #isUsable({ notBeforeMs, notAfterMs, purposes, hasUnknownCriticalExtension }: PathCertificate): boolean {
+    const { nowMs, purpose } = this.#request;
+    if (nowMs < notBeforeMs || nowMs > notAfterMs || hasUnknownCriticalExtension) return false;
+    return purposes === undefined || purposes.has(purpose.toString('hex')) || purposes.has(anyPurpose);
+  }
+
+  #extend(issuer: PathCertificate, above: Chain): readonly Chain[] {
+    const path = [issuer, ...above];
+    return this.#candidates.flatMap((next) => {
+      if (!namesIssuer(next, issuer)) return [];
+      if (next !== this.#leaf && path.some((ca) => isSameCa(ca, next))) return [];
+      this.#spend(signatureWork);
+      if (!isSignedBy(next, issuer) || !this.#hasPermittedNames(next, path)) return [];
+      if (next !== this.#leaf) return this.#extend(next, path);
+      const chain = [next, ...path];
+      for (const { policy } of chain) this.#spend(chain.length * (policy.policies.size + policy.mappings.length));
+      return satisfiesPathLengths(path) && satisfiesPolicies(chain) ? [chain] : [];
+    });
+  }
+
+  /** RFC 5280 §6.1.3 (b) and (c). */
+  #hasPermittedNames(certificate: PathCertificate, issuers: Chain): boolean {
+    const isLeaf = certificate === this.#leaf;
+    if (certificate.isSelfIssued && !isLeaf) return true;
+    return issuers.every(({ nameConstraints }) => {
+      if (nameConstraints === undefined) return true;
+      const names = [...certificate.generalNames, ...(isLeaf ? commonNameHosts(certificate) : [])];
+      this.#spend((names.length + 1) * (nameConstraints.permitted.length + nameConstraints.excluded.length + 1));
+      return names.every((name) => satisfiesConstraints(name, nameConstraints));
+    });
+  }
+
+  #spend(work: number): void {
+    this.#workLeft -= work;
+    if (this.#workLeft < 0)
+      throw new LockstepError(
+        'invalid-input',
+        'the certificate chain is too complex to validate: it has too many possible issuers, names or policies',
+      );
+  }
+}
+
+function namesIssuer(
+  { issuerName, authorityKeyId }: PathCertificate,
+  { subjectName, keyId }: PathCertificate,
+): boolean {
+  return (
+    issuerName === subjectName && (authorityKeyId === undefined || keyId === undefined || authorityKeyId === keyId)
+  );
+}
+
+/** Detects loops (RFC 4158 §2.4.2). */
+function isSameCa(a: PathCertificate, b: PathCertificate): boolean {
+  return a.subjectName === b.subjectName && Buffer.compare(a.publicKey.spki, b.publicKey.spki) === 0;
+}
+
+/** RFC 5280 §6.1.4 (l) and (m). `issuers` starts with the leaf's issuer. */
+function satisfiesPathLengths(issuers: Chain): boolean {
+  return issuers.every(
+    ({ pathLength = Infinity }, index) => issuers.slice(0, index).filter((ca) => !ca.isSelfIssued).length <= pathLength,
+  );
+}

@@ -1,0 +1,126 @@
+// Name constraints (RFC 5280 §4.2.1.10).
+import { isIP } from 'node:net';
+import type { DerReader } from '../der-reader.ts';
+import { hostnameLengthMax } from '../limits.ts';
+import * as oids from '../oids.ts';
+import { attributeValues, canonicalName } from './distinguished-name.ts';
+
+export interface GeneralName {
+  /** The DER tag of the name's form. */
+  readonly form: number;
+  /** The canonical form of a directory name; otherwise the content, one character per byte. */
+  readonly value: string;
+}
+
+export interface Subtrees {
+  readonly permitted: readonly GeneralName[];
+  readonly excluded: readonly GeneralName[];
+}
+
+const forms = {
+  other: 0xa0,
+  email: 0x81,
+  dns: 0x82,
+  x400: 0xa3,
+  directory: 0xa4,
+  edi: 0xa5,
+  uri: 0x86,
+  ip: 0x87,
+  id: 0x88,
+};
+
+/** Reports whether one CA's constraints allow a name. A name of a constrained form is rejected if it is malformed or unsupported. */
+export function satisfiesConstraints(name: GeneralName, subtrees: Subtrees): boolean {
+  const permitted = subtrees.permitted.filter(({ form }) => form === name.form);
+  const excluded = subtrees.excluded.filter(({ form }) => form === name.form);
+  if (permitted.length + excluded.length === 0) return true;
+  const isWithin = createMatcher(name);
+  if (isWithin === undefined || excluded.some(({ value }) => isWithin(value) || wildcardCovers(name, value)))
+    return false;
+  return permitted.length === 0 || permitted.some(({ value }) => isWithin(value));
+}
+
+function createMatcher({ form, value }: GeneralName): ((base: string) => boolean) | undefined {
+  if (form === forms.directory) return (base) => value.startsWith(base);
+  if (form === forms.ip) return [4, 16].includes(value.length) ? (base) => isInNetwork(value, base) : undefined;
+  if (form === forms.dns)
+    return isHost(value.replace(/^\*\./, ''))
+      ? (base) => matchesHost(value, base) || value.endsWith(`.${base}`)
+      : undefined;
+  if (form === forms.email) {
+    const host = /^[\w.!#$%&'*+/=?^`{|}~-]+@(.*)$/.exec(value)?.[1] ?? '';
+    return isHost(host) ? (base) => value === base || matchesHost(host, base) : undefined;
+  }
+  if (form !== forms.uri) return undefined;
+  const host = /^[a-z][a-z\d+.-]*:\/\/(?:[^/?#@\\]*@)?([^/?#:]*)(?::\d*)?(?:[/?#]|$)/.exec(value)?.[1] ?? '';
+  return isHost(host) && isIP(host) === 0 ? (base) => matchesHost(host, base) : undefined;
+}
+
+const isHost = (text: string): boolean => text.length <= hostnameLengthMax && /^[\w-]+(\.[\w-]+)*$/.test(text);
+
+const matchesHost = (host: string, base: string): boolean =>
+  base === '' || (base.startsWith('.') ? host.endsWith(base) : host === base);
+
+/** `*.example.com` stands for `pay.example.com`, although it is not within that subtree. */
+function wildcardCovers({ form, value }: GeneralName, base: string): boolean {
+  return form === forms.dns && value.startsWith('*.') && base.slice(base.indexOf('.') + 1) === value.slice(2);
+}
+
+/** `network` is an address followed by its mask. */
+function isInNetwork(address: string, network: string): boolean {
+  if (network.length !== 2 * address.length) return false;
+  for (let i = 0; i < address.length; i++)
+    if (((address.charCodeAt(i) ^ network.charCodeAt(i)) & network.charCodeAt(address.length + i)) !== 0) return false;
+  return true;
+}
+
+/** Returns the names in a subject that constraints apply to: the subject itself and its email addresses. */
+export function subjectNames(subject: Uint8Array): readonly GeneralName[] {
+  const value = canonicalName(subject);
+  const emails = attributeValues(subject, oids.emailAddress).map((email) => normalize(forms.email, email));
+  return value === '' ? [] : [{ form: forms.directory, value }, ...emails];
+}
+
+/** Returns the common names that look like host names, if the leaf has no DNS name. OpenSSL constrains these too. */
+export function commonNameHosts(leaf: {
+  readonly subject: Uint8Array;
+  readonly dnsNames: readonly string[];
+}): readonly GeneralName[] {
+  if (leaf.dnsNames.length > 0) return [];
+  const hosts = attributeValues(leaf.subject, oids.commonName).filter(
+    (name) => name.includes('.') && /^[\w*.-]+$/.test(name),
+  );
+  return hosts.map((host) => normalize(forms.dns, host));
+}
+
+export function readNameConstraints(from: DerReader): Subtrees {
+  const [permitted = [], excluded = []] = [0xa0, 0xa1].map((tag) =>
+    from.peek === tag ? from.enter(tag).readAll(readSubtree) : [],
+  );
+  from.finish();
+  if (permitted.length + excluded.length === 0) from.refuse('name constraints are empty');
+  return { permitted, excluded };
+}
+
+function readSubtree(from: DerReader): GeneralName {
+  const subtree = from.enter(0x30);
+  const base = readGeneralName(subtree);
+  // RFC 5280 forbids a minimum and a maximum.
+  subtree.finish();
+  if (base.form === forms.ip && ![8, 32].includes(base.value.length)) from.refuse('an IP range must be 8 or 32 bytes');
+  return base;
+}
+
+export function readGeneralName(from: DerReader): GeneralName {
+  const { tag, content } = from.any();
+  if (!Object.values(forms).includes(tag)) from.refuse('a name has an unknown form');
+  return normalize(tag, tag === forms.directory ? canonicalName(content) : Buffer.from(content).toString('latin1'));
+}
+
+/** Converts hosts to lower case. The local part of an email address is case-sensitive. */
+function normalize(form: number, value: string): GeneralName {
+  if (form === forms.dns || form === forms.uri) return { form, value: value.toLowerCase() };
+  if (form !== forms.email) return { form, value };
+  const hostStart = value.lastIndexOf('@') + 1;
+  return { form, value: value.slice(0, hostStart) + value.slice(hostStart).toLowerCase() };
+}
