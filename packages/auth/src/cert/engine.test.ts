@@ -123,6 +123,13 @@ describe('a way over authorities that the client has sent', () => {
   });
 });
 
+it('rejects a certificate that embeds a trusted one as PEM text', async () => {
+  const { as } = await withRole();
+  const attacker = await TrialAuthority.root('attacker', nowMs);
+  const wrapper = await attacker.issue({ commonName: 'x', extensions: [textExtension('1.2.3', `\n${web.pem}\n`)] });
+  await expect(as(wrapper)).rejects.toMatchObject(refused);
+});
+
 describe('a revocation list', () => {
   it.each<[string, () => Promise<string>]>([
     ['is not signed', async () => (await TrialAuthority.root('root', nowMs)).crl([], nowMs + 1)],

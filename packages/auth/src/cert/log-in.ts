@@ -1,4 +1,4 @@
-import { X509Certificate } from 'node:crypto';
+import type { X509Certificate } from 'node:crypto';
 import type { Call, Decision, Expect, Held, LoginGrant } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { matchesGlob, requireMatchable } from '@lockstep/contract/glob';
@@ -6,6 +6,7 @@ import { restoredTerms } from '@lockstep/contract/token-terms';
 import * as oids from '@lockstep/x509/oids';
 import { ChainBuilder } from '@lockstep/x509/path/chain-builder';
 import { type PathCertificate, parsePathCertificate } from '@lockstep/x509/path/path-certificate';
+import { parseUntrustedCertificate } from '@lockstep/x509/untrusted-key';
 import type { FoundRole } from '../roles/find-role.ts';
 import { roleKey, rolePrefix } from '../roles/role-name.ts';
 import { loadAnchors, parseSupported } from './anchors.ts';
@@ -52,12 +53,8 @@ function parsePresented(der: Uint8Array, issuers: readonly Uint8Array[], nowMs: 
   const leaf = parsePathCertificate(der, 'client certificate');
   const intermediates = parseSupported(issuers);
   const chains = new ChainBuilder({ leaf, intermediates, purpose: oids.clientAuth, nowMs });
-  try {
-    const holder = new X509Certificate(der);
-    return { leaf, holder, names: namesOf(holder, leaf.subject), intermediates, chains };
-  } catch (cause) {
-    throw new LockstepError('invalid-input', 'the client certificate cannot be read', { cause });
-  }
+  const holder = parseUntrustedCertificate(der, 'client certificate');
+  return { leaf, holder, names: namesOf(holder, leaf.subject), intermediates, chains };
 }
 
 /** What the role's trust in a certificate relies on; undefined where it doesn't trust it. */
