@@ -192,6 +192,8 @@ const passwords: readonly Route<SshFact>[] = [
     summary: 'Use a one-time password; asked by servers',
     fields: { otp: textField({ description: 'The password', default: '' }) },
     isPublic: true,
+    // Replaying the first response would accept a one-time password twice.
+    onRepeat: 'supersede',
     handle: verifyPassword,
   }),
   route({

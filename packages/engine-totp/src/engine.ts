@@ -65,6 +65,8 @@ export const totp: Engine = defineEngine<TotpFact>({
       path: 'code/:name',
       summary: 'Check a code',
       fields: { ...name, code: textField({ description: 'What somebody typed', default: '' }) },
+      // Replaying the first response would accept a one-time password twice.
+      onRepeat: 'supersede',
       handle: checkCode,
     }),
   ],

@@ -23,6 +23,8 @@ interface Result {
   readonly accessor: string;
   readonly entity_id: string;
   readonly id: string;
+  readonly key: string;
+  readonly code: string;
   readonly lease_duration: number;
   readonly num_uses: number;
 }
@@ -295,5 +297,26 @@ describe('a repeated Idempotency-Key', () => {
     await succeed('POST', `${path}/custom-secret-id`, call);
     await write(change === 'used' ? login : `${path}/secret-id/destroy`, { ...body, ...call.body });
     expect(await statusOf('POST', `${path}/custom-secret-id`, call)).toBe(400);
+  });
+});
+
+describe('a one-time password is accepted once, even under the same Idempotency-Key', () => {
+  async function verifyTwice(path: string, body: JsonObject): Promise<readonly number[]> {
+    const call = { headers: { 'Idempotency-Key': 'repeated' }, body };
+    return [await statusOf('POST', path, call), await statusOf('POST', path, call)];
+  }
+
+  test('SSH', async () => {
+    await write('sys/mounts/ssh', { type: 'ssh' });
+    await write('ssh/roles/otp', { key_type: 'otp', default_user: 'ann', cidr_list: '127.0.0.0/8' });
+    const { key } = await write('ssh/creds/otp', { ip: '127.0.0.1' });
+    expect(await verifyTwice('ssh/verify', { otp: key })).toEqual([200, 400]);
+  });
+
+  test('TOTP', async () => {
+    await write('sys/mounts/totp', { type: 'totp' });
+    await write('totp/keys/ann', { generate: true, issuer: 'test', account_name: 'ann', exported: false });
+    const { code } = await succeed('GET', 'totp/code/ann');
+    expect(await verifyTwice('totp/code/ann', { code })).toEqual([200, 400]);
   });
 });
