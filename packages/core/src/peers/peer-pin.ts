@@ -5,6 +5,24 @@ import { createHash, X509Certificate } from 'node:crypto';
  * names the key and not the certificate, so that renewing the certificate for the same key changes nothing.
  */
 export function pinOf(certificate: string | Uint8Array): string {
-  const der = new X509Certificate(certificate).publicKey.export({ type: 'spki', format: 'der' });
+  const text = typeof certificate === 'string' ? certificate : toPem(certificate);
+  const der = new X509Certificate(text).publicKey.export({ type: 'spki', format: 'der' });
   return createHash('sha256').update(der).digest('hex');
+}
+
+/** Returns the pin of a DER certificate from a TLS handshake, or undefined if it is missing or its key is invalid. */
+export function presentedPin(der: Uint8Array | undefined): string | undefined {
+  try {
+    return der === undefined ? undefined : pinOf(der);
+  } catch {
+    return undefined;
+  }
+}
+
+/** Node tries PEM first. Given DER, it would parse a member's certificate that an attacker has embedded in it as text. */
+function toPem(der: Uint8Array): string {
+  const lines = Buffer.from(der)
+    .toString('base64')
+    .replaceAll(/.{1,64}/g, '$&\n');
+  return `-----BEGIN CERTIFICATE-----\n${lines}-----END CERTIFICATE-----\n`;
 }

@@ -21,7 +21,7 @@ import { guardEntrance } from './entrance.ts';
 import { Newcomers } from './newcomers.ts';
 import type { RefusalLog } from './peer-log.ts';
 import { asIs, pullSnapshotMethod, receiveMethod, toBuffer } from './peer-method.ts';
-import { pinOf } from './peer-pin.ts';
+import { presentedPin } from './peer-pin.ts';
 import type { PeerTls } from './pinned-credentials.ts';
 import type { FrameStream, Outgoing } from './sending-stream.ts';
 import { standingMetadata, StandingRefused } from './standing-refusal.ts';
@@ -202,7 +202,7 @@ function nodeOf(socket: TLSSocket, pins: ReadonlyMap<NodeId, string>): NodeId | 
 }
 
 function pinned(certificate: Uint8Array, pins: ReadonlyMap<NodeId, string>): NodeId | undefined {
-  const pin = pinOf(certificate);
+  const pin = presentedPin(certificate);
   for (const [node, known] of pins) if (known === pin) return node;
   return undefined;
 }

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import { connect, createSecureContext, type SecureContext } from 'node:tls';
 import { CallCredentials, ChannelCredentials } from '@grpc/grpc-js';
-import { pinOf } from './peer-pin.ts';
+import { presentedPin } from './peer-pin.ts';
 
 /** This node's key, and a certificate for it. Who signed it means nothing: the key is known. */
 export interface PeerTls {
@@ -64,8 +64,8 @@ export class PinnedCredentials extends ChannelCredentials {
         rejectUnauthorized: false,
       });
       secured.once('secureConnect', () => {
-        const { raw } = secured.getPeerCertificate();
-        if (raw !== undefined && this.#isKnown(pinOf(raw))) return resolve({ socket: secured, secure: true });
+        const pin = presentedPin(secured.getPeerCertificate().raw);
+        if (pin !== undefined && this.#isKnown(pin)) return resolve({ socket: secured, secure: true });
         secured.destroy();
         return reject(new Error(this.#refusal));
       });

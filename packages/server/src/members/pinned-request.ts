@@ -1,9 +1,9 @@
-import { X509Certificate } from 'node:crypto';
 import { request } from 'node:http';
 import { connect, type TLSSocket } from 'node:tls';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
-import { pinOf } from '@lockstep/core/peers/peer-pin';
+import { presentedPin } from '@lockstep/core/peers/peer-pin';
+import { isIssuedBy, parseCertificate } from '@lockstep/x509/parse-certificate';
 import { hostOf } from './hosts.ts';
 import { joinServerName } from './join-context.ts';
 import { joinAnswerBytesMax, joinAnswerMs } from './limits.ts';
@@ -85,10 +85,14 @@ function whyNotTrusted(socket: TLSSocket, pin: string): string | undefined {
   const leaf = socket.getPeerCertificate(true);
   const issuer = leaf.issuerCertificate;
   if (leaf.raw === undefined || issuer?.raw === undefined) return 'it did not present a cluster certificate';
-  const [certificate, authority] = [new X509Certificate(leaf.raw), new X509Certificate(issuer.raw)];
-  if (pinOf(issuer.raw) !== pin) return 'its certificate was not issued by the CA in the join token';
-  const isSigned = certificate.checkIssued(authority) && certificate.verify(authority.publicKey);
-  return isSigned ? undefined : 'its certificate is not signed by the authority that it shows';
+  if (presentedPin(issuer.raw) !== pin) return 'its certificate was not issued by the CA in the join token';
+  try {
+    const isSigned = isIssuedBy(parseCertificate(leaf.raw, 'its certificate'), parseCertificate(issuer.raw, 'its CA'));
+    return isSigned ? undefined : 'its certificate is not signed by the authority that it shows';
+  } catch (error) {
+    if (error instanceof LockstepError) return error.message;
+    throw error;
+  }
 }
 
 async function post(
