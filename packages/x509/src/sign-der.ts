@@ -92,9 +92,11 @@ export function signatureAlgorithm(key: KeptKey, { bits, isPss }: SignatureWish 
 }
 
 /** RFC 4055 §2.1: verifiers accept hash identifiers with and without NULL. */
-const pssWithoutNull = (['sha256', 'sha384', 'sha512'] as const).map((hash) =>
-  pss(`${hash.toUpperCase()}WithRSAPSS`, hash, oids[hash], []),
-);
+const pssWithoutNull = [
+  pss('SHA256WithRSAPSS', 'sha256', oids.sha256, []),
+  pss('SHA384WithRSAPSS', 'sha384', oids.sha384, []),
+  pss('SHA512WithRSAPSS', 'sha512', oids.sha512, []),
+];
 
 const all = [ed25519, ...Object.values(ecdsa), ...Object.values(rsa), ...Object.values(rsaPss), ...pssWithoutNull];
 
