@@ -3,11 +3,12 @@ import { unchanged } from '@lockstep/contract/engine';
 import { isObject } from '@lockstep/contract/fields';
 import { uuid } from '../authorities/authority-key.ts';
 import { idOf } from '../apply.ts';
-import { type AcmeAnswer, type AcmeAsked, type KnownAccount, refuseMore } from './acme-request.ts';
+import { type AcmeAnswer, type AcmeAsked, type KnownAccount, requireUsableAccount } from './acme-request.ts';
+import { generateAnonymousAccountId, noEviction, reserveAccount } from './capacity.ts';
 import type { Directory } from './directory.ts';
 import { type AcmeKey, checkSignature, headerOf, isBoundBy, keyOf, payloadOf, thumbprintOf } from './jws.ts';
-import { accountKey, bindingKey, ordersOfAccount, orderPrefix, thumbprintKey, thumbprintPrefix } from './keys.ts';
-import { accountsMax, contactLengthMax, contactsMax, listedOrdersMax } from './limits.ts';
+import { accountKey, bindingKey, ordersOfAccount, orderPrefix, thumbprintKey } from './keys.ts';
+import { contactLengthMax, contactsMax, listedOrdersMax } from './limits.ts';
 import { AcmeProblem } from './problem.ts';
 import { type AcmeAccount, acmeAccount, acmeBinding } from './records.ts';
 
@@ -21,7 +22,6 @@ export async function newAccount(asked: AcmeAsked): Promise<AcmeAnswer> {
   if (known !== undefined) return knownAccount(asked, idOf(known));
   if (payload['onlyReturnExisting'] === true)
     throw new AcmeProblem('accountDoesNotExist', 'there is no account with this key');
-  const id = uuid(call.random);
   const account: AcmeAccount = {
     jwk: jwk.json,
     thumbprint,
@@ -31,16 +31,18 @@ export async function newAccount(asked: AcmeAsked): Promise<AcmeAnswer> {
     directory: directory.path,
     binding: bindingOf(asked, jwk),
   };
-  if (account.binding === '')
-    await refuseMore(call, { prefix: thumbprintPrefix, max: accountsMax, things: 'accounts' });
+  const isAnonymous = account.binding === '';
+  const id = isAnonymous ? generateAnonymousAccountId(call, directory.config) : uuid(call.random);
+  const eviction = isAnonymous ? await reserveAccount(call, id) : noEviction;
   return {
     status: 201,
     headers: { Location: accountUrl(directory, id) },
     body: accountReply(directory, { id, account }),
-    facts: [{ type: 'acmeAccountChanged', id, account }],
+    facts: [...eviction.facts, { type: 'acmeAccountChanged', id, account }],
     expects: [
+      ...eviction.expects,
       { kind: 'absent', key: thumbprintKey(thumbprint) },
-      ...(account.binding === '' ? [] : [unchanged(call.state, bindingKey(account.binding))]),
+      ...(isAnonymous ? [] : [unchanged(call.state, bindingKey(account.binding))]),
     ],
   };
 }
@@ -52,7 +54,7 @@ function knownAccount({ call, directory }: AcmeAsked, id: string): AcmeAnswer {
   const account = stored === undefined ? undefined : acmeAccount.decode(stored);
   if (account === undefined || account.directory !== directory.path)
     throw new AcmeProblem('unauthorized', 'the key belongs to an account of another directory');
-  if (account.status !== 'valid') throw new AcmeProblem('unauthorized', 'the account is deactivated');
+  requireUsableAccount(directory, account);
   return { headers: { Location: accountUrl(directory, id) }, body: accountReply(directory, { id, account }) };
 }
 

@@ -58,6 +58,10 @@ export function acmeConfigOf(state: Pick<ReadableState, 'get'>): AcmeConfig {
   return stored === undefined ? initial : acmeConfig.decode(stored);
 }
 
+export const allowsAll = (allowed: readonly string[]): boolean => allowed.includes('*');
+export const allowsRole = ({ allowedRoles }: AcmeConfig, role: string): boolean =>
+  allowsAll(allowedRoles) || allowedRoles.includes(role);
+
 export function readAcmeConfig(call: Call): Decision<PkiFact> {
   return { reply: { data: configReply(acmeConfigOf(call.state)) } };
 }
@@ -108,6 +112,7 @@ function checkConfig(call: Call, config: AcmeConfig): void {
     ['allowed_issuers', config.allowedIssuers],
   ] as const) {
     if (allowed.length === 0) throw fieldError(field, 'must take a non-zero length value: "*" allows all of them');
+    if (allowed.length > 1 && allowsAll(allowed)) throw fieldError(field, 'must not combine "*" with names');
   }
   for (const role of config.allowedRoles) if (role !== '*') requireRoleNamed(call, 'allowed_roles', role);
   for (const issuer of config.allowedIssuers) {
@@ -117,6 +122,8 @@ function checkConfig(call: Call, config: AcmeConfig): void {
   if (policy.startsWith('role:')) requireRoleNamed(call, 'default_directory_policy', policy.slice('role:'.length));
   else if (policy !== 'sign-verbatim' && policy !== 'forbid')
     throw fieldError('default_directory_policy', 'must be sign-verbatim, forbid or role:<name>');
+  if (policy.startsWith('role:') && !allowsRole(config, policy.slice('role:'.length)))
+    throw fieldError('default_directory_policy', 'names a role that is not in allowed_roles');
   if (config.dnsResolver !== '' && !/^(\[[0-9a-f:]+\]|[^\s:/]+):\d{1,5}$/i.test(config.dnsResolver))
     throw fieldError('dns_resolver', 'must be an address with its port, such as 10.0.0.2:53');
   for (const network of config.challengeNetworks) {

@@ -89,15 +89,6 @@ export function byAccount<V extends JwsValues>(
     });
 }
 
-/** Strangers may make some things, and fill no disk with them. */
-export async function refuseMore(
-  { state }: Pick<Call, 'state'>,
-  { prefix, max, things }: { readonly prefix: string; readonly max: number; readonly things: string },
-): Promise<void> {
-  if ((await state.keys({ prefix, limit: max })).length >= max)
-    throw new AcmeProblem('rateLimited', `there are ${max} ${things} already`);
-}
-
 /** Anybody may ask, without a signature: the directory, nonces, when to renew. */
 export function byAnybody<V extends object>(
   handle: (call: Call, directory: Directory, values: V) => AcmeAnswer,
@@ -128,13 +119,18 @@ export function accountOf({ call, directory, header }: AcmeAsked): KnownAccount 
   const account = acmeAccount.decode(stored);
   if (account.directory !== directory.path)
     throw new AcmeProblem('accountDoesNotExist', 'the account that kid names does not exist in this directory');
+  requireUsableAccount(directory, account);
+  return { id, account };
+}
+
+/** Rejects an account that is deactivated or does not satisfy the current `eab_policy`. */
+export function requireUsableAccount(directory: Directory, account: AcmeAccount): void {
   if (account.status !== 'valid') throw new AcmeProblem('unauthorized', 'the account is deactivated');
   if (directory.config.eabPolicy === 'always-required' && account.binding === '')
     throw new AcmeProblem(
       'externalAccountRequired',
       'the account was made without a binding, which every account needs',
     );
-  return { id, account };
 }
 
 async function answered(

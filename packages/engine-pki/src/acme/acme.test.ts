@@ -3,6 +3,7 @@ import { createHash, X509Certificate } from 'node:crypto';
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { TriedEngine } from '@lockstep/contract/try-engine';
+import { identityPoint } from '@lockstep/x509/hostile-keys.fixture';
 import { parseCertificate } from '@lockstep/x509/parse-certificate';
 import { csrDer, type TrialKey, trialKey } from '@lockstep/x509/trial-csr.fixture';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
@@ -19,15 +20,7 @@ import {
   newKey,
   TrialDns,
 } from './acme-client.fixture.ts';
-import { orderPrefix, ordersOfAccount, thumbprintPrefix } from './keys.ts';
-import {
-  accountOrdersMax,
-  accountsMax,
-  challengeTriesMax,
-  finishedOrderKeptMs,
-  nonceLifeMs,
-  ordersMax,
-} from './limits.ts';
+import { challengeTriesMax, finishedOrderKeptMs, nonceLifeMs } from './limits.ts';
 
 let dns: TrialDns;
 let resolver: string;
@@ -342,24 +335,45 @@ test('what waits for a stranger’s name is told from what the mount does by its
   ).toEqual([true, false, false]);
 });
 
-test('strangers fill no disk with orders and accounts', async () => {
-  await client.register();
-  const fill = (prefix: string, count: number): void =>
-    mount.state.transact(1, (state) => {
-      for (let at = 0; at < count; at += 1) state.put(`${prefix}${at}`, new Uint8Array(0));
-    });
-  const own = ordersOfAccount(String(client.kid?.split('/').at(-1)));
-  fill(own, accountOrdersMax);
-  expect(await client.post('new-order', dnsNames('a.example.com'))).toMatchObject(problem('rateLimited'));
-  mount.state.transact(1, (state) => state.delete(`${own}0`));
-  fill(orderPrefix, ordersMax - 1);
-  expect((await client.post('new-order', dnsNames('a.example.com'))).status).toBe(201);
-  const other = new AcmeClient(mount);
-  await other.register();
-  expect(await other.post('new-order', dnsNames('a.example.com'))).toMatchObject(problem('rateLimited'));
-  fill(thumbprintPrefix, accountsMax - 3);
-  expect((await new AcmeClient(mount).register()).status).toBe(201);
-  expect(await new AcmeClient(mount).post('new-account', {})).toMatchObject(problem('rateLimited'));
+describe('config/acme', () => {
+  test.each([
+    ['acme', 'sign-verbatim'],
+    ['acme', 'role:web'],
+    ['roles/web/acme', 'forbid'],
+    ['issuer/default/roles/web/acme', 'forbid'],
+  ])('%s (%s) signs only with an allowed issuer', async (directory, default_directory_policy) => {
+    await mount.request('write', 'root/generate/internal', { common_name: 'B', key_type: 'ec', issuer_name: 'other' });
+    await mount.request('write', 'config/acme', { allowed_issuers: ['root'], default_directory_policy });
+    const by = new AcmeClient(mount, directory);
+    await by.register();
+    const finalize = textOf((await proven(by, 'a.example.com')).body, 'finalize');
+    await mount.request('write', 'config/issuers', { default: 'other' });
+    expect((await by.post(finalize, csrFor('a.example.com'))).text).toContain('issuer is not allowed');
+    await mount.request('write', 'config/issuers', { default: 'root' });
+    expect((await by.post(finalize, csrFor('a.example.com'))).body['status']).toBe('valid');
+  });
+
+  test.each([
+    [{ allowed_roles: ['other'], default_directory_policy: 'role:web' }, 'not in allowed_roles'],
+    [{ allowed_roles: ['web', '*'] }, 'must not combine'],
+    [{ allowed_issuers: ['root', '*'] }, 'must not combine'],
+  ])('rejects %j', async (config, rule) => {
+    await mount.request('write', 'roles/other', webRole({}));
+    await expect(mount.request('write', 'config/acme', config)).rejects.toThrow(rule);
+  });
+
+  test('always-required also applies when an existing account is looked up by its key', async () => {
+    await client.post('new-account', {});
+    await mount.request('write', 'config/acme', { eab_policy: 'always-required' });
+    expect(await client.post('new-account', {})).toMatchObject(problem('externalAccountRequired'));
+  });
+});
+
+test.each([
+  ['EdDSA', { kty: 'OKP', crv: 'Ed25519', x: identityPoint.toString('base64url') }],
+  ['RS256', { kty: 'RSA', n: '_'.repeat(512), e: '_'.repeat(508) }],
+])('rejects a hostile %s account key', async (alg, jwk) => {
+  expect(await client.post('new-account', {}, { alg, jwk })).toMatchObject(problem('badPublicKey'));
 });
 
 test('an order is forgotten an hour after its certificate, which can be revoked by its account still', async () => {

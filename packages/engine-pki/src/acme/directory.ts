@@ -7,7 +7,7 @@ import { notBeforeSecondsDefault } from '../limits.ts';
 import { type Role, role as roleRecord } from '../records.ts';
 import { type FoundRole, requireRole, roleProfile } from '../roles/role-profile.ts';
 import { addressOf } from '../settings/configure.ts';
-import { acmeConfigOf } from './acme-config.ts';
+import { acmeConfigOf, allowsAll, allowsRole } from './acme-config.ts';
 import { type DirectoryInPath, directoryPath } from './directory-path.ts';
 import { acmeConfigKey } from './keys.ts';
 import { acmeTtlSecondsMax } from './limits.ts';
@@ -32,13 +32,15 @@ export function openDirectory(call: Call, values: DirectoryInPath): Directory {
   if (!config.isEnabled || address === '') throw new LockstepError('not-found', 'ACME is disabled: see config/acme');
   const path = directoryPath(values);
   const { issuer_ref: issuerRef, role: roleName } = values;
-  if (issuerRef !== undefined) checkIssuer(call, config, issuerRef);
+  const role = roleFor(call, config, roleName);
+  if (issuerRef !== undefined || !allowsAll(config.allowedIssuers))
+    checkIssuer(call, config, issuerRef ?? role.profile.role.issuer_ref);
   return {
     config,
     path,
     url: `${address}/${path}`,
     issuerRef,
-    role: roleFor(call, config, roleName),
+    role,
     expects: [unchanged(call.state, acmeConfigKey)],
   };
 }
@@ -50,7 +52,8 @@ const malformed = (detail: string): never => {
 function checkIssuer(call: Call, { allowedIssuers }: AcmeConfig, ref: string): void {
   const found = findIssuer(call.state, ref);
   if (found === undefined) return malformed('issuer does not exist');
-  const isAllowed = allowedIssuers.some((each) => each === '*' || findIssuer(call.state, each)?.id === found.id);
+  const isAllowed =
+    allowsAll(allowedIssuers) || allowedIssuers.some((each) => findIssuer(call.state, each)?.id === found.id);
   if (!isAllowed) malformed('issuer is not allowed for ACME');
 }
 
@@ -60,8 +63,7 @@ function roleFor(call: Call, config: AcmeConfig, asked: string | undefined): Fou
     if (config.defaultPolicy === 'forbid') return malformed('the default directory is not allowed for ACME');
     return { name: '-', profile: anyProvenName(), expect: unchanged(call.state, acmeConfigKey) };
   }
-  if (asked !== undefined && !config.allowedRoles.includes('*') && !config.allowedRoles.includes(asked))
-    return malformed('role is not allowed for ACME');
+  if (!allowsRole(config, named)) return malformed('role is not allowed for ACME');
   try {
     const found = requireRole(call.state, named);
     if (found.profile.role.no_store)

@@ -1,7 +1,9 @@
 // ACME's requests: flattened JWS (RFC 7515 §7.2.2) in the narrow form that RFC 8555 §6.2 allows.
-import { createHash, createHmac, createPublicKey, type KeyObject, timingSafeEqual, verify } from 'node:crypto';
+import { createHash, createHmac, type KeyObject, timingSafeEqual, verify } from 'node:crypto';
+import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import { rsaBitsMax, rsaBitsMin } from '@lockstep/x509/limits';
+import { parseUntrustedPublicKey } from '@lockstep/x509/untrusted-key';
 import { AcmeProblem } from './problem.ts';
 
 export interface JwsValues {
@@ -106,12 +108,12 @@ export function keyOf(jwk: unknown): AcmeKey {
 function imported(members: { readonly [name: string]: string }, algorithms: readonly string[]): AcmeKey {
   let key: KeyObject;
   try {
-    key = createPublicKey({ key: members, format: 'jwk' });
-  } catch {
-    throw new AcmeProblem('badPublicKey', 'the key is not valid');
+    key = parseUntrustedPublicKey({ jwk: members }, 'jwk');
+  } catch (cause) {
+    throw cause instanceof LockstepError ? new AcmeProblem('badPublicKey', cause.message) : cause;
   }
   const bits = key.asymmetricKeyDetails?.modulusLength;
-  if (bits !== undefined && (bits < rsaBitsMin || bits > rsaBitsMax))
+  if (bits !== undefined && bits < rsaBitsMin)
     throw new AcmeProblem('badPublicKey', `RSA keys must have from ${rsaBitsMin} to ${rsaBitsMax} bits`);
   return { json: JSON.stringify(members), key, algorithms };
 }

@@ -13,7 +13,8 @@ export const thumbprintPrefix = 'acme/thumbprint/';
 export const orderKey = (id: string): string => `${orderPrefix}${id}`;
 export const orderPrefix = 'acme/order/';
 export const orderOfAccountKey = (accountId: string, id: string): string => `${ordersOfAccount(accountId)}${id}`;
-export const ordersOfAccount = (accountId: string): string => `acme/orders-of/${accountId}/`;
+export const ordersOfAccount = (accountId: string): string => `${accountOrdersPrefix}${accountId}/`;
+export const accountOrdersPrefix = 'acme/orders-of/';
 /** Due while its challenge is to be looked at. */
 export const authorizationKey = (id: string): string => `${authorizationPrefix}${id}`;
 export const authorizationPrefix = 'acme/authorization/';

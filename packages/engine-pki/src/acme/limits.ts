@@ -13,8 +13,10 @@ export const contactLengthMax = 320;
 /** Orders that a mount keeps, with a thousand bytes for each name; and accounts, where one more comes without a binding. Anybody may make them. */
 export const ordersMax = 10_000;
 export const accountsMax = 10_000;
-/** Of one account, so that it can't shut the others out. */
+/** Orders of one account. A cluster's certificate manager may order thousands at once. */
 export const accountOrdersMax = 5_000;
+/** Accounts that one registration reads while it searches a full mount for an unused one. */
+export const evictionCandidatesMax = 64;
 
 /** An order has a day to be finalized, as Vault's. */
 export const orderLifeMs: number = 24 * 3600_000;

@@ -9,11 +9,12 @@ import { uuid } from '../authorities/authority-key.ts';
 import { isoTime } from '../iso-time.ts';
 import { type AskedNames, checkNames } from '../roles/name-rules.ts';
 import type { FoundRole } from '../roles/role-profile.ts';
-import { type AcmeAnswer, type AcmeAsked, type KnownAccount, refuseMore } from './acme-request.ts';
+import type { AcmeAnswer, AcmeAsked, KnownAccount } from './acme-request.ts';
+import { reserveOrder } from './capacity.ts';
 import type { Directory } from './directory.ts';
 import type { AcmeFact } from './facts.ts';
-import { authorizationKey, orderKey, orderPrefix, ordersOfAccount } from './keys.ts';
-import { accountOrdersMax, identifiersMax, orderLifeMs, ordersMax } from './limits.ts';
+import { authorizationKey, orderKey } from './keys.ts';
+import { identifiersMax, orderLifeMs } from './limits.ts';
 import { AcmeProblem, problemType } from './problem.ts';
 import { type AcmeAuthorization, acmeAuthorization, type AcmeOrder, acmeOrder } from './records.ts';
 
@@ -26,12 +27,7 @@ export async function newOrder(asked: AcmeAsked, { id: accountId }: KnownAccount
     );
   const identifiers = identifiersOf(payload['identifiers']);
   refuseForbidden(identifiers, directory.role);
-  await refuseMore(call, {
-    prefix: ordersOfAccount(accountId),
-    max: accountOrdersMax,
-    things: 'orders of this account',
-  });
-  await refuseMore(call, { prefix: orderPrefix, max: ordersMax, things: 'orders' });
+  const eviction = await reserveOrder(call, accountId);
   const expiresMs = call.now + orderLifeMs;
   const authorizations = identifiers.map((identifier) => newAuthorization(call, identifier, { accountId, expiresMs }));
   const id = uuid(call.random);
@@ -49,7 +45,8 @@ export async function newOrder(asked: AcmeAsked, { id: accountId }: KnownAccount
     status: 201,
     headers: { Location: `${directory.url}/order/${id}` },
     body: orderReply(directory, { id, order, status: 'pending' }),
-    facts: [...authorizations.map((each) => each.fact), { type: 'acmeOrderChanged', id, order }],
+    facts: [...eviction.facts, ...authorizations.map((each) => each.fact), { type: 'acmeOrderChanged', id, order }],
+    expects: eviction.expects,
   };
 }
 

@@ -1,0 +1,85 @@
+// Accounts cost nothing to create, so a limit per account cannot keep one client from filling a mount. A full mount therefore evicts
+// a record of its largest consumer. Consumers are grouped by the network that registered the account, and then by account.
+import { createHmac } from 'node:crypto';
+import { type Call, type Expect, unchanged } from '@lockstep/contract/engine';
+import { ipBytes, shortestIp } from '@lockstep/x509/general-names';
+import { uuid } from '../authorities/authority-key.ts';
+import type { AcmeFact } from './facts.ts';
+import { accountKey, accountOrdersPrefix, accountPrefix, accountUsedKey, orderKey } from './keys.ts';
+import { accountOrdersMax, accountsMax, evictionCandidatesMax, ordersMax } from './limits.ts';
+import { AcmeProblem } from './problem.ts';
+import { type AcmeConfig, acmeAccount } from './records.ts';
+
+/** Recorded in the same transaction as the new order or account. */
+export interface Eviction {
+  readonly facts: readonly AcmeFact[];
+  readonly expects: readonly Expect[];
+}
+export const noEviction: Eviction = { facts: [], expects: [] };
+
+const networkTagLength = 8;
+const networkTag = (id: string): string => id.slice(0, networkTagLength);
+
+/**
+ * Generates a UUID whose first group is a keyed hash of the client's IPv4 address or IPv6 /64, so that a scan of keys shows each
+ * network's usage. An account with an external binding has a fully random id, and so forms a group of its own.
+ */
+export function generateAnonymousAccountId(call: Call, { nonceKey }: AcmeConfig): string {
+  const network = shortestIp(ipBytes(call.from?.address ?? '') ?? new Uint8Array(0)).subarray(0, 8);
+  const tag = networkTag(createHmac('sha256', nonceKey).update('account network').update(network).digest('hex'));
+  return `${tag}${uuid(call.random).slice(networkTagLength)}`;
+}
+
+/** Makes room for one order. Throws `rateLimited` if the account is at its own limit, or is the largest consumer of a full mount. */
+export async function reserveOrder(call: Call, accountId: string): Promise<Eviction> {
+  // Each entry is `<account id>/<order id>`.
+  const entries = await listIds(call, accountOrdersPrefix, ordersMax);
+  const ownerOf = (entry: string): string => entry.slice(0, entry.indexOf('/'));
+  if (entries.filter((entry) => entry.startsWith(`${accountId}/`)).length >= accountOrdersMax)
+    throw new AcmeProblem('rateLimited', `there are ${accountOrdersMax} orders of this account already`);
+  if (entries.length < ordersMax) return noEviction;
+  const network = largestGroup(rotateRandomly(call, entries), networkTag, networkTag(accountId));
+  const [evicted] = rotateRandomly(call, largestGroup(network, ownerOf, accountId));
+  if (evicted === undefined || ownerOf(evicted) === accountId)
+    throw new AcmeProblem('rateLimited', `there are ${ordersMax} orders already`);
+  const id = evicted.slice(evicted.indexOf('/') + 1);
+  return { facts: [{ type: 'acmeOrderForgotten', id }], expects: [unchanged(call.state, orderKey(id))] };
+}
+
+/** Makes room for one anonymous account. Evicts only anonymous accounts that never got a certificate, or throws `rateLimited`. */
+export async function reserveAccount(call: Call, accountId: string): Promise<Eviction> {
+  const { state } = call;
+  const ids = await listIds(call, accountPrefix, accountsMax);
+  if (ids.length < accountsMax) return noEviction;
+  const candidates = rotateRandomly(call, largestGroup(ids, networkTag, networkTag(accountId)));
+  const evicted = candidates.slice(0, evictionCandidatesMax).find((id) => {
+    const stored = state.get(accountKey(id));
+    return (
+      stored !== undefined && acmeAccount.decode(stored).binding === '' && state.get(accountUsedKey(id)) === undefined
+    );
+  });
+  if (evicted === undefined) throw new AcmeProblem('rateLimited', `there are ${accountsMax} accounts already`);
+  return {
+    facts: [{ type: 'acmeAccountsForgotten', ids: [evicted] }],
+    expects: [unchanged(state, accountKey(evicted)), { kind: 'absent', key: accountUsedKey(evicted) }],
+  };
+}
+
+async function listIds({ state }: Call, prefix: string, limit: number): Promise<readonly string[]> {
+  return (await state.keys({ prefix, limit })).map((key) => key.slice(prefix.length));
+}
+
+/** Returns the requester's own group unless another is strictly larger. */
+function largestGroup(ids: readonly string[], groupOf: (id: string) => string, own: string): readonly string[] {
+  const groups = Map.groupBy(ids, groupOf);
+  return [...groups.values()].reduce(
+    (largest, group) => (group.length > largest.length ? group : largest),
+    groups.get(own) ?? [],
+  );
+}
+
+/** Keeps concurrent requests from choosing the same record. */
+function rotateRandomly({ random }: Call, ids: readonly string[]): readonly string[] {
+  const start = random(4).readUInt32BE() % ids.length;
+  return [...ids.slice(start), ...ids.slice(0, start)];
+}
