@@ -46,9 +46,20 @@ export function nodeFromFile(file: string, asked: string | undefined, hostname: 
     ...defaults,
     ...common,
     ...node.own,
+    ...mergeListeners(common, node.own),
     node: { name: node.name },
-    gather: { nodes: all.map(({ own }) => urlOf(own)), secret_file: secretFile },
+    gather: { nodes: all.map(({ own }) => urlOf({ ...own, ...mergeListeners(common, own) })), secret_file: secretFile },
   };
+}
+
+/** Combines the listener options that all nodes share with a node's own, which take precedence. */
+function mergeListeners(common: JsonObject, own: JsonObject): JsonObject {
+  return Object.fromEntries(
+    Object.keys(ports).flatMap((name) => {
+      const [shared, specific] = [common[name], own[name]];
+      return isObject(shared) && isObject(specific) ? [[name, { ...shared, ...specific }]] : [];
+    }),
+  );
 }
 
 function listeners(host: string): JsonObject {

@@ -8,7 +8,8 @@ import type { DiskConfig, KeptListener, Listener, MemberConfig } from './config.
 import { whyUnusable } from './door-certificate.ts';
 import { ballastBytes, ballastBytesMax, stopFreeBytes, stopFreeBytesMin, warnFreeBytes } from '../disk/limits.ts';
 
-const listenerKeys = ['address', 'tls_cert_file', 'tls_key_file', 'tls_min_version', 'tls_disable'];
+const generateRootKey = 'disable_unauthed_generate_root_endpoints';
+const listenerKeys = ['address', 'tls_cert_file', 'tls_key_file', 'tls_min_version', 'tls_disable', generateRootKey];
 
 /** Reads the values of one configuration file, and refuses each by its name and rule. */
 export class ConfigReader {
@@ -136,13 +137,22 @@ export class ConfigReader {
   }
 
   #listening(listener: { readonly [key: string]: unknown }, name: string): Omit<Listener, 'tls'> {
-    const address = this.address(listener['address'], `${name}.address`);
+    const common = {
+      ...this.address(listener['address'], `${name}.address`),
+      ...this.#generateRoot(listener[generateRootKey], name),
+    };
     const version = listener['tls_min_version'];
-    if (version === undefined) return address;
+    if (version === undefined) return common;
     const offered = name === 'http' ? ['tls12', 'tls13'] : ['tls13'];
     if (!offered.some((one) => one === version))
       this.refuse(`${name}.tls_min_version`, `must be ${offered.join(' or ')}`);
-    return { ...address, requiresTls13: version === 'tls13' };
+    return { ...common, requiresTls13: version === 'tls13' };
+  }
+
+  #generateRoot(isDisabled: unknown, name: string): Pick<Listener, 'allowsUnauthenticatedGenerateRoot'> {
+    if (isDisabled === undefined) return {};
+    if (name !== 'http') this.refuse(`${name}.${generateRootKey}`, 'applies to the http listener only');
+    return { allowsUnauthenticatedGenerateRoot: !this.boolean(isDisabled, `${name}.${generateRootKey}`) };
   }
 
   member(raw: unknown, name: string): MemberConfig {

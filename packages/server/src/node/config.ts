@@ -19,6 +19,8 @@ export interface Listener {
   readonly tls: { readonly certPem: string; readonly keyPem: string } | undefined;
   /** From `tls_min_version`. The gRPC listener always requires TLS 1.3. */
   readonly requiresTls13?: boolean;
+  /** True if `disable_unauthed_generate_root_endpoints` is false. HTTP only. */
+  readonly allowsUnauthenticatedGenerateRoot?: boolean;
 }
 
 export interface MemberConfig {

@@ -25,6 +25,8 @@ export async function listen(
       log.error('door-fault', { request: requestId, ...faultFields(fault) }),
   };
   tellOfDates(config, log, node.wallMs());
+  if (config.http.allowsUnauthenticatedGenerateRoot === true)
+    log.info('unauthenticated-generate-root', { port: config.http.port });
   const pages = config.hasConsole ? consolePages(builtFolder) : undefined;
   const { pendingWrites } = node;
   // Runs after the listeners have drained, and before the background work is closed.

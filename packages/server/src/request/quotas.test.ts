@@ -5,7 +5,9 @@ import { openRealNode, type RealNode } from '../node/real-node.fixture.ts';
 
 let node: RealNode;
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await openRealNode({
+    change: (config) => ({ ...config, http: { ...config.http, allowsUnauthenticatedGenerateRoot: true } }),
+  });
   await node.call('POST', 'sys/mounts/secret', { body: { type: 'kv-v1' } });
 });
 afterAll(() => node.close());

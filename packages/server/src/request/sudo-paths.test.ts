@@ -84,6 +84,9 @@ const rows: readonly Row[] = [
 /** What a node answers by itself has no rows. */
 const local: readonly (readonly [Operation, string])[] = [
   ['write', 'sys/seal'],
+  ['write', 'sys/generate-root/attempt'],
+  ['write', 'sys/generate-root/update'],
+  ['delete', 'sys/generate-root/attempt'],
   ['read', 'sys/audit'],
   ['write', 'sys/audit/x'],
   ['delete', 'sys/audit/x'],

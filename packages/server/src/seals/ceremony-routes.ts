@@ -25,24 +25,14 @@ export const ceremonyRoutes: { readonly [operationAndPath: string]: Route } = {
   // OpenBao's names for the same, whose answers are in an envelope.
   ...rekeyRoutes('sys/rotate/root', () => undefined, enveloped),
   ...rekeyRoutes('sys/rotate/recovery', requireRecoveryKeys, enveloped),
-  'read sys/generate-root/attempt': (node) => told(node, { of: 'generate-root', step: 'read' }),
-  'write sys/generate-root/attempt': publicly(generationStart),
-  'write sys/generate-root/update': publicly(generationUpdate),
-  'delete sys/generate-root/attempt': async (node, request) => {
-    const mayEndAny = request.token !== undefined;
-    if (mayEndAny) await requireCapability(node, request, ['delete', 'sudo']);
-    else await beginOpen(node, request);
-    await askLeader(node.consensus, { of: 'generate-root', step: 'cancel', mayEndAny });
-    return { kind: 'reply', requestId: request.requestId, reply: {} };
-  },
+  'read sys/generate-root/attempt': breakGlass('read', generationRead, (node) => told(node, generationRead())),
+  'write sys/generate-root/attempt': breakGlass('update', generationStart, publicly(generationStart)),
+  'write sys/generate-root/update': breakGlass('update', generationUpdate, publicly(generationUpdate)),
+  'delete sys/generate-root/attempt': breakGlass('delete', generationCancel, cancelPublicly),
   // OpenBao's name for the same, by who has a token that may.
-  'read sys/generate-root-token/attempt': allowed('read', () => ({ of: 'generate-root', step: 'read' }), enveloped),
+  'read sys/generate-root-token/attempt': allowed('read', generationRead, enveloped),
   'write sys/generate-root-token/attempt': allowed('update', generationStart, enveloped),
-  'delete sys/generate-root-token/attempt': allowed(
-    'delete',
-    () => ({ of: 'generate-root', step: 'cancel', mayEndAny: true }),
-    enveloped,
-  ),
+  'delete sys/generate-root-token/attempt': allowed('delete', generationCancel, enveloped),
   'write sys/generate-root-token/update': allowed('update', generationUpdate, enveloped),
 };
 
@@ -78,6 +68,29 @@ function allowed(
       ? { kind: 'reply', requestId: request.requestId, reply: {} }
       : answering(request, body);
   };
+}
+
+/** Serves `unauthenticated` on a listener that enables it. Everywhere else, the step requires a token. */
+function breakGlass(capability: Capability, step: StepOf, unauthenticated: Route): Route {
+  const authenticated = allowed(capability, step, flat);
+  return async (node, request) => {
+    if (node.config[request.door].allowsUnauthenticatedGenerateRoot === true)
+      return await unauthenticated(node, request);
+    if (request.token !== undefined) return await authenticated(node, request);
+    throw new LockstepError(
+      'denied',
+      'missing client token; if no token is left, restart a node with http.disable_unauthed_generate_root_endpoints set to false',
+    );
+  };
+}
+
+/** A client without a token can cancel an attempt only until the first share is submitted. */
+async function cancelPublicly(node: NodeContext, request: DoorRequest): Promise<DoorReply> {
+  const mayEndAny = request.token !== undefined;
+  if (mayEndAny) await requireCapability(node, request, ['delete', 'sudo']);
+  else await beginOpen(node, request);
+  await askLeader(node.consensus, { of: 'generate-root', step: 'cancel', mayEndAny });
+  return { kind: 'reply', requestId: request.requestId, reply: {} };
 }
 
 /** Without a token: that the shares are the right ones is all that is asked for. Audited before and after, as every request. */
@@ -124,6 +137,14 @@ async function generationStart(request: DoorRequest): Promise<CeremonyStep> {
   if (otp !== '') throw fieldError('otp', 'is not accepted: the server generates it and returns it in the response');
   const [pgpKey] = await readPgpKeys('pgp_key', given === '' ? [] : [given]);
   return { of: 'generate-root', step: 'start', pgpKey };
+}
+
+function generationRead(): CeremonyStep {
+  return { of: 'generate-root', step: 'read' };
+}
+
+function generationCancel(): CeremonyStep {
+  return { of: 'generate-root', step: 'cancel', mayEndAny: true };
 }
 
 function generationUpdate(request: DoorRequest): CeremonyStep {

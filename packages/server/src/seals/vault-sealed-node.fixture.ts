@@ -27,7 +27,14 @@ export async function openVaultSealedNode(init: {
     settings,
     open: async ({ random }) => envelopeSeal(await azureKeyVault({ name: 'azure', ...settings, clientSecret }), random),
   };
-  const node = await openRealNode({ change: (config) => ({ ...config, seals: [...config.seals, vault] }), init });
+  const node = await openRealNode({
+    change: (config) => ({
+      ...config,
+      http: { ...config.http, allowsUnauthenticatedGenerateRoot: true },
+      seals: [...config.seals, vault],
+    }),
+    init,
+  });
   const keys = node.initialised['recovery_keys_base64'];
   return {
     node,
