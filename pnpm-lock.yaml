@@ -238,6 +238,9 @@ importers:
       '@lockstep/contract':
         specifier: workspace:*
         version: link:../contract
+      '@lockstep/x509':
+        specifier: workspace:*
+        version: link:../x509
 
   packages/auth:
     dependencies:
@@ -467,6 +470,9 @@ importers:
       '@lockstep/contract':
         specifier: workspace:*
         version: link:../contract
+      '@lockstep/x509':
+        specifier: workspace:*
+        version: link:../x509
     devDependencies:
       shamir-secret-sharing:
         specifier: 'catalog:'

@@ -15,8 +15,8 @@ export const layers: { readonly [member: string]: readonly string[] } = {
   // Extensions know the contract and their own facts, never each other.
   policy: ['contract', 'protos'],
   auth: ['contract', 'protos', 'x509'],
-  seal: ['contract', 'protos'],
-  audit: ['contract', 'protos'],
+  seal: ['contract', 'protos', 'x509/untrusted-key'],
+  audit: ['contract', 'protos', 'x509/untrusted-key'],
   'engine-system': ['contract', 'protos'],
   'engine-kv': ['contract', 'protos'],
   'engine-pki': ['contract', 'protos', 'x509'],

@@ -33,6 +33,19 @@ const isPage = (path: string): boolean => path.startsWith('packages/console/');
 const isDeterministic = (path: string): boolean =>
   !isTest(path) && (/\/apply(-transaction)?\.ts$/.test(path) || path.startsWith('packages/core/src/raft/'));
 
+/** Files that may pass an encoded key or certificate to a library. */
+const keyParsers = [
+  /^packages\/x509\/src\/(untrusted|stored)-key\.ts$/,
+  // Calls checkPgpKey first.
+  /^packages\/seal\/src\/pgp-keys\.ts$/,
+  // These do not run in a node.
+  /^packages\/(cli|server\/src\/dev)\//,
+  // These read the node's own key files, or a certificate that the TLS handshake has already parsed.
+  /^packages\/core\/src\/peers\/(peer-pin|pinned-credentials)\.ts$/,
+  /^packages\/server\/src\/members\/(join-cluster|join-context|open-members|pinned-request)\.ts$/,
+  /^packages\/server\/src\/node\/door-certificate\.ts$/,
+];
+
 function findAll(file: SourceFile, text: 'bare' | 'code' | 'text', pattern: RegExp): readonly Finding[] {
   return [...file[text].matchAll(pattern)].map((match) => {
     return { line: lineAt(file[text], match.index), what: match[0].trim().split('\n')[0] ?? '' };
@@ -71,6 +84,14 @@ export const tidyRules: readonly TidyRule[] = [
       return banned === undefined ? [] : [{ line: 1, what: `"${banned}" says nothing` }];
     },
   },
+  search({
+    name: 'key-parsing',
+    because: 'a crafted key can block the event loop while it is parsed: use x509/untrusted-key, or x509/stored-key',
+    in: 'code',
+    pattern:
+      /\b(create(Private|Public)Key|createSecureContext|new (\w+\.)?X509Certificate|subtle\.importKey|import(JWK|SPKI|PKCS8|X509)|create(Local|Remote)JWKSet|EmbeddedJWK)\b.*|(from |import\()'openpgp'.*/g,
+    where: (path) => path.startsWith('packages/') && !isTest(path) && !keyParsers.some((parser) => parser.test(path)),
+  }),
   search({
     name: 'export-star',
     because: 'a reader must see where a name comes from',

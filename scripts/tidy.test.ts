@@ -90,6 +90,8 @@ describe('a rule finds what it is there for', () => {
     ['file-name', 'packages/seal/src/data.ts', ''],
     ['peer-certificate', source, 'socket.getPeerX509Certificate();'],
     ['file-name', 'packages/seal/src/LeaseExpiry.ts', ''],
+    ['key-parsing', source, "import { createPrivateKey as parse } from 'node:crypto';"],
+    ['key-parsing', source, 'const certificate = new X509Certificate(pem);'],
     ['export-star', source, "export * from './a.ts';"],
     ['default-export', source, 'export default 1;'],
     ['environment', source, "const home = process.env['HOME'];"],

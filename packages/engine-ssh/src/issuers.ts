@@ -1,11 +1,12 @@
 // The authorities that sign certificates. `config/ca` is the default one, under the name that it had when there was one alone.
-import { createPrivateKey, createPublicKey, type KeyObject } from 'node:crypto';
+import type { KeyObject } from 'node:crypto';
 import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldsOf, type FieldSpec, integerField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { type PageRequest, slicePage } from '@lockstep/contract/list-page';
 import { generateKey } from '@lockstep/x509/generate-key';
+import { extractPublicKey, loadStoredPrivateKey } from '@lockstep/x509/stored-key';
 import type { Issuer, SshFact } from './facts.ts';
 import { issuersKey } from './keys.ts';
 import { issuersMax, nameLengthMax, privateKeyLengthMax, publicKeyLengthMax, rsaBitsMin } from './limits.ts';
@@ -85,7 +86,7 @@ async function keyPair(call: Call, asked: SubmitRequest): Promise<Pick<Issuer, '
   if (generates && privateKey !== '') refuse('public_key and private_key must not be set when generate_signing_key is');
   if (!generates && privateKey === '') refuse('missing public_key');
   const key = generates ? await newKeyPair(call, asked) : parsePrivateKey(privateKey, 'private_key');
-  const own = publicKeyOf(createPublicKey(key));
+  const own = publicKeyOf(extractPublicKey(key));
   if (!generates && !parsePublicKey(publicKey, 'public_key').blob.equals(own.blob))
     refuse('public_key and private_key do not belong together');
   return {
@@ -124,7 +125,7 @@ export async function newKeyPair(
     );
   const wanted = family.bits ?? (bits || (family.type === 'rsa' ? rsaBitsDefault : family.type === 'ec' ? 256 : 0));
   const { pkcs8 } = await generateKey(call, keySpecOf(family.type, wanted));
-  return createPrivateKey({ key: pkcs8, format: 'der', type: 'pkcs8' });
+  return loadStoredPrivateKey(pkcs8);
 }
 
 function keySpecOf(type: 'rsa' | 'ec' | 'ed25519', bits: number) {

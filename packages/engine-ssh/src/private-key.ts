@@ -1,8 +1,8 @@
 // Private keys as people have them: in PEM, or in OpenSSH's own form (PROTOCOL.key), without a passphrase.
-import { createPrivateKey, type KeyObject } from 'node:crypto';
+import type { KeyObject } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import { pem } from '@lockstep/x509/pem';
-import { isSoundKey } from '@lockstep/x509/sound-key';
+import { parseUntrustedPrivateKey } from '@lockstep/x509/untrusted-key';
 import { SshReader, string, uint32 } from './ssh-wire.ts';
 
 const openSshLabel = 'OPENSSH PRIVATE KEY';
@@ -12,19 +12,9 @@ const magic = Buffer.from('openssh-key-v1\0', 'latin1');
 export function parsePrivateKey(text: string, field: string): KeyObject {
   const trimmed = text.trim();
   const head = `-----BEGIN ${openSshLabel}-----`;
-  const parse = (): KeyObject =>
-    trimmed.startsWith(head)
-      ? openSshKey(Buffer.from(trimmed.slice(head.length).replace(/-----END.*$/s, ''), 'base64'), field)
-      : createPrivateKey({ key: trimmed, format: 'pem' });
-  let key: KeyObject;
-  try {
-    key = parse();
-  } catch (cause) {
-    if (cause instanceof LockstepError) throw cause;
-    throw new LockstepError('invalid-input', `${field} must be a private key in PEM, without a passphrase`, { cause });
-  }
-  if (!isSoundKey(key))
-    throw new LockstepError('invalid-input', `${field} is not a valid key: its numbers are inconsistent`);
+  const key = trimmed.startsWith(head)
+    ? openSshKey(Buffer.from(trimmed.slice(head.length).replace(/-----END.*$/s, ''), 'base64'), field)
+    : parseUntrustedPrivateKey(trimmed, field);
   const { asymmetricKeyType: type, asymmetricKeyDetails: details } = key;
   const isCurve = type === 'ec' && ['prime256v1', 'secp384r1', 'secp521r1'].includes(details?.namedCurve ?? '');
   if (type !== 'rsa' && type !== 'ed25519' && !isCurve)
@@ -41,7 +31,7 @@ function openSshKey(bytes: Buffer, field: string): KeyObject {
   outer.string();
   const inner = new SshReader(outer.string(), field);
   if (inner.uint32() !== inner.uint32()) inner.refuse('is damaged');
-  return createPrivateKey({ key: jwkOf(inner.text(), inner), format: 'jwk' });
+  return parseUntrustedPrivateKey({ jwk: jwkOf(inner.text(), inner) }, field);
 }
 
 type Jwk = { readonly [name: string]: string };
@@ -56,7 +46,8 @@ function jwkOf(algorithm: string, reader: SshReader): Jwk {
     const [n, e, d, qi, p, q] = Array.from({ length: 6 }, () => reader.positive());
     return rsaJwk({ n, e, d, qi, p, q }, reader);
   }
-  if (!algorithm.startsWith('ecdsa-sha2-nistp')) return reader.refuse(`has a type that is not supported: ${algorithm}`);
+  if (!/^ecdsa-sha2-nistp(256|384|521)$/.test(algorithm))
+    return reader.refuse(`has a type that is not supported: ${algorithm.slice(0, 64)}`);
   const bits = Number(algorithm.slice('ecdsa-sha2-nistp'.length));
   const size = Math.ceil(bits / 8);
   reader.string();

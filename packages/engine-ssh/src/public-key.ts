@@ -1,6 +1,7 @@
 // Public keys as SSH writes them: `ssh-ed25519 AAAA… comment`.
 import type { KeyObject } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
+import { checkEdwardsPoint, checkRsaNumbers } from '@lockstep/x509/untrusted-key';
 import { rsaBitsMax } from './limits.ts';
 import { mpint, SshReader, string } from './ssh-wire.ts';
 
@@ -31,24 +32,28 @@ export function parsePublicKey(text: string, field: string): SshPublicKey {
   const reader = new SshReader(blob, field);
   const algorithm = reader.text();
   if (first !== base64 && first !== algorithm) return refuse('it names another algorithm inside');
-  const kind = readKind(algorithm, reader) ?? refuse(`keys of type ${algorithm.slice(0, 64)} are not supported`);
+  const kind = readKind(algorithm, reader, field) ?? refuse(`keys of type ${algorithm.slice(0, 64)} are not supported`);
   // A key on a hardware token is bound to an application.
   if (algorithm.startsWith('sk-')) reader.string();
   reader.finish();
   return { algorithm, ...kind, blob };
 }
 
-function readKind(algorithm: string, reader: SshReader): Pick<SshPublicKey, 'family' | 'bits'> | undefined {
+function readKind(
+  algorithm: string,
+  reader: SshReader,
+  field: string,
+): Pick<SshPublicKey, 'family' | 'bits'> | undefined {
   const plain = algorithm.startsWith('sk-') ? algorithm.slice(3).replace(securityKey, '') : algorithm;
   if (plain === 'ssh-rsa') {
-    reader.positive();
+    const exponent = reader.positive();
     const modulus = reader.positive();
     const bits = (modulus.length - 1) * 8 + (32 - Math.clz32(modulus[0] ?? 0));
-    if (bits > rsaBitsMax) reader.refuse(`must have at most ${rsaBitsMax} bits`);
+    checkRsaNumbers({ n: modulus, e: exponent }, field, rsaBitsMax);
     return { family: 'rsa', bits };
   }
   if (plain === 'ssh-ed25519') {
-    if (reader.string().length !== 32) reader.refuse('must be 32 bytes long');
+    checkEdwardsPoint('Ed25519', reader.string(), field);
     return { family: 'ed25519', bits: 0 };
   }
   const bits = curves[plain.replace('ecdsa-sha2-', '')];

@@ -1,11 +1,12 @@
 // Who may get which certificate.
-import { createPrivateKey, createPublicKey, hash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { durationField, type FieldsOf, integerField, mapField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { memoise } from '@lockstep/contract/state';
 import { commaSeparatedField } from '@lockstep/contract/canonical';
+import { extractPublicKey, loadStoredPrivateKey } from '@lockstep/x509/stored-key';
 import { type CertificateTerms, signCertificate, type SigningAuthority } from './certificate.ts';
 import type { Issuer, Role, SshFact } from './facts.ts';
 import { newKeyPair, requireIssuer } from './issuers.ts';
@@ -71,7 +72,7 @@ export async function issueKey(call: Call, asked: IssueRequest): Promise<Decisio
   // Before the key is made, which takes a while: what can't be signed is refused at once.
   termsOf(call, role, { ...asked, key: undefined });
   const pair = await newKeyPair(call, asked);
-  const key = publicKeyOf(createPublicKey(pair));
+  const key = publicKeyOf(extractPublicKey(pair));
   const data = {
     ...(await certified(call, role, { ...asked, key })),
     private_key: privateKeyText(pair, { publicBlob: key.blob, check: call.random(4) }),
@@ -98,7 +99,7 @@ async function certified(call: Call, role: Role, asked: Asked): Promise<JsonObje
   return { issuer_id: issuer.id, serial_number: terms.serial.toString(16), signed_key: signedKey };
 }
 
-const issuerKey = memoise((pkcs8) => createPrivateKey({ key: Buffer.from(pkcs8), format: 'der', type: 'pkcs8' }));
+const issuerKey = memoise(loadStoredPrivateKey);
 
 function authorityOf({ pkcs8 }: Issuer, signer: string): SigningAuthority {
   const key = issuerKey(pkcs8);

@@ -1,7 +1,9 @@
 // A backup as Vault and OpenBao write it, so that keys can move in both directions: JSON in base64, with Go's big numbers in it.
-import { createPrivateKey, createPublicKey, type KeyObject } from 'node:crypto';
+import type { KeyObject } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
+import { extractPublicKey } from '@lockstep/x509/stored-key';
+import { parseUntrustedPrivateKey } from '@lockstep/x509/untrusted-key';
 import { decodeBase64 } from './base64.ts';
 import { requireKeySize } from './create-key.ts';
 import type { KeySettings, KeyVersion, NumberedVersion } from './facts.ts';
@@ -253,7 +255,7 @@ function materialOf(type: KeyType, read: Read): Material {
       return secret.length > 0 ? { secret, publicKey: none } : refuse('has a version without its key');
     case 'ed25519': {
       if (secret.length !== 64) refuse('has an Ed25519 key that is not 64 bytes long');
-      const publicKey = createPublicKey(ed25519KeyOf(secret.subarray(0, 32))).export({ format: 'der', type: 'spki' });
+      const publicKey = extractPublicKey(ed25519KeyOf(secret.subarray(0, 32))).export({ format: 'der', type: 'spki' });
       return publicKey.subarray(-32).equals(secret.subarray(32))
         ? { secret, publicKey }
         : refuse('has a key that is not valid');
@@ -293,11 +295,11 @@ function numberText(value: unknown, size: number): string {
 
 function ofJwk(type: KeyType, jwk: { readonly [name: string]: string | undefined }): Material {
   try {
-    const key = createPrivateKey({ key: jwk, format: 'jwk' });
+    const key = parseUntrustedPrivateKey({ jwk }, 'backup');
     requireTypeOf(key, type);
     return {
       secret: key.export({ format: 'der', type: 'pkcs8' }),
-      publicKey: createPublicKey(key).export({ format: 'der', type: 'spki' }),
+      publicKey: extractPublicKey(key).export({ format: 'der', type: 'spki' }),
     };
   } catch {
     return refuse('has a key that is not valid');

@@ -1,11 +1,11 @@
 // A signing key can request a certificate, and store the chain that it receives.
-import { X509Certificate } from 'node:crypto';
 import { type Call, type Decision, type Route, routesOf, unchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
 import { bitString, type Der, encode, oid, sequence } from '@lockstep/x509/der';
 import { pem, pemBlocks } from '@lockstep/x509/pem';
 import { signatureAlgorithm } from '@lockstep/x509/sign-der';
+import { parseUntrustedCertificate } from '@lockstep/x509/untrusted-key';
 import { verifyCsr } from '@lockstep/x509/verify-csr';
 import { csrInfo } from '@lockstep/x509/write-csr';
 import type { KeyVersion, TransitFact } from './facts.ts';
@@ -94,7 +94,9 @@ function algorithmOf(type: KeyType, { secret }: KeyVersion): { readonly der: Der
 function setCertificate(call: Call, asked: KeyRequest & { readonly certificate_chain: string }): Decision<TransitFact> {
   const { name, certificate_chain } = asked;
   const { type, number, version } = requireSigningVersion(call, asked);
-  const chain = pemBlocks(certificate_chain, 'certificate_chain').map(({ der }) => parseCertificate(der));
+  const chain = pemBlocks(certificate_chain, 'certificate_chain').map(({ der }) =>
+    parseUntrustedCertificate(der, 'certificate_chain'),
+  );
   const [leaf, ...issuers] = chain;
   if (leaf === undefined) refuse('could not decode a PEM block in the certificate chain');
   if (issuers.some(({ ca }) => !ca)) refuse('only the first certificate of the chain may be a leaf');
@@ -106,13 +108,4 @@ function setCertificate(call: Call, asked: KeyRequest & { readonly certificate_c
     expects: [unchanged(call.state, settingsKey(name))],
     reply: { data: { certificate_chain, name, type: type.name } },
   };
-}
-
-function parseCertificate(der: Buffer): Pick<X509Certificate, 'ca' | 'publicKey' | 'raw'> {
-  try {
-    const { ca, publicKey, raw } = new X509Certificate(der);
-    return { ca, publicKey, raw };
-  } catch (cause) {
-    throw new LockstepError('invalid-input', 'certificate_chain must hold certificates only', { cause });
-  }
 }

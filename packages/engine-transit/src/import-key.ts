@@ -1,10 +1,11 @@
 // Keys that were made elsewhere. They come encrypted for the mount's wrapping key, or are public keys alone.
-import { createPrivateKey, createPublicKey, type KeyObject } from 'node:crypto';
+import type { KeyObject } from 'node:crypto';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, durationField, type FieldsOf, integerField, textField } from '@lockstep/contract/fields';
 import { generateKey } from '@lockstep/x509/generate-key';
-import { isSoundKey } from '@lockstep/x509/sound-key';
+import { extractPublicKey, loadStoredPrivateKey } from '@lockstep/x509/stored-key';
+import { parseUntrustedPrivateKey, parseUntrustedPublicKey } from '@lockstep/x509/untrusted-key';
 import { requireBase64 } from './base64.ts';
 import { unwrapKey } from './ciphers.ts';
 import { requireKey, requireRoom } from './configure-key.ts';
@@ -74,7 +75,9 @@ export async function readWrappingKeyReply(call: Call): Promise<Decision<Transit
   const made = known === undefined ? await generateKey(call, { type: 'rsa', bits: wrappingBits }) : undefined;
   const pkcs8 = known ?? made?.pkcs8 ?? Buffer.alloc(0);
   const reply = {
-    data: { public_key: createPublicKey(pkcs8Key(pkcs8)).export({ format: 'pem', type: 'spki' }).toString() },
+    data: {
+      public_key: extractPublicKey(loadStoredPrivateKey(pkcs8)).export({ format: 'pem', type: 'spki' }).toString(),
+    },
   };
   if (made === undefined) return { reply };
   return {
@@ -82,10 +85,6 @@ export async function readWrappingKeyReply(call: Call): Promise<Decision<Transit
     expects: [{ kind: 'absent', key: wrappingKeyKey }],
     reply,
   };
-}
-
-function pkcs8Key(pkcs8: Uint8Array): KeyObject {
-  return createPrivateKey({ key: Buffer.from(pkcs8), format: 'der', type: 'pkcs8' });
 }
 
 export async function importKey(call: Call, asked: ImportRequest): Promise<Decision<TransitFact>> {
@@ -178,7 +177,7 @@ async function importedMaterial(call: Call, type: KeyType, asked: MaterialReques
 /** An SLH-DSA private key contains its public key. Node can show that they match only by a trial signature. */
 export async function requireMatchingHalves(call: Call, type: KeyType, { secret }: Material): Promise<void> {
   if (!isSlhDsa(type.name)) return;
-  const work = { ...plainScheme, key: pkcs8Key(secret), input: Buffer.of(0), hash: undefined };
+  const work = { ...plainScheme, key: loadStoredPrivateKey(secret), input: Buffer.of(0), hash: undefined };
   if ((await runWork(call, 'makeSignature', work, Number.POSITIVE_INFINITY)) === undefined)
     throw new LockstepError('invalid-input', 'this is not a valid key: its halves do not match');
 }
@@ -205,7 +204,7 @@ async function unwrapped(call: Call, ciphertext: Buffer, hashName: string): Prom
     throw new LockstepError('invalid-input', 'there is no wrapping key yet; read wrapping_key first');
   const size = wrappingBits / 8;
   if (ciphertext.length <= size) throw new LockstepError('invalid-input', 'provided ciphertext is too short');
-  const work = { key: pkcs8Key(wrapping), hash, ciphertext: ciphertext.subarray(0, size) };
+  const work = { key: loadStoredPrivateKey(wrapping), hash, ciphertext: ciphertext.subarray(0, size) };
   const inner = await runWork(call, 'decryptRsa', work, Number.POSITIVE_INFINITY);
   const key = inner?.length === 32 ? unwrapKey(ciphertext.subarray(size), Buffer.from(inner)) : undefined;
   if (key === undefined)
@@ -223,7 +222,7 @@ function publicMaterial(type: KeyType, text: string): Material {
 }
 
 export function requirePublicKey(type: KeyType, text: string, field: string): KeyObject {
-  const key = parsed(field, () => createPublicKey({ key: text, format: 'pem' }));
+  const key = parseUntrustedPublicKey(text, field);
   requireTypeOf(key, type);
   return key;
 }
@@ -235,32 +234,20 @@ export function privateMaterial(type: KeyType, key: Buffer): Material {
       throw new LockstepError('invalid-input', `a key of type ${type.name} must not have ${key.length} bytes`);
     return { secret: key, publicKey: Buffer.alloc(0) };
   }
-  const own = parsed('key', () => createPrivateKey({ key, format: 'der', type: 'pkcs8' }));
+  const own = parseUntrustedPrivateKey(key, 'key');
   requireTypeOf(own, type);
   if (type.family === 'mldsa') {
     const seed = seedOf(own);
     if (seed === undefined) throw new LockstepError('invalid-input', 'an ML-DSA key must include its seed');
     return mlDsaMaterial(type, seed);
   }
-  const publicKey = createPublicKey(own).export({ format: 'der', type: 'spki' });
+  const publicKey = extractPublicKey(own).export({ format: 'der', type: 'spki' });
   const pkcs8 = own.export({ format: 'der', type: 'pkcs8' });
   if (type.family !== 'ed25519') return { secret: pkcs8, publicKey };
   return { secret: Buffer.concat([pkcs8.subarray(-32), publicKey.subarray(-32)]), publicKey };
 }
 
-function parsed(what: string, parse: () => KeyObject): KeyObject {
-  try {
-    return parse();
-  } catch (cause) {
-    throw new LockstepError('invalid-input', `${what} cannot be read: PKCS #8 or a public key in PEM is taken`, {
-      cause,
-    });
-  }
-}
-
 export function requireTypeOf(key: KeyObject, type: KeyType): void {
-  if (!isSoundKey(key))
-    throw new LockstepError('invalid-input', 'this is not a valid key: its numbers are inconsistent');
   const { modulusLength, namedCurve } = key.asymmetricKeyDetails ?? {};
   const fits =
     type.family === 'rsa'

@@ -1,6 +1,7 @@
 // An ML-DSA private key is stored as its seed, as in OpenBao.
-import { createPrivateKey, createPublicKey, type KeyObject } from 'node:crypto';
+import type { KeyObject } from 'node:crypto';
 import { encode, implicit, integer, octetString, oid, sequence } from '@lockstep/x509/der';
+import { extractPublicKey, loadStoredPrivateKey } from '@lockstep/x509/stored-key';
 import type { KeyVersion } from './facts.ts';
 import type { MlDsaType } from './key-types.ts';
 
@@ -12,11 +13,11 @@ export function mlDsaPkcs8(type: MlDsaType, seed: Uint8Array): Buffer {
 }
 
 export function mlDsaKeyOf(type: MlDsaType, seed: Uint8Array): KeyObject {
-  return createPrivateKey({ key: mlDsaPkcs8(type, seed), format: 'der', type: 'pkcs8' });
+  return loadStoredPrivateKey(mlDsaPkcs8(type, seed));
 }
 
 export function mlDsaMaterial(type: MlDsaType, seed: Uint8Array): Pick<KeyVersion, 'secret' | 'publicKey'> {
-  return { secret: seed, publicKey: createPublicKey(mlDsaKeyOf(type, seed)).export({ format: 'der', type: 'spki' }) };
+  return { secret: seed, publicKey: extractPublicKey(mlDsaKeyOf(type, seed)).export({ format: 'der', type: 'spki' }) };
 }
 
 /** Undefined for a key that was imported in expanded form only. */

@@ -1,7 +1,7 @@
-import { createPublicKey } from 'node:crypto';
 import type { Call } from '@lockstep/contract/engine';
 import type { Json, JsonObject } from '@lockstep/contract/json';
 import { pem } from '@lockstep/x509/pem';
+import { extractPublicKey } from '@lockstep/x509/stored-key';
 import { requireBase64 } from './base64.ts';
 import type { Copied, KeySettings, KeyVersion, NumberedVersion } from './facts.ts';
 import { mapInTurns } from './in-turns.ts';
@@ -117,7 +117,7 @@ function publicPart({ type, settings, version, context }: ShownVersion): JsonObj
 
 /** The key for one context, in base64. */
 export function derivedPublicKey(version: KeyVersion, context: Buffer): string {
-  const key = createPublicKey(ed25519KeyOf(derive(version.secret, context, 32)));
+  const key = extractPublicKey(ed25519KeyOf(derive(version.secret, context, 32)));
   return key.export({ format: 'der', type: 'spki' }).subarray(-32).toString('base64');
 }
 

@@ -1,8 +1,9 @@
 // A key as the operations on data see it.
-import { createHmac, createPrivateKey, createPublicKey, createSecretKey, type KeyObject } from 'node:crypto';
+import { createHmac, createSecretKey, type KeyObject } from 'node:crypto';
 import type { Call } from '@lockstep/contract/engine';
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import { memoise } from '@lockstep/contract/state';
+import { loadStoredPrivateKey, loadStoredPublicKey } from '@lockstep/x509/stored-key';
 import type { KeySettings, KeyVersion } from './facts.ts';
 import { findKeyType, type KeyType } from './key-types.ts';
 import { mlDsaKeyOf } from './ml-dsa.ts';
@@ -93,9 +94,9 @@ export function derive(secret: Uint8Array, context: Buffer, bytes: number): Buff
 
 export const symmetricKeyOf: (secret: Uint8Array) => KeyObject = memoise((secret) => createSecretKey(secret));
 
-const pkcs8KeyOf = memoise((pkcs8) => createPrivateKey({ key: Buffer.from(pkcs8), format: 'der', type: 'pkcs8' }));
+const pkcs8KeyOf = memoise(loadStoredPrivateKey);
 const seedKeyOf = memoise((secret) => ed25519KeyOf(secret.subarray(0, 32)));
-const spkiKeyOf = memoise((spki) => createPublicKey({ key: Buffer.from(spki), format: 'der', type: 'spki' }));
+const spkiKeyOf = memoise(loadStoredPublicKey);
 
 /** Undefined where only the public key is here. */
 export function privateKeyOf(type: KeyType, { secret }: KeyVersion): KeyObject | undefined {
@@ -112,7 +113,7 @@ const ed25519Head = Buffer.from('302e020100300506032b657004220420', 'hex');
 
 /** From its seed (RFC 8410 §7). */
 export function ed25519KeyOf(seed: Uint8Array): KeyObject {
-  return createPrivateKey({ key: Buffer.concat([ed25519Head, seed]), format: 'der', type: 'pkcs8' });
+  return loadStoredPrivateKey(Buffer.concat([ed25519Head, seed]));
 }
 
 export function hmacOf(hash: string, key: Uint8Array, input: Buffer): Buffer {

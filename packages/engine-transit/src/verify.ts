@@ -1,8 +1,9 @@
-import { createPublicKey, type KeyObject, timingSafeEqual } from 'node:crypto';
+import { type KeyObject, timingSafeEqual } from 'node:crypto';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { FieldsOf } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
+import { extractPublicKey } from '@lockstep/x509/stored-key';
 import { decodeBase64Url, requireBase64 } from './base64.ts';
 import { type Batch, batchField, referenceField, runBatch } from './batches.ts';
 import type { KeyVersion, TransitFact } from './facts.ts';
@@ -107,7 +108,9 @@ function signatureIn({ type }: UsableKey, parsed: VersionedText, scheme: Scheme)
 }
 
 function checkingKey({ settings }: UsableKey, version: KeyVersion, context: Buffer): KeyObject {
-  return settings.isDerived ? createPublicKey(ed25519KeyOf(derive(version.secret, context, 32))) : publicKeyOf(version);
+  return settings.isDerived
+    ? extractPublicKey(ed25519KeyOf(derive(version.secret, context, 32)))
+    : publicKeyOf(version);
 }
 
 function macCheck(key: UsableKey, asked: SchemeRequest): Check {

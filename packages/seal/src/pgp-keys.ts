@@ -1,5 +1,7 @@
+import { setImmediate } from 'node:timers/promises';
 import { fieldError } from '@lockstep/contract/errors';
 import type { Secret } from '@lockstep/contract/secret';
+import { checkPgpKey } from '@lockstep/x509/untrusted-key';
 import { pgpKeyCharsMax } from './limits.ts';
 import { optionalPackage } from './optional-package.ts';
 import { shareTexts } from './shamir/share.ts';
@@ -18,10 +20,11 @@ export async function readPgpKeys(field: string, given: readonly string[]): Prom
     if (base64.length > pgpKeyCharsMax) throw fieldError(field, `must be keys of at most ${pgpKeyCharsMax} characters`);
     if (!/^[A-Za-z0-9+/]+={0,2}$/.test(base64))
       throw fieldError(field, 'must be public keys in base64, as gpg --export NAME | base64 gives them');
+    const binaryKey = Buffer.from(base64, 'base64');
+    checkPgpKey(binaryKey, field);
     const pgp = await openPgp();
     try {
-      const key = await pgp.readKey({ binaryKey: Buffer.from(base64, 'base64') });
-      if (key.isPrivate()) throw new Error('it is a private key');
+      const key = await pgp.readKey({ binaryKey });
       // Once there are shares to encrypt it would be too late to learn that this can't be done.
       await encryptedFor({ fingerprint: '', base64 }, Buffer.from('test'));
       keys.push({ fingerprint: key.getFingerprint(), base64 });
@@ -35,6 +38,8 @@ export async function readPgpKeys(field: string, given: readonly string[]): Prom
 
 /** As `gpg --decrypt` reads it. */
 export async function encryptedFor({ base64 }: PgpKey, plain: Uint8Array): Promise<Buffer> {
+  // OpenPGP.js may run entirely in microtasks, and one request can have 255 keys.
+  await setImmediate();
   const pgp = await openPgp();
   const encryptionKeys = await pgp.readKey({ binaryKey: Buffer.from(base64, 'base64') });
   const message = await pgp.createMessage({ binary: plain });
@@ -58,7 +63,8 @@ export async function showShares(shares: readonly Secret[], keys: readonly PgpKe
   const texts = shares.map(shareTexts);
   if (keys.length === 0)
     return { hex: texts.map(({ hex }) => hex), base64: texts.map(({ base64 }) => base64), fingerprints: undefined };
-  const encrypted = await Promise.all(keys.map((key, at) => encryptedFor(key, Buffer.from(texts[at]?.hex ?? ''))));
+  const encrypted: Buffer[] = [];
+  for (const [at, key] of keys.entries()) encrypted.push(await encryptedFor(key, Buffer.from(texts[at]?.hex ?? '')));
   return {
     hex: encrypted.map((one) => one.toString('hex')),
     base64: encrypted.map((one) => one.toString('base64')),

@@ -1,12 +1,13 @@
 // New key pairs. Curve keys are drawn from the call's randomness and written as DER here: exporting them through OpenSSL's encoders
 // costs more than signing does.
-import { createECDH, createPrivateKey, createPublicKey } from 'node:crypto';
+import { createECDH } from 'node:crypto';
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { bitString, type Der, encode, explicit, integer, octetString, sequence } from './der.ts';
 import type { GeneratedRsaKey } from './generate-rsa-key.ts';
 import { keyDrawsMax } from './limits.ts';
 import { type Curve, curves, ed25519Algorithm, type KeyType, type PublicKey, rsaAlgorithm } from './public-key.ts';
+import { extractPublicKey, loadStoredPrivateKey } from './stored-key.ts';
 
 export interface KeySpec {
   readonly type: KeyType;
@@ -62,7 +63,7 @@ async function rsaKey(call: Pick<Call, 'offload'>, bits: number): Promise<KeyPai
 
 function ed25519Key(call: Pick<Call, 'random'>): KeyPair {
   const pkcs8 = encode(sequence(integer(0), ed25519Algorithm, octetString(octetString(call.random(32)))));
-  const spki = createPublicKey(createPrivateKey({ key: pkcs8, format: 'der', type: 'pkcs8' })).export({
+  const spki = extractPublicKey(loadStoredPrivateKey(pkcs8)).export({
     type: 'spki',
     format: 'der',
   });

@@ -122,6 +122,7 @@ export interface RsaNumbers {
 export function checkRsaNumbers({ n, e, d, crt = [] }: RsaNumbers, field: string, bitsMax: number = rsaBitsMax): void {
   const bits = bitLength(n);
   if (bits > bitsMax) throw fieldError(field, `must have at most ${bitsMax} bits`);
+  if ((n.at(-1) ?? 0) % 2 === 0) throw fieldError(field, 'is not a valid key: an RSA modulus must be odd');
   const exponent = e.reduce((sum, byte) => sum * 256 + byte, 0);
   if (exponent < 3 || exponent > rsaExponentMax || exponent % 2 === 0)
     throw fieldError(field, 'is not a valid key: an RSA exponent must be odd, from 3 to 2^32-1');

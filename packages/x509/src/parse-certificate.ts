@@ -1,4 +1,5 @@
 import type { KeyObject } from 'node:crypto';
+import { LockstepError } from '@lockstep/contract/errors';
 import { DerReader } from './der-reader.ts';
 import type { ReadExtension } from './extensions.ts';
 import { ipText } from './general-names.ts';
@@ -142,8 +143,14 @@ export function isSignedBy(
 ): boolean {
   const algorithm = algorithmOf(signed.algorithm);
   if (algorithm?.type !== issuer.publicKey.type) return false;
-  const key = publicKeyOf(issuer, 'issuer');
-  return isSignature(signed.signature, { over: signed.tbs, key, algorithm });
+  try {
+    const key = publicKeyOf(issuer, 'issuer');
+    return isSignature(signed.signature, { over: signed.tbs, key, algorithm });
+  } catch (cause) {
+    // An issuer that an earlier version stored may have a key that is now rejected. It must not block the mount's other issuers.
+    if (cause instanceof LockstepError) return false;
+    throw cause;
+  }
 }
 
 export const isSelfIssued = ({ issuer, subject }: ParsedCertificate): boolean => Buffer.compare(issuer, subject) === 0;

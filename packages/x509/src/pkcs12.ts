@@ -1,8 +1,9 @@
 // Key, certificate and chain in one file (PKCS #12, RFC 7292), for Java's and Windows' key stores; and chains alone (PKCS #7).
-import { createHash, createHmac, createPrivateKey } from 'node:crypto';
+import { createHash, createHmac } from 'node:crypto';
 import { type Der, derNull, encode, explicit, integer, octetString, sequence, wrap } from './der.ts';
 import { macIterations } from './limits.ts';
 import * as oids from './oids.ts';
+import { loadStoredPrivateKey } from './stored-key.ts';
 
 export interface KeyStoreContent {
   readonly pkcs8: Uint8Array;
@@ -20,7 +21,7 @@ export function writeKeyStore({ pkcs8, certificates, password, salt }: KeyStoreC
     .digest()
     .subarray(0, 20);
   const named = wrap(0x31, [sequence(oids.localKeyId, wrap(0x31, [octetString(own)]))]);
-  const key = createPrivateKey({ key: Buffer.from(pkcs8), format: 'der', type: 'pkcs8' });
+  const key = loadStoredPrivateKey(pkcs8);
   const shrouded = key.export({ type: 'pkcs8', format: 'der', cipher: 'aes-256-cbc', passphrase: password });
   const bags = [
     sequence(oids.shroudedKeyBag, explicit(0, shrouded), named),

@@ -1,10 +1,11 @@
 // The public keys that certificates are made for: parsed strictly from SubjectPublicKeyInfo (RFC 5280 §4.1, 5480, 8410, 3279).
-import { createPublicKey, hash, type KeyObject } from 'node:crypto';
+import { hash, type KeyObject } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import { derNull, encode, sequence } from './der.ts';
 import type { DerReader } from './der-reader.ts';
 import { rsaBitsMax, rsaBitsMin } from './limits.ts';
 import { ecPublicKey, ed25519, p256, p384, p521, rsaEncryption } from './oids.ts';
+import { parseUntrustedPublicKey } from './untrusted-key.ts';
 
 export type KeyType = 'rsa' | 'ec' | 'ed25519';
 
@@ -89,12 +90,7 @@ function rsaBits(reader: DerReader, refuse: (rule: string) => never): number {
   return bits;
 }
 
-/** The key as node:crypto takes it. Refuses a point that is not on its curve. */
+/** The key as node:crypto takes it. Refuses a point that is not on its curve or has low order. */
 export function importPublicKey(key: PublicKey, field: string): KeyObject {
-  const der = Buffer.from(key.spki.buffer, key.spki.byteOffset, key.spki.length);
-  try {
-    return createPublicKey({ key: der, format: 'der', type: 'spki' });
-  } catch (cause) {
-    throw new LockstepError('invalid-input', `${field}: the public key is not valid`, { cause });
-  }
+  return parseUntrustedPublicKey(key.spki, field);
 }

@@ -1,8 +1,9 @@
 // Signatures over DER by a certificate authority's key.
-import { constants, createPrivateKey, type KeyObject, sign, verify } from 'node:crypto';
+import { constants, type KeyObject, sign, verify } from 'node:crypto';
 import { bitString, type Der, derNull, encode, explicit, integer, sequence } from './der.ts';
 import * as oids from './oids.ts';
 import type { KeyType } from './public-key.ts';
+import { loadStoredPrivateKey } from './stored-key.ts';
 
 /** A private key as it is kept. */
 export interface KeptKey {
@@ -159,5 +160,5 @@ export function isSignature(
 }
 
 export function signingKey(record: KeptKey): SigningKey {
-  return { record, key: createPrivateKey({ key: Buffer.from(record.pkcs8), format: 'der', type: 'pkcs8' }) };
+  return { record, key: loadStoredPrivateKey(record.pkcs8) };
 }

@@ -1,8 +1,8 @@
 // OpenSSL parses a key without checking that its numbers belong together. Such a key would be stored, and fail only when it is used.
-import { createECDH, createPublicKey, type KeyObject } from 'node:crypto';
-import { rsaExponentMax } from './limits.ts';
+import { createECDH, type KeyObject } from 'node:crypto';
+import { extractPublicKey } from './stored-key.ts';
 
-/** Whether the parts of a client's key are consistent. An RSA key must have two factors; their primality is not tested. */
+/** Whether the parts of a private key are consistent. An RSA key must have two factors; their primality is not tested. */
 export function isSoundKey(key: KeyObject): boolean {
   try {
     if (key.asymmetricKeyType === 'rsa') return isSoundRsaKey(key);
@@ -19,8 +19,6 @@ const numberOf = (text?: string): bigint => BigInt(`0x0${bytesOf(text).toString(
 function isSoundRsaKey(key: KeyObject): boolean {
   const jwk = key.export({ format: 'jwk' });
   const [n, e] = [numberOf(jwk.n), numberOf(jwk.e)];
-  if (e < 3n || e > rsaExponentMax || e % 2n === 0n || n % 2n === 0n) return false;
-  if (key.type === 'public') return true;
   const [p, q] = [numberOf(jwk.p), numberOf(jwk.q)];
   const invertsE = (exponent: string | undefined, prime: bigint): boolean =>
     (e * numberOf(exponent)) % (prime - 1n) === 1n;
@@ -29,9 +27,8 @@ function isSoundRsaKey(key: KeyObject): boolean {
 }
 
 function isSoundEcKey(key: KeyObject): boolean {
-  key.export({ format: 'der', type: key.type === 'public' ? 'spki' : 'pkcs8' });
-  if (key.type === 'public') return true;
+  key.export({ format: 'der', type: 'pkcs8' });
   const pair = createECDH(key.asymmetricKeyDetails?.namedCurve ?? '');
   pair.setPrivateKey(key.export({ format: 'raw-private' }));
-  return pair.getPublicKey().equals(createPublicKey(key).export({ format: 'raw-public' }));
+  return pair.getPublicKey().equals(extractPublicKey(key).export({ format: 'raw-public' }));
 }

@@ -21,7 +21,7 @@ const ec = generateKeyPairSync('ec', { namedCurve: 'P-256' });
 const edwards = generateKeyPairSync('ed25519');
 const explicit = generateKeyPairSync('ec', { namedCurve: 'P-256', paramEncoding: 'explicit' });
 const explicitSec1 = explicit.privateKey.export({ format: 'der', type: 'sec1' });
-const ecPem = ec.privateKey.export({ format: 'pem', type: 'sec1' });
+const ecPem = ec.privateKey.export({ format: 'pem', type: 'sec1' }).toString();
 const encryption = { type: 'pkcs8', cipher: 'aes-128-cbc', passphrase: '' } as const;
 const rsaWith = (members: object): EncodedKey => ({ jwk: { ...rsa.privateKey.export({ format: 'jwk' }), ...members } });
 const rsaSpki = (n: Der, e: Der): Buffer => encode(sequence(rsaAlgorithm, bitString(encode(sequence(n, e)))));

@@ -130,6 +130,6 @@ function parseOrThrow<T>(field: string, kind: 'key' | 'certificate', parse: () =
     return parse();
   } catch {
     // The cause is dropped, because it may quote the key.
-    throw fieldError(field, `is not a valid ${kind}`);
+    throw fieldError(field, `holds data that is not a valid ${kind}`);
   }
 }

@@ -135,7 +135,7 @@ describe('a request is refused', () => {
     [
       'a point that is not on its curve',
       () => spki256(Buffer.concat([Buffer.from([4]), Buffer.alloc(64, 7)])),
-      'the public key is not valid',
+      'not a valid key',
     ],
     [
       'a compressed point',

@@ -2,6 +2,7 @@ import { Agent as HttpAgent, type OutgoingHttpHeaders, request as httpRequest } 
 import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
 import { fieldError } from '@lockstep/contract/errors';
 import { isObject, textField } from '@lockstep/contract/fields';
+import { checkTlsCertificates } from '@lockstep/x509/untrusted-key';
 import { httpLinesAtOnce } from '../limits.ts';
 import { QueuedSink } from '../queued-sink.ts';
 import { defineSink, type SinkKind } from '../sink-kind.ts';
@@ -72,7 +73,7 @@ function posting(
   const isSecure = url.protocol === 'https:';
   const options = { keepAlive: true, maxSockets: httpLinesAtOnce };
   const agent = isSecure
-    ? new HttpsAgent({ ...options, ...(of.ca === '' ? {} : { ca: of.ca }) })
+    ? new HttpsAgent({ ...options, ...(of.ca === '' ? {} : { ca: checkTlsCertificates(of.ca, 'ca_cert') }) })
     : new HttpAgent(options);
   const ask = isSecure ? httpsRequest : httpRequest;
   const send = (line: string): Promise<void> =>

@@ -1,4 +1,4 @@
-import { X509Certificate } from 'node:crypto';
+import type { X509Certificate } from 'node:crypto';
 import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import {
@@ -12,6 +12,7 @@ import {
 import { type JsonObject, orNull } from '@lockstep/contract/json';
 import { changedTerms, restoredTerms, tokenTermFields } from '@lockstep/contract/token-terms';
 import { aliasField } from '@lockstep/contract/canonical';
+import { parseUntrustedCertificates } from '@lockstep/x509/untrusted-key';
 import { type Roles, rolesOf } from '../roles/find-role.ts';
 import { oldNamesUsed, oldTermFields, termsReplyWithOldNames, underNewNames } from '../roles/old-terms.ts';
 import { requireSameSpelling, roleKey, roleNameField } from '../roles/role-name.ts';
@@ -136,9 +137,8 @@ function ocspOptions(fields: FieldValues<typeof trustedFields>, before: OcspOpti
 
 /** The certificates of a PEM text; none where one of them can't be read. */
 export function certificatesIn(text: string): readonly X509Certificate[] {
-  const blocks = text.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
   try {
-    return blocks.map((block) => new X509Certificate(block));
+    return parseUntrustedCertificates(text, 'certificate');
   } catch {
     return [];
   }

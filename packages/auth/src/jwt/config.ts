@@ -11,6 +11,7 @@ import {
 import type { JsonObject } from '@lockstep/contract/json';
 import { memoise, type ReadableState } from '@lockstep/contract/state';
 import { unsupportedField } from '@lockstep/contract/unsupported-field';
+import { checkTlsCertificates } from '@lockstep/x509/untrusted-key';
 import { pemLengthMax } from '../signed-token/limits.ts';
 import { algorithms, pemKeys } from '../signed-token/verify-signature.ts';
 import { type JwtConfig, type JwtFact, jwtConfig } from './facts.ts';
@@ -69,9 +70,9 @@ export async function writeConfig(call: Call, fields: FieldValues<typeof configF
   const config: JwtConfig = {
     publicKeys: fields.jwt_validation_pubkeys,
     jwksUrl: fields.jwks_url,
-    jwksCa: fields.jwks_ca_pem,
+    jwksCa: checkTlsCertificates(fields.jwks_ca_pem, 'jwks_ca_pem'),
     discoveryUrl: fields.oidc_discovery_url.replace(/\/+$/, ''),
-    discoveryCa: fields.oidc_discovery_ca_pem,
+    discoveryCa: checkTlsCertificates(fields.oidc_discovery_ca_pem, 'oidc_discovery_ca_pem'),
     boundIssuer: fields.bound_issuer,
     algorithms: fields.jwt_supported_algs,
     defaultRole: fields.default_role,

@@ -1,9 +1,9 @@
-import { X509Certificate } from 'node:crypto';
 import { type Call, type Decision, type Expect, observe } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldSpec, type FieldValues, listField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { memoise } from '@lockstep/contract/state';
+import { checkTlsCertificates } from '@lockstep/x509/untrusted-key';
 import { pemLengthMax, tokenLengthMax } from '../signed-token/limits.ts';
 import { pemKeys } from '../signed-token/verify-signature.ts';
 import { type KubernetesConfig, type KubernetesFact, kubernetesConfig } from './facts.ts';
@@ -71,7 +71,7 @@ export async function writeConfig(
   };
   if (config.host !== '' && !/^https?:\/\/[^/]/.test(config.host))
     throw fieldError('kubernetes_host', 'must be an address such as https://10.96.0.1:443');
-  if (config.caCertificate !== '') requireCertificate(config.caCertificate);
+  checkTlsCertificates(config.caCertificate, 'kubernetes_ca_cert');
   pemKeys('pem_keys', config.publicKeys);
   const { url, ca, isPodTokenWithheld } = await resolveConnection(call.environment, config);
   if (url === undefined) throw new LockstepError('invalid-input', 'no host provided');
@@ -85,14 +85,6 @@ export async function writeConfig(
 
 const podTokenWithheld =
   "this node does not send its pod's token to kubernetes_host, so each client's token must review itself; set token_reviewer_jwt, or list the host in the node's LOCKSTEP_POD_TOKEN_HOSTS";
-
-function requireCertificate(pem: string): void {
-  try {
-    void new X509Certificate(pem);
-  } catch (cause) {
-    throw fieldError('kubernetes_ca_cert', 'must be a certificate in PEM', { cause });
-  }
-}
 
 export function readConfig(call: Call): Decision<KubernetesFact> {
   const stored = call.state.get(configKey);

@@ -212,7 +212,7 @@ describe('a configuration', () => {
     [{}, 'no host provided'],
     [{ kubernetes_host: 'cluster' }, 'kubernetes_host must be an address'],
     [{ kubernetes_host: 'https://a' }, 'kubernetes_ca_cert must be given'],
-    [{ kubernetes_host: 'https://a', kubernetes_ca_cert: 'x' }, 'kubernetes_ca_cert must be a certificate in PEM'],
+    [{ kubernetes_host: 'https://a', kubernetes_ca_cert: 'x' }, 'kubernetes_ca_cert must be certificates in PEM'],
     [{ kubernetes_host: 'https://a', kubernetes_ca_cert: certificate, pem_keys: 'x' }, 'pem_keys must be public keys'],
   ])('%j is refused', async (raw, message) => {
     expect(await refusal(mount.request('write', 'config', raw))).toContain(`invalid-input: ${message}`);

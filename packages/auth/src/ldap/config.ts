@@ -1,9 +1,9 @@
-import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { type Call, type Decision, type Expect, observe, unchanged } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import { memoise } from '@lockstep/contract/state';
 import { changedTerms, restoredTerms, termsReply } from '@lockstep/contract/token-terms';
+import { checkTlsCertificates, checkTlsKey } from '@lockstep/x509/untrusted-key';
 import type { GivenConfig } from './config-fields.ts';
 import { type LdapConfig, ldapConfig, type LdapFact } from './facts.ts';
 import { defaultUserFilter, requireFilter } from './filter.ts';
@@ -89,19 +89,11 @@ function requireConsistent(config: LdapConfig): void {
     ['request_timeout', config.requestSeconds] as const,
   ])
     if (seconds < 1 || seconds > secondsMax) throw fieldError(name, `must be from 1s to ${secondsMax}s`);
-  requirePem('certificate', () => config.authority === '' || new X509Certificate(config.authority));
-  requirePem('client_tls_cert', () => config.clientCertificate === '' || new X509Certificate(config.clientCertificate));
-  requirePem('client_tls_key', () => config.clientKey === '' || createPrivateKey(config.clientKey));
+  checkTlsCertificates(config.authority, 'certificate');
+  checkTlsCertificates(config.clientCertificate, 'client_tls_cert');
+  checkTlsKey(config.clientKey, 'client_tls_key');
   if ((config.clientCertificate === '') !== (config.clientKey === ''))
     throw new LockstepError('invalid-input', 'both client_tls_cert and client_tls_key must be set');
-}
-
-function requirePem(field: string, read: () => unknown): void {
-  try {
-    read();
-  } catch (cause) {
-    throw fieldError(field, 'must be PEM', { cause });
-  }
 }
 
 function isReadable({ urls, startsTls }: LdapConfig): boolean {

@@ -177,7 +177,7 @@ describe('a configuration', () => {
     [{ userfilter: '(uid={{.Password}})' }, 'userfilter may name {{.UserAttr}}, {{.Username}}'],
     [{ userfilter: '(uid={{.Username}}' }, 'userfilter is no filter'],
     [{ groupfilter: '{{range .}}' }, 'groupfilter may name'],
-    [{ certificate: 'none' }, 'certificate must be PEM'],
+    [{ certificate: 'none' }, 'certificate must be certificates in PEM'],
     [{ tls_min_version: 'tls13' }, "'tls_max_version' must be greater"],
     [{ max_page_size: -2 }, 'max_page_size must be from -1'],
     [{ request_timeout: 0 }, 'request_timeout must be from 1s'],

@@ -1,6 +1,7 @@
-import { createPublicKey, type KeyObject } from 'node:crypto';
+import type { KeyObject } from 'node:crypto';
 import { fieldError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
+import { parseUntrustedPublicKey } from '@lockstep/x509/untrusted-key';
 import { compactVerify } from 'jose';
 import { keysMax, pemLengthMax } from './limits.ts';
 import type { ParsedToken } from './parse-token.ts';
@@ -54,11 +55,7 @@ export function pemKeys(field: string, pems: readonly string[]): readonly Verifi
   return pems.map((pem) => {
     // A private key would do too, and be stored.
     if (pem.length > pemLengthMax || pem.includes('PRIVATE KEY')) throw fieldError(field, 'must hold public keys only');
-    try {
-      return { id: undefined, algorithm: undefined, key: createPublicKey(pem) };
-    } catch (cause) {
-      throw fieldError(field, 'must be public keys or certificates in PEM', { cause });
-    }
+    return { id: undefined, algorithm: undefined, key: parseUntrustedPublicKey(pem, field) };
   });
 }
 
@@ -68,7 +65,7 @@ export function jwksKeys(jwks: unknown): readonly VerificationKey[] {
   return listed.slice(0, keysMax).flatMap((jwk: unknown) => {
     if (!isObject(jwk) || jwk['use'] === 'enc' || jwk['kty'] === 'oct') return [];
     try {
-      const key = createPublicKey({ key: jwk, format: 'jwk' });
+      const key = parseUntrustedPublicKey({ jwk }, 'jwks');
       return [{ id: textOf(jwk['kid']), algorithm: textOf(jwk['alg']), key }];
     } catch {
       return [];

@@ -62,3 +62,9 @@ test.each<readonly [string, string, string | undefined, RegExp]>([
 ])('with %s it is refused', (_, text, asked, why) => {
   expect(() => nodeOf(text, asked)).toThrow(why);
 });
+
+test('shared listener options apply to a node that is given only by its host', () => {
+  expect(nodeOf(`${three}  http: { disable_unauthed_generate_root_endpoints: false }`, 'node-1')).toMatchObject({
+    http: { address: '0.0.0.0:8200', disable_unauthed_generate_root_endpoints: false },
+  });
+});

@@ -1,4 +1,3 @@
-import { createPublicKey } from 'node:crypto';
 import type { Call } from '@lockstep/contract/engine';
 import { drawPassword } from '@lockstep/contract/draw-password';
 import { LockstepError } from '@lockstep/contract/errors';
@@ -7,6 +6,8 @@ import { Secret } from '@lockstep/contract/secret';
 import type { Credential, CredentialType, DatabaseKind } from '@lockstep/database-plugin/database';
 import { generateKey, keySpec } from '@lockstep/x509/generate-key';
 import { pem } from '@lockstep/x509/pem';
+import { extractPublicKey } from '@lockstep/x509/stored-key';
+import { parseUntrustedPrivateKey } from '@lockstep/x509/untrusted-key';
 import type { Connection, Setting } from '../facts.ts';
 import { drawCertificate } from './client-certificate.ts';
 import { passwordPolicyOf } from './password-policy.ts';
@@ -71,7 +72,9 @@ export function knownCredential(type: string, secret: Secret): DrawnCredential {
   return {
     credential: {
       type,
-      publicKey: createPublicKey(secret.revealText()).export({ type: 'spki', format: 'pem' }).toString(),
+      publicKey: extractPublicKey(parseUntrustedPrivateKey(secret.revealText(), 'rsa_private_key'))
+        .export({ type: 'spki', format: 'pem' })
+        .toString(),
     },
     secret,
     reply: () => ({ rsa_private_key: secret.revealText() }),

@@ -10,6 +10,7 @@ import type {
   NewUser,
   Told,
 } from '@lockstep/database-plugin/database';
+import { checkTlsCertificates, checkTlsKey } from '@lockstep/x509/untrusted-key';
 import { booleanDetail, poolSize, textDetail } from '../connections/detail-fields.ts';
 import { bindStatement, quoteText, splitStatements, type StatementValues } from '../statements/bind-statement.ts';
 import type { SqlSession } from '../statements/sql-session.ts';
@@ -41,8 +42,8 @@ class MysqlDatabase implements Database {
   constructor({ fields, password }: ConnectionDetails, told: Told | undefined) {
     const login = { username: textDetail(fields, 'username'), password: password?.revealText() ?? '' };
     const address = serverAddress(textDetail(fields, 'connection_url'), login, {
-      ca: textDetail(fields, 'tls_ca'),
-      certificateKey: textDetail(fields, 'tls_certificate_key'),
+      ca: checkTlsCertificates(textDetail(fields, 'tls_ca'), 'tls_ca'),
+      certificateKey: checkTlsKey(textDetail(fields, 'tls_certificate_key'), 'tls_certificate_key'),
       serverName: textDetail(fields, 'tls_server_name'),
       isUnverified: booleanDetail(fields, 'tls_skip_verify'),
     });

@@ -11,6 +11,7 @@ import type {
   NewUser,
   Told,
 } from '@lockstep/database-plugin/database';
+import { checkTlsCertificates, checkTlsKey } from '@lockstep/x509/untrusted-key';
 import { booleanDetail, poolSize, textDetail } from '../connections/detail-fields.ts';
 import { bindStatement, splitStatements, type StatementValues } from '../statements/bind-statement.ts';
 import { dropRole } from './drop-role.ts';
@@ -45,9 +46,9 @@ class PostgresqlDatabase implements Database {
         isEscaped: booleanDetail(fields, 'disable_escaping'),
       },
       {
-        ca: textDetail(fields, 'tls_ca'),
-        certificate: textDetail(fields, 'tls_certificate'),
-        privateKey: textDetail(fields, 'private_key'),
+        ca: checkTlsCertificates(textDetail(fields, 'tls_ca'), 'tls_ca'),
+        certificate: checkTlsCertificates(textDetail(fields, 'tls_certificate'), 'tls_certificate'),
+        privateKey: checkTlsKey(textDetail(fields, 'private_key'), 'private_key'),
       },
     );
     this.#passwordForm = passwordForm(textDetail(fields, 'password_authentication'));

@@ -13,6 +13,7 @@ import type {
   NewUser,
   Told,
 } from '@lockstep/database-plugin/database';
+import { checkTlsCertificates, checkTlsKey } from '@lockstep/x509/untrusted-key';
 import { booleanDetail, integerDetail, poolSize, textDetail } from '../connections/detail-fields.ts';
 import { Sessions } from './sessions.ts';
 
@@ -106,8 +107,8 @@ function tlsOptions(host: string, fields: JsonObject): ConnectionOptions {
   return {
     rejectUnauthorized: !booleanDetail(fields, 'insecure_tls'),
     ...(isIP(name) === 0 ? { servername: name } : {}),
-    ...(ca ? { ca } : {}),
-    ...(own ? { cert: own, key: own } : {}),
+    ...(ca ? { ca: checkTlsCertificates(ca, 'ca_cert') } : {}),
+    ...(own ? { cert: own, key: checkTlsKey(own, 'tls_certificate_key') } : {}),
   };
 }
 

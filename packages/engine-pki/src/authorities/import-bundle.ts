@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, textField } from '@lockstep/contract/fields';
@@ -6,6 +7,7 @@ import { type ParsedCertificate, parseCertificate } from '@lockstep/x509/parse-c
 import { type PemBlock, pemBlocks } from '@lockstep/x509/pem';
 import type { PublicKey } from '@lockstep/x509/public-key';
 import { aliasField } from '@lockstep/contract/canonical';
+import { parseUntrustedPublicKey } from '@lockstep/x509/untrusted-key';
 import type { PkiFact } from '../facts.ts';
 import { defaultKeyKey } from '../keys.ts';
 import { bundleTextMax, issuersMax } from '../limits.ts';
@@ -73,15 +75,17 @@ interface ImportedIssuer {
 /** Adds what the mount doesn't have. A certificate finds its key by the public part, whichever of them came first. */
 async function importBlocks(call: Call, blocks: readonly PemBlock[]): Promise<Decision<PkiFact>> {
   const before = await allAuthorities(call.state);
+  refuseMoreThan(issuersMax - blocks.length, before);
   const keys: ImportedKey[] = [];
   for (const block of blocks.filter(isPrivateKey)) {
+    // Validating one key takes milliseconds.
+    await setImmediate();
     const imported = importedKey(call, block, before);
     if (!keys.some(({ publicKey }) => isSameKey(publicKey, imported.publicKey))) keys.push(imported);
   }
   const held = [...before.keys, ...keys];
   const issuers: ImportedIssuer[] = [];
   for (const certificate of certificatesOf(blocks)) issuers.push(importedIssuer(call, certificate, { before, held }));
-  refuseMoreThan(issuersMax - blocks.length, before);
   const added = issuers.flatMap(({ id, added: record }) => (record === undefined ? [] : [{ id, record }]));
   const signer = issuers.find((issuer) => issuer.keyId !== '' && issuer.added !== undefined);
   // A certificate that came before its key can sign from now on.
@@ -139,6 +143,7 @@ function certificatesOf(blocks: readonly PemBlock[]): readonly ParsedCertificate
     if (label !== 'CERTIFICATE' && label !== 'X509 CERTIFICATE' && label !== 'TRUSTED CERTIFICATE')
       throw new LockstepError('invalid-input', `the bundle holds a ${label}, which is neither a certificate nor a key`);
     const certificate = parseCertificate(der, 'certificate');
+    parseUntrustedPublicKey(certificate.publicKey.spki, 'certificate');
     if (!certificate.isAuthority)
       throw new LockstepError(
         'invalid-input',

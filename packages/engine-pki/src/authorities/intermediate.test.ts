@@ -135,7 +135,7 @@ describe('an imported authority', () => {
       `-----BEGIN ENCRYPTED PRIVATE KEY-----\n${'A'.repeat(80)}\n-----END ENCRYPTED PRIVATE KEY-----`,
       'a ENCRYPTED PRIVATE KEY is not supported',
     ],
-    [`-----BEGIN PRIVATE KEY-----\n${'A'.repeat(80)}\n-----END PRIVATE KEY-----`, 'the private key is not valid'],
+    [`-----BEGIN PRIVATE KEY-----\n${'A'.repeat(80)}\n-----END PRIVATE KEY-----`, 'pem_bundle: malformed DER'],
     [`-----BEGIN X509 CRL-----\n${'A'.repeat(80)}\n-----END X509 CRL-----`, 'holds a X509 CRL'],
   ])('is refused as %j', async (pem_bundle, message) => {
     const mount = emptyMount();

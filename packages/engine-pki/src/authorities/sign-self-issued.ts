@@ -8,6 +8,7 @@ import { isIssuedBy, isSelfIssued, type ParsedCertificate, parseCertificate } fr
 import { derFromPem, pem } from '@lockstep/x509/pem';
 import { drawSerial } from '@lockstep/x509/serials';
 import { signatureAlgorithm } from '@lockstep/x509/sign-der';
+import { parseUntrustedPublicKey } from '@lockstep/x509/untrusted-key';
 import { writeCertificate } from '@lockstep/x509/write-certificate';
 import type { IssuerInPath } from '../certificates/issue-fields.ts';
 import type { PkiFact } from '../facts.ts';
@@ -69,6 +70,7 @@ export function signSelfIssued(call: Call, values: SelfIssuedValues & IssuerInPa
 function selfIssued(text: string): ParsedCertificate {
   const der = derFromPem(text, { field: 'certificate', labels: ['CERTIFICATE'], bytesMax: certificateBytesMax });
   const certificate = parseCertificate(der, 'certificate');
+  parseUntrustedPublicKey(certificate.publicKey.spki, 'certificate');
   if (!certificate.isAuthority) throw new LockstepError('invalid-input', 'given certificate is not a CA certificate');
   if (!isSelfIssued(certificate) || !isIssuedBy(certificate, certificate))
     throw new LockstepError('invalid-input', 'given certificate is not self-issued');

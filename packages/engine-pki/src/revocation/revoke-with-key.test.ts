@@ -1,3 +1,5 @@
+import { createPublicKey } from 'node:crypto';
+import { dsaPrivateKey, forgePrivateKey } from '@lockstep/x509/hostile-keys.fixture';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { issue, type Raw, textOf, type TrialPki, trialPki, webRole } from '../trial-pki.fixture.ts';
 
@@ -37,4 +39,27 @@ describe('who has a certificate’s private key', () => {
     expect(refusal).toContain('unable to parse provided private key');
     expect(refusal).not.toContain(private_key.slice(40, 60));
   });
+});
+
+test.each([
+  ['rsa', 2048],
+  ['ec', 256],
+  ['ec', 384],
+  ['ec', 521],
+  ['ed25519', 0],
+])("rejects a forged %s %i key that carries the certificate's public half", async (key_type, key_bits) => {
+  await mount.request('write', 'roles/typed', webRole({ key_type, key_bits }));
+  const { certificate, serial_number, private_key } = await issue(
+    mount,
+    { common_name: 'a.example.com' },
+    'issue/typed',
+  );
+  const forged = forgePrivateKey(createPublicKey(String(certificate)));
+  await expect(revoke({ serial_number, private_key: forged })).rejects.toThrow(/not a valid key|does not match/);
+  expect(await revoke({ serial_number, private_key })).toMatchObject({ state: 'revoked' });
+});
+
+test('rejects a DSA key before parsing it', async () => {
+  const fields = { serial_number: other['serial_number'], private_key: dsaPrivateKey(256) };
+  await expect(revoke(fields)).rejects.toThrow('unsupported algorithm');
 });

@@ -1,9 +1,10 @@
-import { createPrivateKey, createPublicKey } from 'node:crypto';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, textField } from '@lockstep/contract/fields';
 import { certificateTextMax } from '@lockstep/x509/limits';
 import { parseCertificate } from '@lockstep/x509/parse-certificate';
+import { extractPublicKey } from '@lockstep/x509/stored-key';
+import { parseUntrustedPrivateKey } from '@lockstep/x509/untrusted-key';
 import type { PkiFact } from '../facts.ts';
 import { certificateKey } from '../keys.ts';
 import { certificate as certificateRecord } from '../records.ts';
@@ -34,10 +35,10 @@ export async function revokeWithKey(call: Call, values: RevokeWithKeyValues): Pr
 function isKeyOf(pem: string, certificate: Uint8Array): boolean {
   const { spki } = parseCertificate(certificate, 'certificate').publicKey;
   try {
-    const theirs = createPublicKey(createPrivateKey(pem)).export({ type: 'spki', format: 'der' });
-    return Buffer.compare(theirs, spki) === 0;
-  } catch {
-    // The cause may quote the key.
-    throw new LockstepError('invalid-input', 'unable to parse provided private key: it must be PEM without encryption');
+    const proven = extractPublicKey(parseUntrustedPrivateKey(pem, 'private_key'));
+    return proven.export({ type: 'spki', format: 'der' }).equals(spki);
+  } catch (cause) {
+    if (!(cause instanceof LockstepError)) throw cause;
+    throw new LockstepError('invalid-input', `unable to parse provided private key: ${cause.message}`, { cause });
   }
 }

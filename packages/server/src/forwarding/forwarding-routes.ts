@@ -1,4 +1,3 @@
-import { createSecureContext } from 'node:tls';
 import {
   type Call,
   type Decision,
@@ -22,6 +21,7 @@ import {
   readForwarded,
   readOldVault,
 } from '@lockstep/engine-system/forwarding/records';
+import { checkTlsCertificates } from '@lockstep/x509/untrusted-key';
 import { outsideCallsRefused } from '../apply/outside-calls.ts';
 import type { Host } from '../request/host.ts';
 import { askVault } from './ask-vault.ts';
@@ -86,7 +86,7 @@ function vaultRoutes(host: Pick<Host, 'mayCallOutside'>): readonly Route<Forward
         if (!host.mayCallOutside()) throw outsideCallsRefused();
         const vault = {
           address: addressOf(fields.address),
-          ca: caOf(fields.ca_cert),
+          ca: checkTlsCertificates(fields.ca_cert, 'ca_cert'),
           token: fields.token ?? storedToken(call.state, addressOf(fields.address)),
           timeoutSeconds: timeoutOf(fields.timeout),
           isTrusted: fields.honour_tokens,
@@ -220,17 +220,6 @@ function addressOf(given: string): string {
   const isPlain = url !== null && /^https?:$/.test(url.protocol) && `${url.origin}/` === url.href;
   if (!isPlain) throw fieldError('address', 'must be like https://vault.example.com:8200');
   return url.origin;
-}
-
-function caOf(pem: string): string {
-  if (pem === '') return pem;
-  try {
-    createSecureContext({ ca: pem });
-  } catch (cause) {
-    throw fieldError('ca_cert', 'must be certificates in PEM', { cause });
-  }
-  if (!pem.includes('-----BEGIN CERTIFICATE-----')) throw fieldError('ca_cert', 'must be certificates in PEM');
-  return pem;
 }
 
 function timeoutOf(seconds: number): number {

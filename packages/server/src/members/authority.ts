@@ -1,4 +1,3 @@
-import { createPrivateKey } from 'node:crypto';
 import type { Call } from '@lockstep/contract/engine';
 import type { ClusterAuthority } from '@lockstep/engine-system/facts';
 import { type Der, encode, explicit, integer, integerOfBytes, sequence, time } from '@lockstep/x509/der';
@@ -18,6 +17,7 @@ import { parseCertificate } from '@lockstep/x509/parse-certificate';
 import { keyIdentifier, type PublicKey } from '@lockstep/x509/public-key';
 import { drawSerial } from '@lockstep/x509/serials';
 import { signatureAlgorithm, signed, type SigningKey } from '@lockstep/x509/sign-der';
+import { loadStoredPrivateKey } from '@lockstep/x509/stored-key';
 import { subjectName } from '@lockstep/x509/subject';
 import { authorityYears, backdatingMs, nodeCertificateYears } from './limits.ts';
 
@@ -162,6 +162,6 @@ function nameOf(commonName: string): Der {
 }
 
 function signingKeyOf(pkcs8: Uint8Array): SigningKey {
-  const key = createPrivateKey({ key: Buffer.from(pkcs8), format: 'der', type: 'pkcs8' });
+  const key = loadStoredPrivateKey(pkcs8);
   return { record: { ...keySpec, pkcs8 }, key };
 }

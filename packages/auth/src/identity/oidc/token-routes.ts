@@ -1,8 +1,9 @@
-import { createPrivateKey, createPublicKey } from 'node:crypto';
 import { type Call, type Decision, observe, type Reply, type Route, routesOf } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
+import { loadStoredPrivateKey } from '@lockstep/x509/stored-key';
+import { parseUntrustedPublicKey } from '@lockstep/x509/untrusted-key';
 import { errors, jwtVerify, SignJWT } from 'jose';
 import { roleNameField } from '../../roles/role-name.ts';
 import type { IdentityFact } from '../facts.ts';
@@ -55,7 +56,7 @@ async function signToken(call: Call, given: { readonly name: string }): Promise<
   };
   const token = await new SignJWT(claims)
     .setProtectedHeader({ alg: key.algorithm, kid: signing.id })
-    .sign(createPrivateKey({ key: Buffer.from(signing.pkcs8), format: 'der', type: 'pkcs8' }));
+    .sign(loadStoredPrivateKey(signing.pkcs8));
   return {
     expects: [unchanged, sameKey],
     reply: { data: { client_id: role.clientId, token, ttl: role.ttlSeconds } },
@@ -74,7 +75,7 @@ async function introspect(
       ({ kid, alg }) => {
         const version = versions.find(({ id, algorithm }) => id === kid && algorithm === alg);
         if (version === undefined) throw new errors.JWKSNoMatchingKey();
-        return createPublicKey({ key: JSON.parse(version.jwk), format: 'jwk' });
+        return parseUntrustedPublicKey({ jwk: JSON.parse(version.jwk) }, 'key');
       },
       {
         issuer: issuerOf(call),

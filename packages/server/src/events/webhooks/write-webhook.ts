@@ -1,9 +1,9 @@
-import { X509Certificate } from 'node:crypto';
 import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
 import { assert, fieldError, LockstepError } from '@lockstep/contract/errors';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { durationField, type FieldsOf, integerField, textField } from '@lockstep/contract/fields';
 import { Secret } from '@lockstep/contract/secret';
+import { checkTlsCertificates } from '@lockstep/x509/untrusted-key';
 import { oldTokenPrefix } from '../../forwarding/old-tokens.ts';
 import type { Host } from '../../request/host.ts';
 import { pathLengthMax, typesLengthMax } from '../limits.ts';
@@ -84,7 +84,7 @@ function settingsOf(values: Values, before: Webhook | undefined): Omit<Webhook, 
   return {
     url: urlOf(values.url ?? kept.url),
     key,
-    ca: caOf(values.ca_cert ?? kept.ca),
+    ca: checkTlsCertificates(values.ca_cert ?? kept.ca, 'ca_cert'),
     types,
     below,
     timeoutSeconds,
@@ -106,13 +106,4 @@ function urlOf(text: string): string {
     throw fieldError('url', 'must use https, or http with a loopback address');
   if (url.username !== '' || url.password !== '') throw fieldError('url', 'must not contain a user or password');
   return text;
-}
-
-function caOf(pem: string): string {
-  try {
-    if (pem !== '') void new X509Certificate(pem);
-    return pem;
-  } catch (cause) {
-    throw fieldError('ca_cert', 'must be certificates in PEM', { cause });
-  }
 }
