@@ -1,7 +1,7 @@
 import type { JsonObject } from '@lockstep/contract/json';
 import type { WritableState } from '@lockstep/contract/state';
-import { type TotpFact, totpKey, usedCodes } from './facts.ts';
-import { totpKeyKey, usedKey } from './keys.ts';
+import { failures, type TotpFact, totpKey, usedCodes } from './facts.ts';
+import { failuresKey, totpKeyKey, usedKey } from './keys.ts';
 import { readUsed } from './records.ts';
 
 /** Periods that are remembered behind a used code: with the largest skew, none that is older can be asked for. */
@@ -12,16 +12,22 @@ export function apply(state: WritableState, fact: TotpFact): JsonObject | undefi
     case 'keyWritten':
       state.put(totpKeyKey(fact.name), totpKey.encode(fact));
       state.delete(usedKey(fact.name));
+      state.delete(failuresKey(fact.name));
       return undefined;
     case 'keyDeleted':
       state.delete(totpKeyKey(fact.name));
       state.delete(usedKey(fact.name));
+      state.delete(failuresKey(fact.name));
       return undefined;
     case 'codeUsed': {
       const recent = readUsed(state, fact.name).filter((counter) => counter > fact.counter - rememberedPeriods);
       state.put(usedKey(fact.name), usedCodes.encode({ counters: [...recent, fact.counter] }));
+      state.delete(failuresKey(fact.name));
       return undefined;
     }
+    case 'codeRejected':
+      state.put(failuresKey(fact.name), failures.encode(fact));
+      return undefined;
     default:
       return fact satisfies never;
   }

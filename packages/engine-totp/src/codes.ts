@@ -3,8 +3,9 @@ import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
 import { goDuration } from '@lockstep/contract/duration';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { TotpFact, TotpKey } from './facts.ts';
-import { totpKeyKey, usedKey } from './keys.ts';
-import { readKey, readUsed } from './records.ts';
+import { failuresKey, totpKeyKey, usedKey } from './keys.ts';
+import { failuresMax, lockoutMsFirst, lockoutMsMax } from './limits.ts';
+import { readFailures, readKey, readUsed } from './records.ts';
 
 /** The code of one period (RFC 6238, RFC 4226 §5.3). */
 export function codeAt({ secret, algorithm, digits }: TotpKey, counter: number): string {
@@ -34,22 +35,37 @@ export function readCode(call: Call, { name }: { readonly name: string }): Decis
   return { reply: { data } };
 }
 
-/** Each code is good once, on whichever node it is shown. */
+/** Accepts each code once in the cluster, and throttles wrong codes (RFC 4226, section 7.3). */
 export function checkCode(call: Call, asked: { readonly name: string; readonly code: string }): Decision<TotpFact> {
   const { name, code } = asked;
   const key = requireKey(call, name);
   if (code === '') throw new LockstepError('invalid-input', 'the code value is required');
   if (Buffer.byteLength(code) !== key.digits)
     throw new LockstepError('invalid-input', 'invalid number of digits for the code');
+  const { count, lockedUntilMs } = readFailures(call.state, name);
+  if (call.now < lockedUntilMs)
+    throw new LockstepError(
+      'rate-limited',
+      `too many wrong codes for key "${name}"; try again in ${Math.ceil((lockedUntilMs - call.now) / 1_000)}s`,
+    );
+  // Valid and wrong codes both depend on the count, so that concurrent guesses are decided one at a time.
+  const expects = [failuresKey, usedKey, totpKeyKey].map((keyOf) => unchanged(call.state, keyOf(name)));
   const now = Math.floor(call.now / 1_000 / key.periodSeconds);
   const periods = Array.from({ length: 2 * key.skew + 1 }, (_, at) => now - key.skew + at);
   const counter = periods.find((period) => timingSafeEqual(Buffer.from(codeAt(key, period)), Buffer.from(code)));
-  if (counter === undefined) return { reply: { data: { valid: false } } };
+  if (counter === undefined)
+    return { facts: failureFacts(call, name, count + 1), expects, reply: { data: { valid: false } } };
   if (readUsed(call.state, name).includes(counter))
     throw new LockstepError('invalid-input', 'code already used; wait until the next time period');
   return {
     facts: [{ type: 'codeUsed', name, counter }],
-    expects: [unchanged(call.state, usedKey(name)), unchanged(call.state, totpKeyKey(name))],
+    expects,
     reply: { data: { valid: true } },
   };
+}
+
+function failureFacts(call: Call, name: string, count: number): readonly TotpFact[] {
+  if (call.factVersion < 4) return [];
+  const lockoutMs = Math.min(lockoutMsFirst * 2 ** (count - failuresMax), lockoutMsMax);
+  return [{ type: 'codeRejected', name, count, lockedUntilMs: count < failuresMax ? 0 : call.now + lockoutMs }];
 }

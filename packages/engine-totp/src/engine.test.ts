@@ -152,3 +152,36 @@ test('keys are listed in pages', async () => {
   expect((await engine.request('list', 'keys', { after: 'a', limit: 1 })).data).toEqual({ keys: ['b'] });
   expect((await engine.request('list', 'keys', { after: 'a', limit: -1 })).data).toEqual({ keys: ['b', 'c'] });
 });
+
+async function guessable(factVersion = 4) {
+  const engine = tryEngine(totp, { random: randomBytes, factVersion, startMs: 1_800_000_000_000 });
+  await engine.request('write', 'keys/a', { key: 'JBSWY3DPEHPK3PXP' });
+  const current = async () => (await engine.request('read', 'code/a')).data?.['code'];
+  const check = async (code: unknown) => (await engine.request('write', 'code/a', { code })).data?.['valid'];
+  return { engine, current, check };
+}
+
+test('five wrong codes lock a key, each further one doubles the delay, and a valid code resets the count', async () => {
+  const { engine, current, check } = await guessable();
+  for (let n = 0; n < 4; n++) expect(await check('000000')).toBe(false);
+  for (const seconds of [30, 60, 120, 240, 480, 960, 1920, 3600, 3600]) {
+    expect(await check('000000')).toBe(false);
+    engine.advance(seconds * 1000 - 1);
+    await expect(check(await current())).rejects.toMatchObject({ code: 'rate-limited' });
+    engine.advance(1);
+  }
+  expect(await check(await current())).toBe(true);
+  for (let n = 0; n < 5; n++) expect(await check('000000')).toBe(false);
+});
+
+test('concurrent guesses cannot share one attempt', async () => {
+  const { engine, current } = await guessable();
+  const codes = ['000000', '000001', await current()];
+  const decisions = await Promise.all(codes.map((code) => engine.decide('write', 'code/a', { code })));
+  expect(decisions.map((decision) => engine.record(decision).kind)).toEqual(['applied', 'conflict', 'conflict']);
+});
+
+test('a wrong code records nothing until the upgrade is finished', async () => {
+  const { engine } = await guessable(3);
+  expect((await engine.decide('write', 'code/a', { code: '000000' })).facts).toEqual([]);
+});

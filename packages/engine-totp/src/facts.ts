@@ -22,12 +22,20 @@ export interface TotpKey {
   readonly skew: number;
 }
 
+/** Wrong codes since a key's last valid one. */
+export interface Failures {
+  readonly count: number;
+  /** No code is validated before this time, in milliseconds since the Unix epoch. */
+  readonly lockedUntilMs: number;
+}
+
 /** Everything that can happen to the keys of a mount. */
 export type TotpFact =
   | ({ readonly type: 'keyWritten'; readonly name: string } & TotpKey)
   | { readonly type: 'keyDeleted'; readonly name: string }
   /** The code of one period was accepted: it is not again. */
-  | { readonly type: 'codeUsed'; readonly name: string; readonly counter: number };
+  | { readonly type: 'codeUsed'; readonly name: string; readonly counter: number }
+  | ({ readonly type: 'codeRejected'; readonly name: string } & Failures);
 
 const keyShape: { readonly [K in keyof TotpKey]: Field<TotpKey[K]> } = {
   secret: bytes(1),
@@ -40,10 +48,13 @@ const keyShape: { readonly [K in keyof TotpKey]: Field<TotpKey[K]> } = {
 };
 export const totpKey: MessageCodec<TotpKey> = message(keyShape);
 export const usedCodes: MessageCodec<{ readonly counters: readonly number[] }> = message({ counters: repeatedUint(1) });
+const failuresShape = { count: uint(1), lockedUntilMs: uint(2) };
+export const failures: MessageCodec<Failures> = message(failuresShape);
 
 /** On the wire as in protos/lockstep/facts/totp/v1/facts.proto. */
 export const totpFacts: Codec<TotpFact> = facts({
   keyWritten: [1, message({ ...keyShape, name: text(8) })],
   keyDeleted: [2, message({ name: text(1) })],
   codeUsed: [3, message({ name: text(1), counter: uint(2) })],
+  codeRejected: [4, message({ ...failuresShape, name: text(3) })],
 });

@@ -8,3 +8,7 @@ export function totpKeyKey(name: string): string {
 export function usedKey(name: string): string {
   return `used/${name}`;
 }
+
+export function failuresKey(name: string): string {
+  return `failures/${name}`;
+}

@@ -1,6 +1,6 @@
 import { memoise, type ReadableState } from '@lockstep/contract/state';
-import { type TotpKey, totpKey, usedCodes } from './facts.ts';
-import { totpKeyKey, usedKey } from './keys.ts';
+import { type Failures, failures, type TotpKey, totpKey, usedCodes } from './facts.ts';
+import { failuresKey, totpKeyKey, usedKey } from './keys.ts';
 
 type PointState = Pick<ReadableState, 'get'>;
 const parseKey = memoise((bytes) => totpKey.decode(bytes));
@@ -13,4 +13,9 @@ export function readKey(state: PointState, name: string): TotpKey | undefined {
 export function readUsed(state: PointState, name: string): readonly number[] {
   const stored = state.get(usedKey(name));
   return stored === undefined ? [] : usedCodes.decode(stored).counters;
+}
+
+export function readFailures(state: PointState, name: string): Failures {
+  const stored = state.get(failuresKey(name));
+  return stored === undefined ? failures.initial : failures.decode(stored);
 }

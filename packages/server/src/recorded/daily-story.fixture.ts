@@ -46,6 +46,7 @@ export async function tellDailyUse(ask: Ask): Promise<void> {
   await remove('totp/keys/gone');
   const shown = await ask({ operation: 'read', path: 'totp/code/ada' });
   await write('totp/code/ada', { code: shown.data?.['code'] });
+  await write('totp/code/ada', { code: 'wrong!' });
 }
 
 /** What later versions must answer as this one does. */
