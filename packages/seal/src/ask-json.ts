@@ -1,5 +1,6 @@
 import { type IncomingMessage, request as requestPlain } from 'node:http';
 import { request as requestTls } from 'node:https';
+import { redact } from '@lockstep/contract/redact';
 import { SealError } from '@lockstep/contract/seal';
 import { answerBytesMax } from './limits.ts';
 import { faultOfStatus, kmsError } from './kms-error.ts';
@@ -23,10 +24,19 @@ export async function askJson(question: Question): Promise<{ readonly [name: str
   const { status, text } = await send(question).catch((error: unknown) => {
     throw kmsError('down', { name, error });
   });
-  if (status < 200 || status > 299) throw kmsError(faultOfStatus(status), { name, error: `status ${status}: ${text}` });
+  if (status < 200 || status > 299)
+    throw kmsError(faultOfStatus(status), { name, error: `status ${status}: ${redact(text, secretsIn(question))}` });
   const answer = parsed(text);
   if (answer === undefined) throw new SealError('nonsense', `seal "${name}" did not return a JSON object`);
   return answer;
+}
+
+/** A service or proxy may echo the request, which holds a credential and may hold a key. */
+function secretsIn({ headers, body = {} }: Question): readonly unknown[] {
+  const credentials = Object.entries(headers)
+    .filter(([name]) => /authorization|token/i.test(name))
+    .map(([, value]) => value.replace(/^Bearer /, ''));
+  return [...credentials, ...(typeof body === 'string' ? new URLSearchParams(body).values() : Object.values(body))];
 }
 
 /** One text of an answer. */

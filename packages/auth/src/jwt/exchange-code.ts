@@ -2,6 +2,7 @@ import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
+import { redact } from '@lockstep/contract/redact';
 import { answerMsMax } from '../signed-token/limits.ts';
 import { entraGroups } from './entra-groups.ts';
 import type { JwtConfig } from './facts.ts';
@@ -80,7 +81,7 @@ async function redeem(
   if (isOk) return said;
   // RFC 8628 §3.5: the client goes on asking, as Vault's does at this very text.
   if (said['error'] === 'authorization_pending' || said['error'] === 'slow_down') throw pending();
-  throw refusedBy(errorCode(said['error']));
+  throw refusedBy(redact(errorCode(said['error']), [config.clientSecret]));
 }
 
 /** Vault's clients ask again when they read this. */

@@ -57,6 +57,12 @@ describe('a login by browser', () => {
     });
   });
 
+  it("does not repeat a client secret from the provider's error", async () => {
+    // The provider's error code for a wrong secret equals this secret.
+    await mount.request('write', 'config', { ...config(), oidc_client_secret: 'invalid_client' });
+    expect(await refusal(end(await returned(await begin())))).toMatch(/: \[secret\]$/);
+  });
+
   it('can be decided twice, since a code is good once', async () => {
     const back = await returned(await begin());
     expect(await end(back)).toEqual(await end(back));

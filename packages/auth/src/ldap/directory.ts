@@ -3,6 +3,7 @@ import { connect as connectPlainly } from 'node:net';
 import { type ConnectionOptions, type SecureVersion, connect as connectSecurely } from 'node:tls';
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
+import { redactError } from '@lockstep/contract/redact';
 import { Client, type Entry, ResultCodeError } from 'ldapts';
 import type { LdapConfig } from './facts.ts';
 
@@ -32,7 +33,7 @@ export async function askDirectory<T>(
       return await ask(client);
     } catch (error) {
       if (error instanceof LockstepError) throw error;
-      cause = error;
+      cause = redactError(error, [config.bindPassword]);
     } finally {
       call.signal.removeEventListener('abort', hangUp);
       await client.unbind().catch(() => undefined);

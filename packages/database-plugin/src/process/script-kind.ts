@@ -1,10 +1,10 @@
 import type { PluginFile } from '@lockstep/contract/plugin-file';
 import { isObject } from '@lockstep/contract/fields';
 import { LockstepError } from '@lockstep/contract/errors';
+import { redact } from '@lockstep/contract/redact';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Secret } from '@lockstep/contract/secret';
 import type { ConnectionDetails, Credential, Database, DatabaseKind, Told } from '../database.ts';
-import { hideSecrets } from '../hide-secrets.ts';
 import { errorLengthMax } from '../limits.ts';
 import { LoginRefused } from '../login-refused.ts';
 import { type PluginOutput, PluginProcess } from './plugin-process.ts';
@@ -35,7 +35,7 @@ function openDatabase(
   const connection = { settings: fields, username, password: password?.revealText() ?? '' };
   const ask = async (method: string, user: JsonObject, signal: AbortSignal): Promise<unknown> => {
     const answer = await plugin.ask({ method, connection, user }, signal);
-    const hide = (text: unknown): string => hideSecrets(String(text), [connection.password, user['password']]);
+    const hide = (text: unknown): string => redact(String(text), [connection.password, user['password']]);
     if (Array.isArray(answer['told'])) for (const statement of answer['told']) told?.(hide(statement));
     const { error } = answer;
     if (!isObject(error)) return answer['value'];

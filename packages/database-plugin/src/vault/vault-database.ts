@@ -1,5 +1,6 @@
 import { status } from '@grpc/grpc-js';
 import { LockstepError } from '@lockstep/contract/errors';
+import { redact } from '@lockstep/contract/redact';
 import type { JsonObject } from '@lockstep/contract/json';
 import type {
   ChangedUser,
@@ -11,9 +12,9 @@ import type {
   NewUser,
   Told,
 } from '../database.ts';
-import { hideSecrets } from '../hide-secrets.ts';
 import { callDeadlineMs, errorLengthMax } from '../limits.ts';
 import { LoginRefused } from '../login-refused.ts';
+import { secretSettings } from '../secret-settings.ts';
 import { unavailable, within } from '../within.ts';
 import { CallFailed } from './calls.ts';
 import { credentialTypes, deleteUser, type Method, newUser, updateUser } from './messages.ts';
@@ -167,7 +168,7 @@ export class VaultDatabase implements Database {
   #refusal(error: unknown, secret: unknown): LockstepError {
     if (error instanceof LockstepError) return error;
     if (!(error instanceof CallFailed)) throw error;
-    const said = hideSecrets(error.message, [secret, ...secretsOf(this.#config)]).slice(0, errorLengthMax);
+    const said = redact(error.message, [secret, ...secretSettings(this.#config)]).slice(0, errorLengthMax);
     const isUnreachable = unanswered.has(error.status) || unreachable.test(said);
     return new LockstepError(
       isUnreachable ? 'unavailable' : 'failed-precondition',
@@ -190,12 +191,6 @@ const unreachable =
 
 function secondsOf(ms: number): { readonly seconds: number } {
   return { seconds: Math.floor(ms / 1_000) };
-}
-
-function secretsOf(config: JsonObject): readonly unknown[] {
-  return Object.entries(config)
-    .filter(([name]) => /password|secret|private|key|token/i.test(name))
-    .map(([, value]) => value);
 }
 
 /** Of each kind of credential the plugin is told what the database is to know. */

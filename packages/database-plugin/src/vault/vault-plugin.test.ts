@@ -49,7 +49,7 @@ test.each([
   ['shows no certificate', "echo '1|5|unix|/tmp/x|grpc|'", /shows no certificate/],
   ['listens on the network', "echo '1|5|tcp|10.0.0.1:80|grpc|MIIB'", /listens elsewhere/],
   ['ends with a word', "echo 'no such option' >&2; exit 3", /has ended \(exit code 3\): no such option/],
-  ['repeats a setting', 'echo "panic: $SETTING" >&2; exit 2', /panic: \*{8}$/],
+  ['repeats a setting', 'echo "panic: $SETTING" >&2; exit 2', /panic: \[secret\]$/],
   ['prints a line without an end', 'exec tr "\\0" a < /dev/zero', /must be 1\|5\|unix/],
 ])('a program that %s is no plugin', patient, async (_name, script, why) => {
   const file = writeProgram(join(folder, 'script'), `#!/bin/sh\n${script}\n`);
@@ -81,7 +81,7 @@ test.each([
   [
     'repeats passwords',
     '{ NewUser: (request, _reply, done) => done({ code: 13, details: String(request) + "the-admin-password" }) }',
-    /^(?!.*(the-password|the-admin)).*says: .*\*{8}/s,
+    /^(?!.*(the-password|the-admin)).*says: .*\[secret\]/s,
   ],
 ])('a plugin that %s fails what was asked of it, and is asked again', patient, async (_name, methods, why) => {
   const file = writeProgram(join(folder, 'odd'), await oddProgram(methods));

@@ -4,7 +4,7 @@ import { basename, join } from 'node:path';
 import { status } from '@grpc/grpc-js';
 import type { PluginFile } from '@lockstep/contract/plugin-file';
 import { LockstepError } from '@lockstep/contract/errors';
-import { hideSecrets } from '../hide-secrets.ts';
+import { redact } from '@lockstep/contract/redact';
 import { callsAtOnceMax, endHeardMs, giveUpMs, startDeadlineMs } from '../limits.ts';
 import { copyPinned } from '../pinned-file.ts';
 import { unavailable, within } from '../within.ts';
@@ -118,7 +118,7 @@ export async function startVaultProcess(file: PluginFile, signal: AbortSignal): 
     const refused = (error: unknown): LockstepError => {
       program.kill();
       const why = error instanceof Error ? error.message : String(error);
-      return new LockstepError('unavailable', hideSecrets(`the plugin "${file.name}" ${why}`, Object.values(given)), {
+      return new LockstepError('unavailable', redact(`the plugin "${file.name}" ${why}`, Object.values(given)), {
         cause: error,
       });
     };

@@ -1,11 +1,16 @@
+import { unescape } from 'node:querystring';
 import type { Kept } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { runForeignCode } from '@lockstep/contract/foreign-code';
+import type { JsonObject } from '@lockstep/contract/json';
+import { redactError } from '@lockstep/contract/redact';
 import { Secret } from '@lockstep/contract/secret';
-import type { Database, DatabaseKind, Told } from '@lockstep/database-plugin/database';
+import type { Credential, Database, DatabaseKind, Told } from '@lockstep/database-plugin/database';
 import { LoginRefused } from '@lockstep/database-plugin/login-refused';
+import { secretSettings } from '@lockstep/database-plugin/secret-settings';
 import { type Catalog, requireKind } from '../databases.ts';
 import type { Connection } from '../facts.ts';
+import { passwordInUrl } from './password-in-url.ts';
 
 type Opened = Pick<Connection, 'name' | 'pluginName' | 'pluginVersion' | 'details' | 'password' | 'resets'>;
 
@@ -16,24 +21,44 @@ export function openDatabase(
   told?: Told,
 ): Database {
   const secret = password === undefined ? undefined : new Secret(Buffer.from(password));
-  return contained(
-    pluginName,
-    requireKind(call, { pluginName, pluginVersion }).open({ fields: JSON.parse(details), password: secret }, told),
-  );
+  const fields: JsonObject = JSON.parse(details);
+  const secrets = [secret?.revealText(), ...secretSettings(fields), ...urlPasswords(fields)];
+  const kind = requireKind(call, { pluginName, pluginVersion });
+  try {
+    return contained(pluginName, kind.open({ fields, password: secret }, told), secrets);
+  } catch (error) {
+    throw redactError(error, secrets);
+  }
 }
 
-/** Whatever the server answers, and the driver makes of it, fails what was asked of it and nothing else. */
-function contained(name: string, database: Database): Database {
-  const run = <T>(work: () => Promise<T>): Promise<T> => runForeignCode(`the database (${name})`, work);
+function urlPasswords(fields: JsonObject): readonly string[] {
+  return Object.values(fields)
+    .flatMap((value) => (typeof value === 'string' ? (passwordInUrl(value) ?? []) : []))
+    .flatMap((password) => [password, unescape(password), password.replace(/^'|'$/g, '')]);
+}
+
+function passwordOf({ credential }: { readonly credential: Credential }): Secret | undefined {
+  return credential.type === 'password' ? credential.password : undefined;
+}
+
+/**
+ * Wraps every call to a driver or plugin, from requests and background work alike. A driver's failure affects only that call,
+ * and its error is redacted before it can reach a response, a log or the state.
+ */
+function contained(name: string, database: Database, secrets: readonly unknown[]): Database {
+  const run = <T>(work: () => Promise<T>, password?: Secret): Promise<T> =>
+    runForeignCode(`the database (${name})`, work).catch((error: unknown) => {
+      throw redactError(error, [...secrets, password?.revealText()]);
+    });
   const { listUsers } = database;
   return {
     verify: (signal) => run(() => database.verify(signal)),
-    createUser: (user, signal) => run(() => database.createUser(user, signal)),
-    changeUser: (user, signal) => run(() => database.changeUser(user, signal)),
+    createUser: (user, signal) => run(() => database.createUser(user, signal), passwordOf(user)),
+    changeUser: (user, signal) => run(() => database.changeUser(user, signal), passwordOf(user)),
     extendUser: (user, signal) => run(() => database.extendUser(user, signal)),
     dropUser: (user, signal) => run(() => database.dropUser(user, signal)),
     ...(listUsers === undefined ? {} : { listUsers: (signal) => run(() => listUsers.call(database, signal)) }),
-    canLogIn: (account, signal) => run(() => database.canLogIn(account, signal)),
+    canLogIn: (account, signal) => run(() => database.canLogIn(account, signal), account.password),
     close: () => run(() => database.close()),
   };
 }

@@ -1,5 +1,6 @@
 import { fieldError } from '@lockstep/contract/errors';
 import type { SslOptions } from 'mysql2/promise';
+import { fillPlaceholder, rejectPasswordPlaceholder } from '../connections/placeholders.ts';
 
 interface Login {
   readonly username: string;
@@ -51,10 +52,8 @@ export function serverAddress(connectionUrl: string, login: Login, tls: TlsField
     throw fieldError('connection_url', 'must be of the form {{username}}:{{password}}@tcp(host:3306)/database');
   const [, written = '', network = 'tcp', address = '', database = '', query = ''] = found;
   const [user = '', ...rest] = written.split(':');
-  const filled = (text: string): string =>
-    text
-      .replace(/\{\{\s*username\s*\}\}/g, () => login.username)
-      .replace(/\{\{\s*password\s*\}\}/g, () => login.password);
+  const filled = (text: string): string => fillPlaceholder(text, 'username', login.username);
+  rejectPasswordPlaceholder([filled(user), address, database, query]);
   const parameters = new URLSearchParams(query);
   for (const name of parameters.keys())
     if (name !== 'tls' && !meaningless.has(name))
@@ -62,7 +61,7 @@ export function serverAddress(connectionUrl: string, login: Login, tls: TlsField
   const server = hostAndPort(network === 'unix' ? '' : address);
   return {
     user: filled(user) || login.username,
-    password: filled(rest.join(':')) || login.password,
+    password: fillPlaceholder(filled(rest.join(':')), 'password', login.password) || login.password,
     ...server,
     ...(network === 'unix' ? { socketPath: address } : {}),
     serverName: tls.serverName || server.host,

@@ -1,5 +1,7 @@
+import { unescape } from 'node:querystring';
 import type { ConnectionOptions } from 'node:tls';
 import { fieldError } from '@lockstep/contract/errors';
+import { fillPlaceholder, rejectPasswordPlaceholder } from '../connections/placeholders.ts';
 
 /** Where a server is and how to talk to it; without who logs in. */
 export interface ServerAddress {
@@ -36,20 +38,24 @@ export function serverAddress(connectionUrl: string, login: Login, tls: TlsField
   const isUrl = /^postgres(ql)?:\/\//.test(connectionUrl);
   const escape = (value: string): string => (isUrl && !login.isEscaped ? encodeURIComponent(value) : value);
   const settings = isUrl
-    ? urlSettings(filled(connectionUrl, { username: escape(login.username), password: escape(login.password) }))
+    ? urlSettings(fillPlaceholder(connectionUrl, 'username', escape(login.username)))
     : pairSettings(connectionUrl, login);
+  rejectPasswordPlaceholder([...settings].filter(([name]) => name !== 'password').flat());
   for (const name of settings.keys())
     if (!knownSettings.has(name))
       throw fieldError('connection_url', `has the parameter "${name}", which is not supported`);
   const port = Number(settings.get('port') ?? 5432);
   if (!Number.isInteger(port) || port < 1 || port > 65_535) throw fieldError('connection_url', 'has an invalid port');
   const username = settings.get('user') ?? login.username;
+  // The password is substituted after parsing, so that its delimiters cannot move a part of it into another setting.
+  const template = settings.get('password');
+  const password = isUrl && login.isEscaped ? unescape(login.password) : login.password;
   return {
     host: settings.get('host') ?? 'localhost',
     port,
     database: settings.get('dbname') ?? username,
     username,
-    password: settings.get('password') ?? login.password,
+    password: template === undefined ? login.password : fillPlaceholder(template, 'password', password),
     applicationName: settings.get('application_name'),
     tls: tlsUse(settings.get('sslmode') ?? (tls.ca === '' ? 'prefer' : 'verify-full'), tls),
   };
@@ -65,12 +71,6 @@ const knownSettings: ReadonlySet<string> = new Set([
   'sslmode',
   'connect_timeout',
 ]);
-
-function filled(text: string, login: { readonly username: string; readonly password: string }): string {
-  return text
-    .replace(/\{\{\s*username\s*\}\}/g, () => login.username)
-    .replace(/\{\{\s*password\s*\}\}/g, () => login.password);
-}
 
 function urlSettings(spelled: string): Map<string, string> {
   const url = URL.parse(spelled);
@@ -108,7 +108,7 @@ function pairSettings(spelled: string, login: Login): Map<string, string> {
     const [, name, quoted, plain = ''] = pair.exec(spelled) ?? [];
     if (name === undefined)
       throw fieldError('connection_url', 'must be a URL, or pairs such as host=db1 port=5432 dbname=app');
-    settings.set(name, filled(quoted?.replace(/\\(.)/g, '$1') ?? plain, login));
+    settings.set(name, fillPlaceholder(quoted?.replace(/\\(.)/g, '$1') ?? plain, 'username', login.username));
   }
   return settings;
 }

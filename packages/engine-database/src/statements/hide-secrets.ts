@@ -1,8 +1,8 @@
-import { formsOf } from '@lockstep/database-plugin/hide-secrets';
+import { escapedForms } from '@lockstep/contract/redact';
 
-/** What a database says of a statement may repeat parts of it, and break off anywhere: the secrets among them are masked, halves too. */
+/** Masks generated passwords and their prefixes, because databases quote truncated statements. For stored secrets, use `redact`. */
 export function hideSecrets(message: string, secrets: readonly string[]): string {
-  const beginnings = new Set(secrets.flatMap(formsOf).flatMap(beginningsOf));
+  const beginnings = new Set(secrets.flatMap(escapedForms).flatMap(beginningsOf));
   // The longest first, whichever form it is of: a shorter one would leave the rest.
   return [...beginnings]
     .toSorted((one, other) => other.length - one.length)
