@@ -10,6 +10,10 @@ let node: RealNode;
 let received: IncomingMessage[] = [];
 let answer: (response: ServerResponse) => void;
 const old = createServer((request, response) => {
+  if (request.url === '/v1/auth/token/lookup') {
+    response.end('{"data":{}}');
+    return;
+  }
   received.push(request);
   answer(response);
 });

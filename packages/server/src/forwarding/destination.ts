@@ -1,9 +1,11 @@
+import { tokenOfAccessor } from '@lockstep/auth/token/lookup';
 import { Secret } from '@lockstep/contract/secret';
 import type { ForwardedMount, OldVault } from '@lockstep/engine-system/forwarding/facts';
 import { readForwarded, readOldVault } from '@lockstep/engine-system/forwarding/records';
 import { readLease } from '@lockstep/engine-system/leases/read-leases';
 import type { TimeMs } from '@lockstep/contract/ids';
 import type { DoorRequest } from '../doors/door.ts';
+import { tokenOfLease } from '../leases/token-leases.ts';
 import { tokenPresented } from '../request/gate.ts';
 import type { Host } from '../request/host.ts';
 
@@ -44,8 +46,9 @@ export function destinationOf(host: Host, request: DoorRequest, now: TimeMs): De
     return isHere ? undefined : { vault, mount: undefined, as: 'caller', token: isOurs ? wrapping : token };
   }
   if (token === undefined) return undefined;
-  if (!isOurs && ownPaths.test(path)) return to(undefined);
-  return isLeaseElsewhere(host, request) ? to(undefined) : undefined;
+  // Both servers acknowledge the revocation of an unknown token or lease, so the target's issuer decides, not the caller's.
+  const issuer = issuerOfTarget(host, request, now) ?? (!isOurs && ownPaths.test(path) ? 'old' : 'local');
+  return issuer === 'old' ? to(undefined) : undefined;
 }
 
 /** The longest that the path lies in. */
@@ -56,10 +59,21 @@ function mountAt(mounts: readonly ForwardedMount[], path: string): ForwardedMoun
   return found;
 }
 
-/** What the old Vault gave out is renewed and taken back there, also after its mount has moved. */
-function isLeaseElsewhere(host: Host, { operation, path, data }: DoorRequest): boolean {
-  const found = operation === 'write' ? leasePaths.exec(path) : null;
-  if (found === null) return false;
-  const id = data['lease_id'] ?? found[1];
-  return typeof id === 'string' && id !== '' && readLease(host.state(host.mounts.lease), id) === undefined;
+/** Locates the token or lease that a request acts on. Undefined if the request names none. */
+function issuerOfTarget(host: Host, { operation, path, data }: DoorRequest, now: TimeMs): 'local' | 'old' | undefined {
+  if (operation !== 'write') return undefined;
+  const locate = (id: unknown, find: (id: string) => object | undefined) => {
+    if ((id ?? '') === '') return undefined;
+    return typeof id === 'string' && find(id) !== undefined ? 'local' : 'old';
+  };
+  if (path === 'auth/token/revoke' || path === 'auth/token/revoke-orphan')
+    return locate(data['token'], (token) => tokenPresented(host, Secret.fromText(token), now));
+  if (path === 'auth/token/revoke-accessor')
+    return locate(data['accessor'], (accessor) => tokenOfAccessor(host.state(host.mounts.token), accessor, now));
+  const lease = leasePaths.exec(path);
+  if (lease === null) return undefined;
+  return locate(
+    data['lease_id'] || lease[1],
+    (id) => readLease(host.state(host.mounts.lease), id) ?? tokenOfLease(host, id, now),
+  );
 }

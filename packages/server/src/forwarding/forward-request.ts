@@ -16,10 +16,12 @@ import { type Destination, destinationOf } from './destination.ts';
 import { noteWrite } from './journal.ts';
 import type { Asking } from './line.ts';
 import { heldAskEveryMs, heldWritesWaitMs } from './limits.ts';
+import { rejectForwardedUnmount } from './revocation.ts';
 import { authorise, isLogin, requireOperator } from './rights.ts';
 
 /** The importer sends it to fill the local copy of a mount that is still forwarded. */
 const staysHeader = 'x-vault-no-request-forwarding';
+const revocationPaths = /^(?:auth\/token|sys|sys\/leases)\/revoke/;
 
 /**
  * Answers what is still at the old Vault, as that answers it: audited before and after, within its own bounds. Undefined where the request
@@ -36,7 +38,8 @@ export async function forwardRequest(
 ): Promise<DoorReply | undefined> {
   if (readOldVault(host.state(host.mounts.forwarding)) === undefined) return undefined;
   let to = destinationOf(host, request, now);
-  if (to?.mount !== undefined && request.headerValues?.(staysHeader).includes('true') === true) {
+  const isLocalOnly = request.headerValues?.(staysHeader).includes('true') === true;
+  if (to?.mount !== undefined && isLocalOnly) {
     await host.forwarding.recognise(host, request, now);
     requireOperator(host, request, now);
     return undefined;
@@ -46,6 +49,7 @@ export async function forwardRequest(
   if (to === undefined) {
     // Who logs in may still send a token of before: a dead Vault must not keep him out.
     if (!isPublic(host, request)) await host.forwarding.recognise(host, request, now);
+    if (!isLocalOnly) rejectForwardedUnmount(host, request, now);
     return undefined;
   }
   requireForwardable(request);
@@ -55,15 +59,8 @@ export async function forwardRequest(
   await audited.request({ caller, mount: { engine: { kind: 'old-vault' }, view: { path: to.mount?.path ?? '' } } });
   if (token !== undefined) await host.recordFacts(host.tokenUse(asker?.token), deadline);
   host.chargedRequests.add(request);
-  const { vault } = to;
   const asking = askingOf(host, request, to);
-  const reply = await host.forwarding.underWay.run(asking, async () => {
-    try {
-      return replyOf(await askVault(vault, targetOf(request), outsideRequest(request, token), request.signal));
-    } catch (fault) {
-      throw isWrite(request) ? unknownUnlessUnsent(fault) : fault;
-    }
-  });
+  const reply = await host.forwarding.underWay.run(asking, () => send(host, request, { ...to, token }));
   if (to.as === 'caller' && token !== undefined && isProof(request, reply)) host.forwarding.tokens.greet(token);
   const status = reply.http?.status ?? 0;
   // A client that follows a redirect takes its token along, and its write bypasses the journal.
@@ -73,11 +70,22 @@ export async function forwardRequest(
       'the old Vault answers with a redirect: name its active node in sys/forwarding',
     );
   // Here at once, and on the other nodes within seconds.
-  if (status < 300 && request.path.startsWith('auth/token/revoke')) host.forwarding.tokens.forget();
+  if (status < 300 && revocationPaths.test(request.path)) host.forwarding.tokens.forget();
   if (to.mount !== undefined && changesMount(host, request, to) && isJournaled(status, asking))
     await noteWrite(host, to.mount.path, request.path.slice(to.mount.path.length));
   await audited.response(reply);
   return { kind: 'reply', reply, requestId: request.requestId };
+}
+
+async function send(host: Host, request: DoorRequest, to: Destination): Promise<Reply> {
+  const { vault, token } = to;
+  const usesOldToken = to.as === 'caller' && token === request.token && !isLogin(request, to);
+  if (usesOldToken) await host.forwarding.bindings.enforce(vault, request);
+  try {
+    return replyOf(await askVault(vault, targetOf(request), outsideRequest(request, token), request.signal));
+  } catch (fault) {
+    throw isWrite(request) ? unknownUnlessUnsent(fault) : fault;
+  }
 }
 
 function askingOf(host: Host, { token, remoteAddress, signal }: DoorRequest, { as }: Pick<Destination, 'as'>): Asking {

@@ -35,6 +35,8 @@ interface Asked {
   readonly now: TimeMs;
   readonly address: string;
   readonly signal: AbortSignal;
+  /** Whether this cluster has a policy of that name. */
+  readonly hasPolicy: (name: string) => boolean;
 }
 
 /** A token without an end there: leases that it is given here end at the latest then. */
@@ -99,7 +101,7 @@ export class OldTokens {
   async #lookUp(
     vault: OldVault,
     { presented, key }: { readonly presented: Secret; readonly key: string },
-    { now, signal, address }: Asked,
+    { now, signal, address, hasPolicy }: Asked,
   ): Promise<Remembered> {
     const headers = { 'x-vault-token': presented.reveal().toString() };
     const read = async (path: string) => await dataOf(await askVault(vault, path, { headers }, signal));
@@ -109,8 +111,11 @@ export class OldTokens {
         // As it was when the question left: the answer may be long on its way.
         const atMs = this.#nowMs();
         const about = await read('auth/token/lookup-self');
-        if (about === undefined) return { token: undefined, atMs, isCounted: false };
+        // Policy names are local to a namespace, and this cluster has only the root namespace's policies.
+        if (about === undefined || textIn(about, 'namespace_path') !== '')
+          return { token: undefined, atMs, isCounted: false };
         const token = tokenFrom(about, key, now);
+        for (const name of token.policies) if (!hasPolicy(name)) await requireNoOldPolicy(vault, name, signal);
         const isCounted = Number(about['num_uses'] ?? 0) !== 0;
         const id = textIn(about, 'entity_id');
         if (id === '') return { token, atMs, isCounted };
@@ -136,10 +141,26 @@ export class OldTokens {
   }
 }
 
-async function dataOf(answer: Response): Promise<{ readonly [name: string]: unknown } | undefined> {
-  // Clients discard a token that is denied. A sealed or busy Vault has said nothing about it.
-  if (answer.status === 429 || answer.status > 500)
-    throw new LockstepError('unavailable', `the old Vault answers a token lookup with ${answer.status}`);
+/** A policy that was not imported may deny paths that the token's other policies grant. A name that neither server has is harmless. */
+async function requireNoOldPolicy(vault: OldVault, name: string, signal: AbortSignal): Promise<void> {
+  const headers = { 'x-vault-token': vault.token };
+  const response = await askVault(vault, `sys/policies/acl/${encodeURIComponent(name)}`, { headers }, signal);
+  requireAvailable(response);
+  if (response.status !== 404)
+    throw new LockstepError('denied', 'permission denied', {
+      hint: `the token's policy "${name}" has not been imported`,
+    });
+}
+
+/** Clients discard a token that is denied, so a sealed or busy Vault must not look like a denial. */
+function requireAvailable({ status }: Response): void {
+  if (status === 429 || status > 500)
+    throw new LockstepError('unavailable', `the old Vault answers a token lookup with ${status}`);
+}
+
+/** Returns the `data` of a lookup response, or undefined if the lookup was denied. */
+export async function dataOf(answer: Response): Promise<{ readonly [name: string]: unknown } | undefined> {
+  requireAvailable(answer);
   const body: unknown = answer.status === 200 ? await answer.json().catch(() => undefined) : undefined;
   return isObject(body) && isObject(body['data']) ? body['data'] : undefined;
 }
@@ -162,7 +183,7 @@ function tokenFrom(about: { readonly [name: string]: unknown }, key: string, now
     accessor: textIn(about, 'accessor'),
     policies: [...new Set(policies)].filter((name) => name !== 'root').sort(),
     displayName: textIn(about, 'display_name'),
-    boundCidrs: textsOf(about['bound_cidrs']).map((cidr) => requireCidr('bound_cidrs', cidr)),
+    boundCidrs: boundCidrsOf(about),
     meta: [],
     createdMs: now,
     expiresMs: now + (ttlSeconds > 0 ? Math.min(ttlSeconds * 1000, endlessMs) : endlessMs),
@@ -178,6 +199,10 @@ function tokenFrom(about: { readonly [name: string]: unknown }, key: string, now
     renewedMs: 0,
     isReleased: false,
   };
+}
+
+export function boundCidrsOf(about: { readonly [name: string]: unknown }): readonly string[] {
+  return textsOf(about['bound_cidrs']).map((cidr) => requireCidr('bound_cidrs', cidr));
 }
 
 function textsOf(value: unknown): readonly string[] {

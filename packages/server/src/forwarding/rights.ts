@@ -34,7 +34,7 @@ export function authorise(
   }
   // Policies saw the lease in the path, and Vault prefers the one in the body.
   const lease = leasePaths.exec(path)?.[1];
-  if (lease !== undefined && (data['lease_id'] ?? lease) !== lease)
+  if (lease !== undefined && (data['lease_id'] || lease) !== lease)
     throw new LockstepError('invalid-input', 'lease_id must be the lease that the path names');
   if (vault.token === '')
     throw new LockstepError(
@@ -64,8 +64,9 @@ function isAnonymous(request: DoorRequest, to: Destination, { acl }: Asker): boo
   return isPublic && acl.deciding(path)?.capabilities.has('read') !== true;
 }
 
-/** The root-protected paths of the PKI engine. */
+/** The root-protected paths of the token store and the PKI engine. */
 function needsSudo({ operation, path }: DoorRequest, { mount }: Destination): boolean {
+  if (path === 'auth/token/revoke-orphan') return true;
   return path.endsWith('/sign-self-issued') || (operation === 'delete' && path === `${mount?.path}root`);
 }
 

@@ -11,6 +11,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, durationField, integerField, textField } from '@lockstep/contract/fields';
 import { type LeaseFact, leaseFacts } from '@lockstep/engine-system/leases/facts';
 import { aliasField } from '@lockstep/contract/canonical';
+import { forwardPrefixRevocation } from '../forwarding/revocation.ts';
 import type { Host } from '../request/host.ts';
 import { leasesAtOnceMax } from '../limits.ts';
 import { lockedUserRoutes } from './locked-users.ts';
@@ -120,14 +121,19 @@ function revoking(host: Host): readonly Route<LeaseFact>[] {
       allowedWhenDiskFull: true,
       fields: { prefix, sync },
       handle: (_call, fields) =>
-        afterwards((call) => revokePrefix(host, { call, prefix: fields.prefix, isForced, isSync: fields.sync })),
+        afterwards(async (call) => {
+          const revocation = { call, prefix: fields.prefix, isForced, isSync: fields.sync };
+          const reply = await revokePrefix(host, revocation);
+          await forwardPrefixRevocation(host, revocation);
+          return reply;
+        }),
     }),
   );
   return [...one, ...many];
 }
 
 /** Not in the handler itself: whoever ends his own login by it could not be told that it is done. */
-function afterwards(work: (call: LeaseCall) => Promise<Reply>): Decision<LeaseFact> {
+function afterwards(work: (call: Call) => Promise<Reply>): Decision<LeaseFact> {
   return { reply: {}, effect: async (call) => ({ reply: await work(call) }) };
 }
 

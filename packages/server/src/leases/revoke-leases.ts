@@ -47,6 +47,10 @@ export async function revokePrefix(
 ): Promise<Reply> {
   const prefix = of.prefix.endsWith('/') ? of.prefix : `${of.prefix}/`;
   if (prefix === '/') throw new LockstepError('invalid-input', 'prefix must be specified');
+  // As in Vault, the prefix may be a whole lease id.
+  if (of.isForced && readLease(host.state(host.mounts.lease), of.prefix) !== undefined)
+    await record(host, [{ type: 'leasesEnded', ids: [of.prefix] }]);
+  else await revokeLease(host, { ...of, id: of.prefix });
   await revokeTokensBelow(host, prefix, of.call);
   // End all leases first: one database that is down must not leave the later ones alive.
   for await (const ids of leasePages(host, prefix, of.call))
