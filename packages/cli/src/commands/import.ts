@@ -30,6 +30,7 @@ interface ImportOptions extends GlobalOptions {
   readonly json?: boolean;
   readonly forward?: boolean;
   readonly switch?: boolean;
+  readonly acceptLoss?: readonly string[];
   readonly overwrite?: boolean;
   readonly byTimes?: boolean;
 }
@@ -51,6 +52,7 @@ export function importCommand(terminal: Terminal, exitWith: (code: number) => vo
     .option('--mount <path>', 'this mount alone, such as secret or auth/approle')
     .option('--forward', 'copy nothing; have the old Vault answer for its mounts, through this cluster')
     .option('--switch', 'with --mount, one that is forwarded: answer for it here from then on')
+    .option('--accept-loss <names...>', 'switch without these restrictions: paths or field names from the report')
     .option('--secrets <file>', 'passwords and keys that no Vault tells, by their paths, in YAML')
     .option('--used <file>', 'an audit file of the old Vault: name the paths in use that Lockstep lacks')
     .option('--dry-run', 'change nothing; list what would move, and what cannot')
@@ -120,6 +122,7 @@ async function openMove(options: ImportOptions, terminal: Terminal): Promise<Mov
     report: new Report((line) => terminal.printError(`${line}\n`)),
     isDryRun: options.dryRun === true,
     overwrites: options.overwrite === true,
+    accepted: new Set(options.acceptLoss),
     goesByTimes: options.byTimes === true,
     given: readGiven(options.secrets, environment),
   };

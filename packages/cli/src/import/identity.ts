@@ -101,12 +101,12 @@ async function accessorsOf(to: Side): Promise<ReadonlyMap<string, string>> {
   return new Map(mounts.map(([path, about]) => [`auth/${path}`, textIn(about as JsonObject, 'accessor')]));
 }
 
-function objectsIn(object: JsonObject | undefined, name: string): readonly JsonObject[] {
+export function objectsIn(object: JsonObject | undefined, name: string): readonly JsonObject[] {
   const value = object?.[name];
   return Array.isArray(value) ? value.filter((one) => typeof one === 'object' && one !== null) : [];
 }
 
-function textsIn(object: JsonObject, name: string): readonly string[] {
+export function textsIn(object: JsonObject, name: string): readonly string[] {
   const value = object[name];
   return Array.isArray(value) ? value.filter((one) => typeof one === 'string') : [];
 }

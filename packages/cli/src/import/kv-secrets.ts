@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Json, JsonObject } from '@lockstep/client/client';
 import { batchBytesMax } from './limits.ts';
 import { type ListedSecret, versionedSecrets } from './listed-secrets.ts';
-import { each, type Move, namesAt, removeHere } from './move.ts';
+import { each, type Move, namesAt, removeHere, reportLoss } from './move.ts';
 import { moveObject } from './objects.ts';
 import { Refusal, type Side, textIn } from './side.ts';
 
@@ -66,6 +66,8 @@ export async function moveVersions(move: Move, mount: string, listed: ListedSecr
   const versions = versionsOf(theirs ?? {});
   move.onRead?.(name, theirs && [versions, settingsOf(theirs)]);
   if (theirs === undefined) return await removeHere(move, at);
+  if (theirs['metadata_cas_required'] === true)
+    reportLoss(move, name, 'Lockstep does not support metadata_cas_required', ['metadata_cas_required']);
   const ours = listed.ours === 'absent' ? undefined : (listed.ours ?? (await to.ask('GET', at)));
   const newest = Number(ours?.['current_version'] ?? 0);
   const missing = versions.filter(({ number }) => number > newest);

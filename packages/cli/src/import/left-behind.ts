@@ -1,6 +1,7 @@
 import { isObject } from '../api.ts';
 import { mountsThere } from './mounts.ts';
 import { type Move, namesAt } from './move.ts';
+import { checkUnsupported } from './restrictions.ts';
 import { Refusal, type Side } from './side.ts';
 
 /** Tuning that is copied, or that has no effect here. */
@@ -10,6 +11,7 @@ const defaults: ReadonlySet<string> = new Set(['"default-service"', '"hidden"', 
 /** Reports the old Vault's quotas, audit devices and mount tuning. They depend on the deployment, so the import does not copy them. */
 export async function reportLeftBehind(move: Move): Promise<void> {
   const { from, report } = move;
+  await checkUnsupported(move);
   for (const path of ['sys/quotas/rate-limit', 'sys/quotas/lease-count', 'sys/audit']) {
     try {
       for (const name of await namesOf(from, path))

@@ -16,6 +16,10 @@ export interface Move {
   readonly replaces?: boolean;
   /** Is told how each thing was in the old Vault when it was read; undefined if it was not there. */
   readonly onRead?: (path: string, state: object | undefined) => void;
+  /** Paths and field names of restrictions that the operator agrees to lose (`--accept-loss`). */
+  readonly accepted?: ReadonlySet<string>;
+  /** Reports an object that is missing here as a difference, instead of copying it. */
+  readonly comparesOnly?: boolean;
   readonly parallel: number;
   /** Passwords and keys that no Vault tells, by the paths that they are written to. */
   readonly given: ReadonlyMap<string, JsonObject>;
@@ -57,6 +61,17 @@ export async function told(report: Report, path: string, act: () => Promise<void
     if (!(fault instanceof Refusal)) throw fault;
     report.find(path, 'failed', fault.message);
   }
+}
+
+/** Reports a restriction that this cluster would not enforce. It blocks a switch unless its path or all its fields are accepted. */
+export function reportLoss(
+  { report, accepted = new Set() }: Move,
+  path: string,
+  why: string,
+  fields: readonly string[] = [],
+): void {
+  const isAccepted = accepted.has(path) || (fields.length > 0 && fields.every((field) => accepted.has(field)));
+  report.find(path, isAccepted ? 'incomplete' : 'cannot-move', why);
 }
 
 /** For a thing that the old Vault doesn't have. Only a switch deletes it here. */

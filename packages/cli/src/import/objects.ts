@@ -2,7 +2,7 @@ import type { JsonObject } from '@lockstep/client/client';
 import { differences, withOlderNames } from '../declared/compare.ts';
 import { spelled } from '../output.ts';
 import type { ObjectKind } from './kinds.ts';
-import { each, type Move, namesAt, removeHere } from './move.ts';
+import { each, type Move, namesAt, removeHere, reportLoss } from './move.ts';
 
 /** All objects of one kind in a mount. `mount` ends with a slash. */
 export async function moveObjects(move: Move, mount: string, kind: ObjectKind): Promise<void> {
@@ -58,7 +58,16 @@ export async function putObject(move: Move, { path, wanted, given, asRead = (rea
   const before = await to.ask('GET', path);
   const now = before === undefined ? undefined : asRead(before);
   const differing = now === undefined ? [] : changed(now, wanted);
-  if (now !== undefined && differing.length === 0) return report.count(group, 'same');
+  if (now !== undefined && differing.length === 0) {
+    reportUnknownFields(move, path, now, wanted);
+    return report.count(group, 'same');
+  }
+  if (move.comparesOnly === true)
+    return report.find(
+      path,
+      'differs',
+      now === undefined ? 'it has not been imported' : `it differs here in ${differing.join(', ')}`,
+    );
   // A role's id is drawn with the role, and the old one takes its place.
   const isDrawn = path.endsWith('/role-id');
   if (now !== undefined && !move.overwrites && !isDrawn)
@@ -67,16 +76,22 @@ export async function putObject(move: Move, { path, wanted, given, asRead = (rea
     await to.ask('POST', path, { ...wanted, ...given });
     const after = await to.ask('GET', path);
     const kept = after === undefined ? {} : asRead(after);
-    const unknown = Object.keys(wanted).filter(
-      (field) => !Object.hasOwn(withOlderNames(kept), field) && !isEmpty(wanted[field]),
-    );
-    if (unknown.length > 0 && after !== undefined)
-      report.find(path, 'incomplete', `Lockstep doesn't know ${unknown.join(', ')}`);
+    if (after !== undefined) reportUnknownFields(move, path, kept, wanted);
     const others = changed(kept, wanted);
     if (after === undefined || others.length > 0)
       return report.find(path, 'failed', `it reads back another ${others.join(', ')}`);
   }
   report.count(group, 'moved');
+}
+
+/** Any unknown field that is set may be a restriction, and so may an `allow_…` field that is false. */
+function reportUnknownFields(move: Move, path: string, stored: JsonObject, wanted: JsonObject): void {
+  const known = withOlderNames(stored);
+  const unknown = Object.entries(wanted)
+    .filter(([field, value]) => !isEmpty(value) || (value === false && field.startsWith('allow_')))
+    .map(([field]) => field)
+    .filter((field) => !Object.hasOwn(known, field));
+  if (unknown.length > 0) reportLoss(move, path, `Lockstep doesn't know ${unknown.join(', ')}`, unknown);
 }
 
 /** Fields that both know and that differ. */
@@ -88,7 +103,7 @@ function changed(now: JsonObject, wanted: JsonObject): readonly string[] {
 }
 
 /** Vault says null, an empty list and an empty text for the same. */
-function isEmpty(value: unknown): boolean {
+export function isEmpty(value: unknown): boolean {
   return ['', '[]', '{}', 'n/a', '0', 'false'].includes(spelled((value ?? null) as JsonObject | null));
 }
 

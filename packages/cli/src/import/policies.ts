@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type CompiledPolicy, compilePolicy } from '@lockstep/policy/compile';
 import { type Mount, mountsIn, prepareMount } from './mounts.ts';
-import { each, type Move, namesAt } from './move.ts';
+import { each, type Move, namesAt, reportLoss } from './move.ts';
 import { putObject } from './objects.ts';
 import { type Side, textIn } from './side.ts';
 
@@ -21,8 +21,13 @@ export async function movePolicies(move: Move): Promise<void> {
   const logins = await loginsOf(move.from);
   const accessors = new Map<Mount, Promise<string>>();
   await eachPolicy(move, acls, async (path) => {
-    let policy = await textAt(move.from, path);
+    const stored = await move.from.ask('GET', path);
+    let policy = textIn(stored, 'policy');
     if (policy === '') return;
+    if (textIn(stored, 'expiration') !== '')
+      return reportLoss(move, path, 'it is not copied: it has an expiration, and would be permanent here');
+    if (stored?.['cas_required'] === true)
+      reportLoss(move, path, 'Lockstep does not support cas_required for policies', ['cas_required']);
     for (const login of logins) {
       if (!policy.includes(aliasesOf(login))) continue;
       const ours = accessors.get(login) ?? aliasesHere(move, login);

@@ -63,6 +63,11 @@ export class Report {
     }
   }
 
+  /** The first `findingsMax` findings. */
+  get findings(): readonly Finding[] {
+    return this.#findings;
+  }
+
   /** Nothing has to stay where it is. */
   get isAllMoved(): boolean {
     return this.#counts['cannot-move'] === 0;

@@ -7,8 +7,8 @@ import { JournalReader } from './journal-reader.ts';
 import { catchUpRoundsMax, heldPathsMax, holdSeconds, settlesMs } from './limits.ts';
 import { type Mount, mountsThere, moveMounts } from './mounts.ts';
 import { each, type Move } from './move.ts';
-import { findLostDenies } from './policies.ts';
 import { Report } from './report.ts';
+import { checkEngineSettings, checkRestrictions } from './restrictions.ts';
 import { Refusal } from './side.ts';
 
 interface Switch {
@@ -75,7 +75,7 @@ function digestsInto(digests: Digests): NonNullable<Move['onRead']> {
 async function copyAll(of: Switch): Promise<void> {
   const { move, mount } = of;
   await moveMounts(move, mount.path);
-  if (mount.path.startsWith('auth/')) await findLostDenies(move, mount);
+  await checkRestrictions(move, mount);
   if (!move.report.isAllMoved) requireAll(of);
   const onlyHere = await pathsOnlyHere(move, mount);
   if (move.overwrites) return await copyAgain(of, [...onlyHere]);
@@ -110,6 +110,8 @@ async function copyAgain({ move, mount }: Switch, written: readonly string[]): P
       await copy({ ...move, overwrites: true, replaces: true, goesByTimes: true });
     },
   });
+  if (written.some((path) => /^(?:config(?:\/|$)|root$|issuer\/[^/]+$)/.test(path)))
+    await checkEngineSettings(move, mount);
 }
 
 /** The server refuses the switch if a write was noted after the cursor. The hold only makes that unlikely. */
