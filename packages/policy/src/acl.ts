@@ -86,17 +86,26 @@ function aclOfTables(tables: readonly RuleTable[], templates: readonly TemplateR
     of: (identity) => {
       const rules = templates.flatMap((rule) => filledIn(rule, identity));
       const own = rules.length === 0 ? [] : [new RuleTable(rules)];
-      return aclOfTables([...tables, ...own, ...unresolvedDenies(templates, identity)], []);
+      return aclOfTables([...tables, ...own, ...unresolvedRestrictions(templates, identity)], []);
     },
   };
 }
 
-function unresolvedDenies(templates: readonly TemplateRule[], identity: TemplateIdentity): readonly RuleTable[] {
+/** With a partial identity, an unresolved rule restricts every path that it could match, and grants nothing. */
+function unresolvedRestrictions(templates: readonly TemplateRule[], identity: TemplateIdentity): readonly RuleTable[] {
   if (identity.isPartial !== true) return [];
   const rules = templates
-    .filter((rule) => rule.isDeny && filledIn(rule, identity).length === 0)
-    .map(({ template }) => ({ ...denied, pattern: patternOf(widestPath(template, identity)) }));
-  return rules.length === 0 ? [] : [new RuleTable(rules, { overrides: true })];
+    .filter((rule) => filledIn(rule, identity).length === 0)
+    .map((rule) => ({ rule, deny: { ...denied, pattern: patternOf(widestPath(rule.template, identity)) } }));
+  if (rules.length === 0) return [];
+  const matching = (test: (rule: TemplateRule) => boolean) =>
+    rules.filter(({ rule }) => test(rule)).map(({ deny }) => deny);
+  const withheld = capabilityNames.map((name) => {
+    const lacking = matching((rule) => !rule.isDeny && (rule.demands !== undefined || !rule.capabilities.has(name)));
+    return [name, new RuleTable(lacking)] as const;
+  });
+  const denies = matching((rule) => rule.isDeny);
+  return [new RuleTable(denies, { overrides: true }), new RuleTable([], { withheld: new Map(withheld) })];
 }
 
 export function filledIn(rule: TemplateRule, identity: TemplateIdentity): readonly Rule[] {
@@ -110,7 +119,13 @@ const nothing: Permissions = { isDeny: false, capabilities: new Set(), demands: 
 /** What holds on a path. */
 function permissionsOn(tables: readonly RuleTable[], path: string, isList: boolean): Permissions {
   const rule = deciding(tables, path, isList);
-  return rule === undefined || rule.isDeny ? nothing : rule;
+  if (rule === undefined || rule.isDeny) return nothing;
+  const withheld = tables.find((table) => table.withheld !== undefined)?.withheld;
+  if (withheld === undefined) return rule;
+  const remaining = [...rule.capabilities].filter(
+    (name) => withheld.get(name)?.folded.wild(path.toLowerCase()) === undefined,
+  );
+  return { ...rule, capabilities: new Set(remaining) };
 }
 
 /** The rule that holds, or the one that denies, perhaps under another spelling of the path. */
@@ -172,10 +187,16 @@ class RuleTable {
   readonly hasCapitals: boolean;
   /** It holds only denies, and they win over more specific rules too. */
   readonly overrides: boolean;
+  /** For each capability, the paths on which no rule of any table grants it. */
+  readonly withheld: ReadonlyMap<Capability, RuleTable> | undefined;
   readonly #rules: readonly Rule[];
   #inLowerCase: RuleTable | undefined;
 
-  constructor(rules: readonly Rule[], { overrides } = { overrides: false }) {
+  constructor(
+    rules: readonly Rule[],
+    { overrides = false, withheld }: Partial<Pick<RuleTable, 'overrides' | 'withheld'>> = {},
+  ) {
+    this.withheld = withheld;
     this.overrides = overrides;
     this.#rules = rules;
     this.matcher = new Matcher(rules);

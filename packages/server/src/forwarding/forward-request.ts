@@ -16,7 +16,7 @@ import { type Destination, destinationOf } from './destination.ts';
 import { noteWrite } from './journal.ts';
 import type { Asking } from './line.ts';
 import { heldAskEveryMs, heldWritesWaitMs } from './limits.ts';
-import { rejectForwardedUnmount } from './revocation.ts';
+import { completeRevocation, rejectForwardedUnmount } from './revocation.ts';
 import { authorise, isLogin, requireOperator } from './rights.ts';
 
 /** The importer sends it to fill the local copy of a mount that is still forwarded. */
@@ -69,8 +69,7 @@ export async function forwardRequest(
       'unavailable',
       'the old Vault answers with a redirect: name its active node in sys/forwarding',
     );
-  // Here at once, and on the other nodes within seconds.
-  if (status < 300 && revocationPaths.test(request.path)) host.forwarding.tokens.forget();
+  if (status < 300 && revocationPaths.test(request.path)) await completeRevocation(host, request);
   if (to.mount !== undefined && changesMount(host, request, to) && isJournaled(status, asking))
     await noteWrite(host, to.mount.path, request.path.slice(to.mount.path.length));
   await audited.response(reply);

@@ -165,6 +165,11 @@ export async function dataOf(answer: Response): Promise<{ readonly [name: string
   return isObject(body) && isObject(body['data']) ? body['data'] : undefined;
 }
 
+/** Returns the id under which this cluster stores an old token's leases. */
+export function oldTokenId(presented: Secret): string {
+  return `${oldTokenPrefix}${keyOf(presented)}`;
+}
+
 function keyOf(presented: Secret): string {
   return createHash('sha256').update(presented.reveal()).digest('base64url');
 }

@@ -126,3 +126,17 @@ test("an old token that is bound to the node's network is not forwarded from ano
     expect(response.resume().statusCode).toBe(status);
   }
 });
+
+test.each(['revoke-self', 'revoke', 'revoke-orphan'])(
+  "%s ends an old token's leases in this cluster",
+  async (route) => {
+    await call('local', 'PUT', `sys/mounts/${route}`, { type: 'ssh' });
+    await call('local', 'PUT', `${route}/roles/a`, { key_type: 'otp', default_user: 'a', cidr_list: '127.0.0.0/8' });
+    const { token } = await issue('old');
+    await node.call('PUT', `${route}/creds/a`, { token, body: { ip: '127.0.0.1' } });
+    const listStatus = async () => (await node.call('GET', `sys/leases/lookup/${route}?list=true`)).status;
+    expect(await listStatus()).toBe(200);
+    await node.call('PUT', `auth/token/${route}`, route === 'revoke-self' ? { token } : { body: { token } });
+    await expect.poll(listStatus, { timeout: 10_000 }).toBe(404);
+  },
+);

@@ -1,13 +1,15 @@
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { TimeMs } from '@lockstep/contract/ids';
+import { Secret } from '@lockstep/contract/secret';
 import { readForwarded, readOldVault } from '@lockstep/engine-system/forwarding/records';
 import { outsideCallsRefused } from '../apply/outside-calls.ts';
 import type { DoorRequest } from '../doors/door.ts';
+import { endLeasesOfToken } from '../leases/revoke-leases.ts';
 import { askerOf } from '../request/gate.ts';
 import type { Host } from '../request/host.ts';
 import { askVault } from './ask-vault.ts';
-import { oldTokenPrefix } from './old-tokens.ts';
+import { oldTokenId, oldTokenPrefix } from './old-tokens.ts';
 
 /**
  * Repeats a completed local prefix revocation at the old Vault, if there is one. Its leases outlive the switch of their mount.
@@ -46,6 +48,14 @@ function unconfirmed(reason: string): LockstepError {
     'outcome-unknown',
     `the prefix is revoked in this cluster, but the old Vault did not confirm (${reason}); revoke it there`,
   );
+}
+
+/** Applies a revocation that the old Vault has confirmed to this cluster. The token caches of other nodes expire within seconds. */
+export async function completeRevocation(host: Host, { path, token, data }: DoorRequest): Promise<void> {
+  host.forwarding.tokens.forget();
+  const named = /^auth\/token\/revoke(?:-orphan)?$/.test(path) ? data['token'] : undefined;
+  if (typeof named === 'string') await endLeasesOfToken(host, oldTokenId(Secret.fromText(named)));
+  if (path === 'auth/token/revoke-self' && token !== undefined) await endLeasesOfToken(host, oldTokenId(token));
 }
 
 /** Rejects disabling or moving a forwarded mount. That would affect only the local copy, and revoke none of the mount's leases. */

@@ -1,6 +1,7 @@
 import type { Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type LeaseFact, leaseFacts } from '@lockstep/engine-system/leases/facts';
+import { heldPrefix } from '@lockstep/engine-system/leases/keys';
 import { leaseIds, readLease } from '@lockstep/engine-system/leases/read-leases';
 import { outsideCallsRefused } from '../apply/outside-calls.ts';
 import { leasesAtOnceMax, requestDeadlineMs } from '../limits.ts';
@@ -59,6 +60,18 @@ export async function revokePrefix(
   for await (const ids of leasePages(host, prefix, of.call))
     for (const id of ids) await revokeLease(host, { ...of, id });
   return {};
+}
+
+/** Ends the leases of a token that has no record here. The leader revokes their credentials in the background. */
+export async function endLeasesOfToken(host: Host, tokenId: string): Promise<void> {
+  const prefix = heldPrefix(tokenId);
+  for (let from = prefix; ; ) {
+    const keys = await host.state(host.mounts.lease).keys({ prefix, from, limit: leasesAtOnceMax });
+    const last = keys.at(-1);
+    if (last === undefined) return;
+    await record(host, [{ type: 'leasesEnding', ids: keys.map((key) => key.slice(prefix.length)) }]);
+    from = `${last}\0`;
+  }
 }
 
 async function* leasePages(host: Host, prefix: string, call: LeaseCall): AsyncGenerator<readonly string[]> {
