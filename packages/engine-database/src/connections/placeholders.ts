@@ -3,7 +3,7 @@ import { fieldError } from '@lockstep/contract/errors';
 const placeholders = { username: /\{\{\s*username\s*\}\}/g, password: /\{\{\s*password\s*\}\}/g };
 
 /** Replaces `{{username}}` or `{{password}}` in a part of `connection_url`. */
-export function fillPlaceholder(text: string, name: keyof typeof placeholders, value: string): string {
+export function fillPlaceholder(text: string, name: 'username' | 'password', value: string): string {
   return text.replace(placeholders[name], () => value);
 }
 
