@@ -1,15 +1,17 @@
-// npm run fuzz: no request ends a node, whatever it is, at whichever port.
+// npm run fuzz: no request may crash a node or block its event loop.
 import { parseArgs } from 'node:util';
 import { anyBasePort } from '@lockstep/server/dev/free-ports';
 import { Choices, UsageError } from '../choices.ts';
-import { runFuzz } from './run-fuzz.ts';
+import { runExpensive } from './run-expensive.ts';
+import { type FuzzOutcome, runFuzz } from './run-fuzz.ts';
 
-const usage = `usage: npm run fuzz -- [--seconds 20] [--nodes 3] [--seed N] [--turn N]
+const usage = `usage: npm run fuzz -- [--seconds 20] [--nodes 3] [--seed N] [--turn N] [--expensive]
 
-  --seconds 20   how long it sends
+  --seconds 20   how long to send malformed requests; generated expensive ones take a third as long
   --nodes 3      how many nodes
   --seed N       chooses what is sent; without it a fresh one, which is printed
   --turn N       send only that exchange of the seed
+  --expensive    send only the valid but expensive requests
 `;
 
 const startedMs = performance.now();
@@ -23,6 +25,7 @@ try {
       nodes: { type: 'string' },
       seed: { type: 'string' },
       turn: { type: 'string' },
+      expensive: { type: 'boolean' },
       help: { type: 'boolean', short: 'h' },
     },
   });
@@ -37,7 +40,13 @@ try {
   const turn = choices.has('turn') ? choices.count('turn', 1, Number.MAX_SAFE_INTEGER) : undefined;
   const turns = { from: turn ?? 1, to: turn ?? Number.MAX_SAFE_INTEGER };
   report(`seed ${seed}`);
-  const { sent, failures } = await runFuzz({ nodes, seconds, seed, turns, basePort: anyBasePort() }, report);
+  const outcomes: FuzzOutcome[] = [];
+  if (values.expensive !== true)
+    outcomes.push(await runFuzz({ nodes, seconds, seed, turns, basePort: anyBasePort() }, report));
+  if (turn === undefined)
+    outcomes.push(await runExpensive({ seconds: seconds / 3, seed, basePort: anyBasePort() }, report));
+  const sent = outcomes.reduce((sum, outcome) => sum + outcome.sent, 0);
+  const failures = outcomes.flatMap((outcome) => outcome.failures);
   for (const failure of failures) console.log(`FAILED: ${failure}`);
   console.log(`${sent} exchanges, seed ${seed}: ${failures.length === 0 ? 'every node still serves' : 'failed'}`);
   process.exit(failures.length === 0 ? 0 : 1);

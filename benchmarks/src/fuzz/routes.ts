@@ -1,5 +1,5 @@
 import type { Operation } from '@lockstep/contract/engine';
-import type { FieldType } from '@lockstep/contract/fields';
+import type { FieldSpec, FieldType } from '@lockstep/contract/fields';
 import * as engines from '@lockstep/server/engines';
 import type { Draw } from './draw.ts';
 import { anyObject, anyValue, paths, texts } from './values.ts';
@@ -45,6 +45,46 @@ export function anyRequest(draw: Draw): Asked {
   );
   const data = Object.fromEntries(own.map(([name, { type }]) => [name, valueOf(draw, type)]));
   return { operation: route.operation, path: `${mount.path}/${path}`, data };
+}
+
+const writableFields = mounted.flatMap((mount) =>
+  mount.routes
+    .filter(({ operation }) => operation === 'write')
+    .flatMap((route) =>
+      Object.entries(route.fields)
+        .filter(([name, { type }]) => !['boolean', 'integer'].includes(type) && !route.path.includes(`:${name}`))
+        .map(([name, spec]) => ({ mount, route, name, spec })),
+    ),
+);
+
+/** Long runs of these make careless parsers and regular expressions backtrack. None forms an address. */
+const repeatedUnits = ['a', ' ', '/', '=', '0', '1.', '1s', 'a,', '*a', '{{', '(', '"', '\\', '\n', 'é', '-----BEGIN A-----'];
+
+/** A write to any engine route, in which one field has about the largest value that its declaration accepts. */
+export function largeRequest(draw: Draw): Asked {
+  const { mount, route, name, spec } = draw.one(writableFields);
+  const required = Object.entries(route.fields).filter(([, { isRequired }]) => isRequired);
+  const data = Object.fromEntries(required.map(([other, { type }]) => [other, valueOf(draw, type)]));
+  const path = `${mount.path}/${route.path.replace(/:\w+\*?/g, 'a')}`;
+  return { operation: 'write', path, data: { ...data, [name]: largestValue(draw, spec) } };
+}
+
+function largestValue(draw: Draw, spec: FieldSpec<unknown>): unknown {
+  const unit = draw.one(repeatedUnits);
+  const count = draw.one([1, 64, 128, 1000]);
+  for (let length = 512 * 1024; length >= 64; length /= 2) {
+    const text = (size: number, at: number): string => `1${unit.repeat(Math.max(0, size - 5) / unit.length)}${at}s`;
+    const list = Array.from({ length: count }, (_, at) => text(length / count, at));
+    const isMap = ['map', 'object', 'body'].includes(spec.type);
+    const value = isMap ? Object.fromEntries(list.entries()) : spec.type === 'list' ? list : text(length, 0);
+    try {
+      spec.parse('field', value);
+      return value;
+    } catch {
+      // Try half the size.
+    }
+  }
+  return unit;
 }
 
 /** Few, so that what one request makes another finds. */

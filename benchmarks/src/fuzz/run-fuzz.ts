@@ -91,7 +91,7 @@ function exchangeOf(draw: Draw, token: string): Exchange {
 }
 
 /** A few of each kind. */
-function faultsOf(node: DevNode): readonly string[] {
+export function faultsOf(node: DevNode): readonly string[] {
   const seen = new Map<string, string>();
   for (const line of readFileSync(node.logFile, 'utf8').split('\n')) {
     const event = /"event":"([a-z-]+)"/.exec(line)?.[1];
