@@ -1,5 +1,5 @@
 // Well-formed keys with very large parameters. The numbers are not prime: finding that out is the expensive part.
-import { createHash, createPrivateKey, createPublicKey } from 'node:crypto';
+import { createHash } from 'node:crypto';
 
 const bigEndian = (value: number, bytes: number): Buffer =>
   Buffer.from(value.toString(16).padStart(2 * bytes, '0'), 'hex');
@@ -10,24 +10,28 @@ function der(tag: number, ...parts: readonly Buffer[]): Buffer {
   return Buffer.concat([Buffer.from([tag, ...length]), content]);
 }
 
+function pem(label: string, bytes: Buffer): string {
+  return `-----BEGIN ${label}-----\n${bytes.toString('base64').replaceAll(/.{1,64}/g, '$&\n')}-----END ${label}-----\n`;
+}
+
 /** A DSA private key in PKCS #8 (RFC 5958). OpenSSL computes g^x mod p while it parses one. `bytes` is at least 256. */
 export function dsaPrivateKey(bytes: number): string {
   const integer = (fill: number): Buffer => der(2, Buffer.alloc(bytes, fill));
   const parameters = der(0x30, integer(0x7f), integer(0x7d), integer(0x35));
   const algorithm = der(0x30, der(6, Buffer.from('2a8648ce380401', 'hex')), parameters);
   const key = der(0x30, der(2, Buffer.alloc(1)), algorithm, der(4, integer(0x5b)));
-  return `-----BEGIN PRIVATE KEY-----\n${key.toString('base64').replaceAll(/.{1,64}/g, '$&\n')}-----END PRIVATE KEY-----\n`;
+  return pem('PRIVATE KEY', key);
 }
 
 /** An RSA key pair in PEM. The size of the private parameters is independent of the modulus. */
 export function rsaKeyPair(modulusBytes: number, factorBytes: number): { privateKey: string; publicKey: string } {
-  const factor = (fill: number): string => Buffer.alloc(factorBytes, fill).toString('base64url');
-  const n = Buffer.alloc(modulusBytes, 0xfd).toString('base64url');
-  const secret = { d: factor(91), p: factor(251), q: factor(247), dp: factor(93), dq: factor(95), qi: factor(97) };
-  const key = createPrivateKey({ format: 'jwk', key: { kty: 'RSA', n, e: 'AQAB', ...secret } });
+  const integer = (bytes: number, fill: number): Buffer => der(2, Buffer.alloc(1), Buffer.alloc(bytes, fill));
+  const publicPart = [integer(modulusBytes, 0xfd), der(2, bigEndian(65_537, 3))];
+  const privatePart = [0x91, 0xfb, 0xf7, 0x93, 0x95, 0x97].map((fill) => integer(factorBytes, fill));
+  const algorithm = Buffer.from('300d06092a864886f70d0101010500', 'hex');
   return {
-    privateKey: key.export({ format: 'pem', type: 'pkcs8' }).toString(),
-    publicKey: createPublicKey(key).export({ format: 'pem', type: 'spki' }).toString(),
+    privateKey: pem('RSA PRIVATE KEY', der(0x30, der(2, Buffer.alloc(1)), ...publicPart, ...privatePart)),
+    publicKey: pem('PUBLIC KEY', der(0x30, algorithm, der(3, Buffer.alloc(1), der(0x30, ...publicPart)))),
   };
 }
 
@@ -43,7 +47,15 @@ export function pgpDsaKey(bytes: number): string {
   const keyId = createHash('sha1').update(hashedKey).digest().subarray(12);
   const user = Buffer.from('fuzz');
   const header = join([4, 0x13, 17, 8, 0, 16], [5, 2], created, [9, 16], keyId);
-  const signed = join(hashedKey, [0xb4], bigEndian(user.length, 4), user, header, [4, 0xff], bigEndian(header.length, 4));
+  const signed = join(
+    hashedKey,
+    [0xb4],
+    bigEndian(user.length, 4),
+    user,
+    header,
+    [4, 0xff],
+    bigEndian(header.length, 4),
+  );
   const digestPrefix = createHash('sha256').update(signed).digest().subarray(0, 2);
   const signature = join(header, [0, 0], digestPrefix, integer(0x99), [0, 2, 2]);
   return join(packet(6, key), packet(13, user), packet(2, signature)).toString('base64');

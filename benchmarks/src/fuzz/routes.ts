@@ -58,7 +58,24 @@ const writableFields = mounted.flatMap((mount) =>
 );
 
 /** Long runs of these make careless parsers and regular expressions backtrack. None forms an address. */
-const repeatedUnits = ['a', ' ', '/', '=', '0', '1.', '1s', 'a,', '*a', '{{', '(', '"', '\\', '\n', 'é', '-----BEGIN A-----'];
+const repeatedUnits = [
+  'a',
+  ' ',
+  '/',
+  '=',
+  '0',
+  '1.',
+  '1s',
+  'a,',
+  '*a',
+  '{{',
+  '(',
+  '"',
+  '\\',
+  '\n',
+  'é',
+  '-----BEGIN A-----',
+];
 
 /** A write to any engine route, in which one field has about the largest value that its declaration accepts. */
 export function largeRequest(draw: Draw): Asked {

@@ -35,10 +35,11 @@ export async function runExpensive(
         await client.send('POST', path, data);
       }
     };
-    for (const [name, scenario] of Object.entries({ ...scenarios, 'largest field values': generated })) {
-      client.longestStallMs = 0;
+    const all: typeof scenarios = { ...scenarios, 'largest field values': generated };
+    for (const [name, scenario] of Object.entries(all)) {
+      client.longest = { stallMs: 0, path: '' };
       await scenario(client).catch((error: unknown) => client.failures.push(`${name}: ${String(error)}`));
-      report(`${name}: longest stall ${client.longestStallMs} ms`);
+      report(`${name}: longest stall ${client.longest.stallMs} ms ${client.longest.path}`);
     }
     const failures = [...client.failures, ...faultsOf(node)];
     return { sent: client.sent, failures: node.process.isRunning ? failures : [...failures, 'the node exited'] };
@@ -51,7 +52,7 @@ export async function runExpensive(
 class MeasuringClient implements Client {
   readonly failures: string[] = [];
   sent = 0;
-  longestStallMs = 0;
+  longest = { stallMs: 0, path: '' };
   readonly #node: DevNode;
   readonly #rootToken: string;
   readonly #agent = new Agent({ keepAlive: true });
@@ -72,7 +73,7 @@ class MeasuringClient implements Client {
     await adminCall({ ...target, method: 'GET', path: 'sys/health' });
     const stallMs = this.#readLongestStallMs();
     this.sent++;
-    this.longestStallMs = Math.max(this.longestStallMs, stallMs);
+    if (stallMs > this.longest.stallMs) this.longest = { stallMs, path };
     if (stallMs > stallCpuMsMax) {
       const fields = Object.entries(body ?? {}).map(([name, value]) => `${name}=${JSON.stringify(value).slice(0, 20)}`);
       const request = `${method} ${path.slice(0, 80)} ${fields.slice(0, 8).join(' ')}`;

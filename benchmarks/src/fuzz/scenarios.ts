@@ -26,6 +26,8 @@ export const scenarios: { readonly [name: string]: (client: Client) => Promise<v
   'issuer chains': issuerChains,
   'SSH options': sshOptions,
   'documents and batches': documentsAndBatches,
+  'revocation lists': revocationLists,
+  'many mounts': manyMounts,
   'large keys': largeKeys,
   'CEL programs': celPrograms,
 };
@@ -48,7 +50,7 @@ async function wildcardRules(client: Client): Promise<void> {
     `path "+/${times(99, (at) => ((bits >> (at % 10)) & 1 ? '+' : 'a')).join('/')}" { capabilities = ["read"] }`;
   const texts = times(8, (policy) => times(80, (at) => rule(80 * policy + at)).join('\n'));
   const token = await createToken(client, await writePolicies(client, texts));
-  const paths = times(1000, (at) => `${at}${'/a'.repeat(99)}`);
+  const paths = times(200, (at) => `${at}${'/a'.repeat(99)}`);
   await client.write('sys/capabilities-self', { paths: paths.slice(0, 10) }, token);
   await client.send('POST', 'sys/capabilities-self', { paths }, token);
 }
@@ -57,11 +59,14 @@ async function largePolicies(client: Client): Promise<void> {
   const shapes: readonly ((policy: number) => string)[] = [
     (policy) => times(1200, (at) => `path "Team/${policy}/${at}/*" { capabilities = ["read"] }`).join('\n'),
     (policy) => times(15, (at) => `path "${policy}-${at}${'/a'.repeat(2000)}" { policy = "read" }`).join('\n'),
-    (policy) => times(1200, (at) => `path "a" { required_parameters = ["${policy}-${at}"] }`).join('\n').slice(0, policy < 3 ? undefined : 0) || '#',
+    (policy) => times(1200, (at) => `path "a" { required_parameters = ["${policy}-${at}"] }`).join('\n'),
+    (policy) => times(2200, (at) => `path "A${policy}-${at}" {}`).join(''),
+    (policy) => `path "a" { allowed_parameters = { ${times(5000, (at) => `k${policy}-${at}=[]`).join(' ')} } }`,
   ];
   for (const shape of shapes) {
-    const names = await writePolicies(client, times(40, shape));
-    for (const count of [15, 40]) {
+    const names = await writePolicies(client, times(20, shape));
+    // Depending on the shape, four or nine policies are close to the size limit of an ACL.
+    for (const count of [4, 9, 20]) {
       const token = await createToken(client, names.slice(0, count));
       await client.send('GET', 'sys/internal/ui/resultant-acl', undefined, token);
       await client.send('GET', 'sys/internal/ui/mounts', undefined, token);
@@ -93,7 +98,9 @@ async function tokenRoleGlobs(client: Client): Promise<void> {
 async function cidrLists(client: Client): Promise<void> {
   const networks = times(1000, (at) => `127.${at >> 8}.${at % 256}.0/24`);
   await client.write('auth/approle/role/networks', { secret_id_bound_cidrs: networks });
-  await client.send('POST', 'auth/approle/role/networks/secret-id', { cidr_list: networks });
+  await client.send('POST', 'auth/approle/role/networks/secret-id', {
+    cidr_list: networks.map((one) => one.replace('/24', '/25')),
+  });
 }
 
 async function groupGraph(client: Client): Promise<void> {
@@ -119,7 +126,11 @@ async function identityTemplates(client: Client): Promise<void> {
   await client.write('identity/oidc/role/templates', { key: 'templates', template });
   await client.send('GET', 'identity/oidc/token/templates', undefined, token);
   await client.write('pki/root/generate/internal', ecRoot);
-  const role = { key_type: 'ec', allowed_domains_template: true, allowed_domains: times(300, (at) => `${at}${value.repeat(130)}`) };
+  const role = {
+    key_type: 'ec',
+    allowed_domains_template: true,
+    allowed_domains: times(300, (at) => `${at}${value.repeat(130)}`),
+  };
   await client.send('POST', 'pki/roles/templates', role);
   await client.send('POST', 'pki/issue/templates', { common_name: 'a' }, token);
   await client.write(entity, { policies });
@@ -132,10 +143,13 @@ async function jwtClaims(client: Client): Promise<void> {
   await client.write('auth/jwt/config', { jwt_validation_pubkeys: [pem], jwt_supported_algs: ['EdDSA'] });
   const bound = { bound_claims_type: 'glob', bound_claims: { list: times(1800, () => '*b*') } };
   await client.write('auth/jwt/role/globs', { role_type: 'jwt', user_claim: 'sub', ...bound });
-  const claims = { sub: 'a', exp: Math.floor(Date.now() / 1000) + 600, list: times(2200, () => 'a') };
-  const signed = [{ alg: 'EdDSA' }, claims].map((part) => Buffer.from(JSON.stringify(part)).toString('base64url')).join('.');
+  const claims = { sub: 'a', exp: Math.floor(Date.now() / 1000) + 60, list: times(2000, () => 'a') };
+  const signed = [{ alg: 'EdDSA' }, claims]
+    .map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'))
+    .join('.');
   const jwt = `${signed}.${sign(null, Buffer.from(signed), privateKey).toString('base64url')}`;
-  await client.send('POST', 'auth/jwt/login', { role: 'globs', jwt });
+  const { text } = await client.send('POST', 'auth/jwt/login', { role: 'globs', jwt });
+  if (!/work budget|does not match/.test(text)) throw new Error(`the claims were not matched: ${text}`);
 }
 
 async function certificateNames(client: Client): Promise<void> {
@@ -158,8 +172,12 @@ async function issuerChains(client: Client): Promise<void> {
     certificates.push(await client.write('source/root/generate/existing', { common_name: 'root', key_ref: 'default' }));
     certificates.push(await client.write('source/root/sign-intermediate', { csr, common_name: 'child', ttl: '1h' }));
   }
-  await client.write('bundle/issuers/import/bundle', { pem_bundle: certificates.map((one) => one['certificate']).join('\n') });
-  const keys = times(400, () => generateKeyPairSync('ec', { namedCurve: 'P-384' }).privateKey.export({ format: 'pem', type: 'pkcs8' }));
+  await client.write('bundle/issuers/import/bundle', {
+    pem_bundle: certificates.map((one) => one['certificate']).join('\n'),
+  });
+  const keys = times(400, () =>
+    generateKeyPairSync('ec', { namedCurve: 'P-384' }).privateKey.export({ format: 'pem', type: 'pkcs8' }),
+  );
   await client.send('POST', 'source/issuers/import/bundle', { pem_bundle: keys.join('') });
 }
 
@@ -170,7 +188,12 @@ async function sshOptions(client: Client): Promise<void> {
   const hosts = { allow_host_certificates: true, allow_subdomains: true, allowed_domains: list };
   await client.write('ssh/roles/lists', { key_type: 'ca', ...hosts, ...options });
   const valid_principals = times(256, (at) => `${at}.333`).join();
-  await client.write('ssh/sign/lists', { public_key, cert_type: 'host', valid_principals, critical_options: mapOf(10, 'a') });
+  await client.write('ssh/sign/lists', {
+    public_key,
+    cert_type: 'host',
+    valid_principals,
+    critical_options: mapOf(10, 'a'),
+  });
 }
 
 async function documentsAndBatches(client: Client): Promise<void> {
@@ -183,7 +206,30 @@ async function documentsAndBatches(client: Client): Promise<void> {
   await client.send('GET', 'sys/policies/password/large/generate');
   await client.write('transit/keys/batch', {});
   await client.write('transit/encrypt/batch', { batch_input: times(10_000, () => ({ plaintext: 'AAAA' })) });
-  await client.send('POST', 'totp/keys/large', { generate: true, issuer: 'a'.repeat(128), account_name: 'a', qr_size: 1000 });
+  await client.send('POST', 'totp/keys/large', {
+    generate: true,
+    issuer: 'a'.repeat(128),
+    account_name: 'a',
+    qr_size: 1000,
+  });
+}
+
+async function revocationLists(client: Client): Promise<void> {
+  const revoked_certs = times(6000, (at) => ({
+    serial_number: String(100_000 + at),
+    revocation_time: '2020-01-01T00:00:00Z',
+  }));
+  const list = { crl_number: 1, next_update: '1h' };
+  const { crl } = await client.write('pki/issuer/default/sign-revocation-list', { ...list, revoked_certs });
+  await client.send('POST', 'pki/issuer/default/resign-crls', { ...list, crls: times(3, () => crl) });
+  await client.write('auth/cert/crls/large', { crl });
+}
+
+async function manyMounts(client: Client): Promise<void> {
+  for (let count = 1; count <= 60; count++) {
+    await client.write(`sys/mounts/many-${count}`, { type: 'pki' });
+    if (count % 15 === 0) await client.send('GET', 'sys/internal/specs/openapi');
+  }
 }
 
 async function largeKeys(client: Client): Promise<void> {

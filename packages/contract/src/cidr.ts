@@ -1,5 +1,6 @@
 import { BlockList, isIP } from 'node:net';
 import { fieldError } from './errors.ts';
+import { chargeWork } from './work-budget.ts';
 
 /** `10.0.0.0/8`, or an address alone as its own network. Refuses what is neither, naming the field. */
 export function requireCidr(field: string, given: string): string {
@@ -17,6 +18,7 @@ export function isWithin(cidrs: readonly string[], address: string): boolean {
   const plain = plainAddress(address);
   const version = isIP(plain);
   if (version === 0) return false;
+  chargeWork('matching CIDR blocks', 12_000 * (cidrs.length + 1));
   const networks = new BlockList();
   for (const cidr of cidrs) {
     const [network = '', bits] = cidr.split('/');
@@ -40,7 +42,9 @@ function plainAddress(address: string): string {
 export function isSubnet(cidr: string, of: readonly string[]): boolean {
   const [address = '', bits] = cidr.split('/');
   const narrow = bitsOf(address, bits);
+  if (of.includes(cidr)) return true;
   return of.some((wide) => {
+    chargeWork('matching CIDR blocks', 1_000);
     const [network = '', wideBits] = wide.split('/');
     return isIP(network) === isIP(address) && bitsOf(network, wideBits) <= narrow && isWithin([wide], address);
   });

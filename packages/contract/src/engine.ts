@@ -229,6 +229,8 @@ export interface Call {
     readonly argument: unknown;
     /** For work that can take seconds. A node runs one such task at a time, and tokens take turns. */
     readonly isSlow?: boolean;
+    /** For user-supplied programs. Uses a process with memory and time limits; exceeding one throws `invalid-input`. */
+    readonly isIsolated?: boolean;
   }) => Promise<R>;
 }
 

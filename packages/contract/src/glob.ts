@@ -1,16 +1,21 @@
 import { fieldError } from './errors.ts';
+import { chargeWork } from './work-budget.ts';
 
 /** Characters to look at when texts are held against patterns, each against each: at the worst 100 ms of the loop. */
 export const matchedCharactersMax: number = 16 * 1024 * 1024;
 
+const activity = 'matching glob patterns';
+
 /** Where `*` in the pattern stands for any text, empty too. Takes time in proportion to the sum of the lengths, whatever they hold. */
 export function matchesGlob(pattern: string, text: string): boolean {
   const [first = '', ...rest] = pattern.split('*');
+  chargeWork(activity, 150 + 40 * rest.length + pattern.length);
   const last = rest.pop();
   if (last === undefined) return pattern === text;
   if (text.length < first.length + last.length || !text.startsWith(first) || !text.endsWith(last)) return false;
   const end = text.length - last.length;
   let at = first.length;
+  if (rest.length > 0) chargeWork(activity, 150 * rest.length + 6 * (pattern.length + text.length));
   // Each piece where it first fits: what follows then has the most room.
   for (const piece of rest) {
     at = endOf(piece, text, at);

@@ -1,3 +1,5 @@
+import { chargeWork } from './work-budget.ts';
+
 /** Who asks, as templates in policies and roles need it. Whoever keeps identities gives this; metadata is a Map, so that no name is special. */
 export interface TemplateIdentity {
   /** Undefined where the token belongs to nobody. */
@@ -47,9 +49,22 @@ export function parseTemplate(text: string, refuse: (rule: string) => never): Te
     if (more !== undefined || (after === undefined) !== (at === 0))
       refuse('has "{{" and "}}" that do not belong together');
     if (after === undefined) parts.push(inside);
-    else parts.push(lookupOf(inside.trim()) ?? refuse(`asks for "${inside.trim()}", which no identity has`), after);
+    else
+      parts.push(
+        charged(lookupOf(inside.trim()) ?? refuse(`asks for "${inside.trim()}", which no identity has`)),
+        after,
+      );
   }
   return parts;
+}
+
+/** A short placeholder can expand to a long value, which the caller then has to process. */
+function charged(lookup: Lookup): Lookup {
+  return (identity) => {
+    const value = lookup(identity);
+    chargeWork('expanding identity templates', 2_000 + 20 * (value?.length ?? 0));
+    return value;
+  };
 }
 
 const aliasFields = /^identity\.entity\.aliases\.([^.]+)\.(?:(id|name)|(metadata|custom_metadata)\.(.+))$/;

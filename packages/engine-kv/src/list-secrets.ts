@@ -3,6 +3,7 @@ import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { limitField } from '@lockstep/contract/list-page';
+import { chargeWork } from '@lockstep/contract/work-budget';
 import { metadataPrefix } from './keys.ts';
 import { detailedMax, listedMax, listPageKeys, pathLengthMax, scannedBytesMax } from './limits.ts';
 import { readMetadata, readSettings } from './records.ts';
@@ -94,7 +95,9 @@ export async function detailed(call: Call, asked: Listing, find: typeof listSecr
   const folder = requireFolderPath(asked.path);
   const about = (name: string): JsonObject => {
     const metadata = readMetadata(call.state, `${folder}${name}`);
-    return metadata === undefined ? {} : metadataReply(metadata, readSettings(call.state, `${folder}${name}`));
+    const reply = metadata === undefined ? {} : metadataReply(metadata, readSettings(call.state, `${folder}${name}`));
+    chargeWork('listing metadata (set a lower limit)', 25 * JSON.stringify(reply).length);
+    return reply;
   };
   return { keys: names, key_info: Object.fromEntries(names.map((name) => [name, about(name)])) };
 }

@@ -7,6 +7,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { memoise } from '@lockstep/contract/state';
 import { commaSeparatedField } from '@lockstep/contract/canonical';
 import { extractPublicKey, loadStoredPrivateKey } from '@lockstep/x509/stored-key';
+import { chargeWork } from '@lockstep/contract/work-budget';
 import { type CertificateTerms, signCertificate, type SigningAuthority } from './certificate.ts';
 import type { Issuer, Role, SshFact } from './facts.ts';
 import { newKeyPair, requireIssuer } from './issuers.ts';
@@ -147,6 +148,7 @@ function principalsOf(role: Role, type: 'user' | 'host', asked: string | undefin
   const allowed = partsOf(list);
   if (allowed.length === 0) refuse('role is not configured to allow any principals');
   if (list.trim() === '*') return principals;
+  chargeWork('matching valid_principals', 60 * principals.length * allowed.length);
   const isAllowed = (name: string): boolean =>
     type === 'user'
       ? allowed.includes(name)
@@ -186,7 +188,8 @@ function optionsOf(asked: Texts, role: Role, which: 'critical' | 'extensions'): 
   const list = isCritical ? role.allowedCriticalOptions : role.allowedExtensions;
   // As in Vault: an empty list allows any critical option, and no extension.
   if (list.trim() === '*' || (isCritical && list.trim() === '')) return asked;
-  const refused = names.filter((name) => !partsOf(list).includes(name));
+  const allowed = new Set(partsOf(list));
+  const refused = names.filter((name) => !allowed.has(name));
   if (refused.length > 0)
     throw new LockstepError(
       'invalid-input',
@@ -196,7 +199,7 @@ function optionsOf(asked: Texts, role: Role, which: 'critical' | 'extensions'): 
     );
   if (!isCritical) return asked;
   // Setting an allowed option must not remove a restriction that the client may not set, such as force-command.
-  const fixed = role.defaultCriticalOptions.filter(({ name }) => !partsOf(list).includes(name));
+  const fixed = role.defaultCriticalOptions.filter(({ name }) => !allowed.has(name));
   return { ...asked, ...textsOf(fixed) };
 }
 

@@ -9,6 +9,7 @@ import {
 } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
+import { filterYielding } from '@lockstep/contract/work-budget';
 import { apply } from './apply.ts';
 import { autopilotRoutes } from './autopilot-routes.ts';
 import { builtInMounts } from './built-in-mounts.ts';
@@ -30,11 +31,11 @@ const forClients: readonly Route<SystemFact>[] = [
     summary: 'List the mounts and auth methods that the caller may know of, as consoles ask for them',
     fields: {},
     isPublic: true,
-    handle: (call) => ({
+    handle: async (call) => ({
       reply: {
         data: {
-          auth: mountsReply(known(call, 'auth')),
-          secret: mountsReply(known(call, 'secret')),
+          auth: mountsReply(await known(call, 'auth')),
+          secret: mountsReply(await known(call, 'secret')),
         },
       },
     }),
@@ -61,8 +62,9 @@ const forClients: readonly Route<SystemFact>[] = [
 ];
 
 /** Whoever may use anything in a mount may know that it is there; one that is listed, anybody. */
-function known(call: Call, of: EngineClass): readonly MountRecord[] {
-  return [...builtInMounts(call.state), ...readMountTable(call.state).mounts].filter(
+function known(call: Call, of: EngineClass): Promise<readonly MountRecord[]> {
+  return filterYielding(
+    [...builtInMounts(call.state), ...readMountTable(call.state).mounts],
     (mount) => classOf(mount) === of && (mount.isListed || call.caller?.mayUseBelow(mount.path) === true),
   );
 }

@@ -8,9 +8,12 @@ import { Matcher, moreSpecific } from './matcher.ts';
 import { canMatchBelow, denied, joinPermissions, patternOf, type Permissions, type Rule } from './rule.ts';
 import { capabilityNames } from './rule-body.ts';
 import { fillIn, widestPath } from './template.ts';
+import { requireAclSize, ruleOverhead } from './acl-size.ts';
 
 /** What the holder of some policies may do. Paths are those of the API: `secret/data/web`, without a leading slash. */
 export interface Acl {
+  /** The combined size of its policies and expanded templates, in bytes (see `aclSizeMax`). */
+  readonly size: number;
   /**
    * Whether the capability is granted on the path to a request with these parameters: default is no. The most specific pattern of all
    * policies decides alone; where several rules have it, their capabilities add up and a deny wins. A deny also holds for other
@@ -43,10 +46,15 @@ export function aclOf(policies: readonly CompiledPolicy[]): Acl {
   if (policies.some((policy) => policy.isRoot)) return rootAcl;
   const table = new RuleTable(policies.flatMap(({ rules }) => rules));
   const templates = policies.flatMap((policy) => policy.templates);
-  return aclOfTables([table], templates);
+  return aclOfTables(
+    [table],
+    templates,
+    policies.reduce((sum, { size }) => sum + size, 0),
+  );
 }
 
 const rootAcl: Acl = {
+  size: 0,
   allows: () => true,
   allowsEvent: () => true,
   allowsSudo: () => true,
@@ -58,8 +66,9 @@ const rootAcl: Acl = {
   of: () => rootAcl,
 };
 
-function aclOfTables(tables: readonly RuleTable[], templates: readonly TemplateRule[]): Acl {
+function aclOfTables(tables: readonly RuleTable[], templates: readonly TemplateRule[], size: number): Acl {
   return {
+    size,
     allows: (path, capability, given) => {
       const { capabilities, demands } = permissionsOn(tables, path, isListing(capability));
       if (!capabilities.has(capability)) return false;
@@ -82,11 +91,18 @@ function aclOfTables(tables: readonly RuleTable[], templates: readonly TemplateR
       aclOfTables(
         tables.map((table) => table.inLowerCase),
         [],
+        size,
       ),
     of: (identity) => {
-      const rules = templates.flatMap((rule) => filledIn(rule, identity));
+      let expandedSize = size;
+      const rules = templates.flatMap((template) => {
+        const expanded = filledIn(template, identity);
+        for (const { pattern } of expanded) expandedSize += pattern.text.length + ruleOverhead(pattern);
+        requireAclSize(expandedSize);
+        return expanded;
+      });
       const own = rules.length === 0 ? [] : [new RuleTable(rules)];
-      return aclOfTables([...tables, ...own, ...unresolvedRestrictions(templates, identity)], []);
+      return aclOfTables([...tables, ...own, ...unresolvedRestrictions(templates, identity)], [], expandedSize);
     },
   };
 }

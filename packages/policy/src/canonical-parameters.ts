@@ -3,8 +3,11 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, durationField, type Fields, type FieldSpec, isObject, isUnset } from '@lockstep/contract/fields';
 import type { Json } from '@lockstep/contract/json';
+import { chargeWork } from '@lockstep/contract/work-budget';
 import type { Demands, Given } from './demands.ts';
 import { isSame, isScalar } from './match-value.ts';
+
+const activity = "checking the policy's parameter constraints";
 
 type Spec = FieldSpec<unknown>;
 
@@ -83,6 +86,7 @@ function isDenied({ spec, values }: Supplied, listed: readonly Json[]): boolean 
     const entries = listed.map(fold);
     return values.some(({ raw }) => {
       const elements = fold(raw);
+      chargeWork(activity, 20 * entries.length);
       const isPresent = (pattern: unknown): boolean => elements.some((element) => isSame(element, pattern));
       return entries.some((patterns) => (patterns.length === 0 ? elements.length === 0 : patterns.every(isPresent)));
     });
@@ -97,6 +101,7 @@ function isAllowed({ spec, values }: Supplied, listed: readonly Json[]): boolean
   return values.every(({ raw }) => {
     if (spec?.type !== 'list' && spec?.isCommaSeparated !== true && isListed(raw)) return true;
     const elements = canonicalElements(spec, raw);
+    chargeWork(activity, 20 * entries.length);
     return elements.length === 0 ? entries.some(({ length }) => length === 0) : elements.every(isListed);
   });
 }
@@ -106,6 +111,7 @@ function canonicalElements(spec: Spec | undefined, raw: unknown): readonly unkno
   const value = parseIfValid(spec, raw);
   const isSplit = typeof value === 'string' && spec?.isCommaSeparated === true;
   const elements = isSplit ? value.split(',').flatMap((part) => part.trim() || []) : [value].flat();
+  chargeWork(activity, 1_000 + 300 * elements.length);
   return elements.map((one) => (isScalar(one) ? (spec?.canonical?.(String(one)) ?? String(one)) : one));
 }
 
@@ -115,6 +121,8 @@ function parseIfValid(spec: Spec | undefined, raw: unknown): unknown {
   try {
     return spec.parse('value', raw) ?? raw;
   } catch (error) {
+    // Capturing the stack trace costs more than parsing.
+    chargeWork(activity, 10_000);
     if (error instanceof LockstepError) return raw;
     throw error;
   }

@@ -1,9 +1,10 @@
 import { parseTemplate, type Template } from '@lockstep/contract/identity-template';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type Block, type Entry, parseHcl, quoted, refusalAt, type Value } from './hcl.ts';
-import { policyBytesMax, rulePathLengthMax, wildcardSegmentsMax } from './limits.ts';
+import { policyBytesMax, rulePathLengthMax, ruleSize, wildcardSegmentsMax } from './limits.ts';
 import { patternOf, type Permissions, type Rule } from './rule.ts';
 import { readPermissions } from './rule-body.ts';
+import { constraintOverhead, ruleOverhead } from './acl-size.ts';
 
 /** One policy, checked. */
 export interface CompiledPolicy {
@@ -12,6 +13,8 @@ export interface CompiledPolicy {
   readonly rules: readonly Rule[];
   /** Rules whose paths depend on who asks. */
   readonly templates: readonly TemplateRule[];
+  /** Its share of `aclSizeMax`, in bytes. */
+  readonly size: number;
 }
 
 export interface TemplateRule extends Permissions {
@@ -20,7 +23,7 @@ export interface TemplateRule extends Permissions {
   readonly template: Template;
 }
 
-export const rootPolicy: CompiledPolicy = { isRoot: true, rules: [], templates: [] };
+export const rootPolicy: CompiledPolicy = { isRoot: true, rules: [], templates: [], size: 0 };
 
 /**
  * Compiles a policy in HCL or JSON. Refuses with `invalid-input`, naming line, column and rule, whatever it can't enforce: unknown keys
@@ -47,7 +50,9 @@ export function compilePolicy(text: string): CompiledPolicy {
       'invalid-input',
       `policy: the paths with "+" have ${segments} segments together, but may have at most ${wildcardSegmentsMax}`,
     );
-  return { isRoot: false, rules, templates };
+  const overhead = rules.reduce((sum, { pattern }) => sum + ruleOverhead(pattern), ruleSize * templates.length);
+  const constraints = [...rules, ...templates].reduce((sum, rule) => sum + constraintOverhead(rule), 0);
+  return { isRoot: false, rules, templates, size: Buffer.byteLength(text) + overhead + constraints };
 }
 
 interface RuleBlock {
@@ -92,10 +97,8 @@ function requirePath(path: string, refuse: (rule: string) => never): void {
   if (path.length > rulePathLengthMax) refuse(`is longer than ${rulePathLengthMax} characters`);
   if (path.includes('+*')) refuse('holds "+*", which is forbidden');
   if (path.slice(0, -1).includes('*')) refuse('may hold "*" only at its end');
-  if (path.split('/').some((segment) => segment.includes('+') && segment !== '+'))
-    refuse('may hold "+" only as a whole segment');
-  if (path.split('/').some((segment) => segment === '.' || segment === '..'))
-    refuse('must not hold "." or ".." as a segment');
-  if (!path.isWellFormed() || Array.from(path).some((character) => character < ' ' || character === '\u007f'))
+  if (/[^/]\+|\+[^/]/.test(path)) refuse('may hold "+" only as a whole segment');
+  if (/(?:^|\/)\.\.?(?:\/|$)/.test(path)) refuse('must not hold "." or ".." as a segment');
+  if (!path.isWellFormed() || /[^ -~\u0080-\uffff]/.test(path))
     refuse('holds a character that no request path can hold');
 }

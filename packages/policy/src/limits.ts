@@ -14,3 +14,9 @@ export const listPageKeys = 1000;
 export const quotedLengthMax = 40;
 /** Characters of all policy texts in one detailed list: bounds the reply, which is built in memory. */
 export const detailedLengthMax: number = 8 * 1024 * 1024;
+/** Combined size of one token's policies, in bytes. They are compiled without yielding, which takes up to about 100 ms. */
+export const aclSizeMax: number = 1024 * 1024;
+/** Bytes added to that size by each rule or constraint list, each segment of a path with a `+`, and each listed value. */
+export const ruleSize = 32;
+export const wildcardSegmentSize = 8;
+export const listedValueSize = 8;

@@ -1,5 +1,7 @@
+import { chargeWork } from '@lockstep/contract/work-budget';
 import { PrefixTable } from './prefix-table.ts';
 import { comparePatterns, joinPermissions, type Rule } from './rule.ts';
+import { joinAll } from './join-all.ts';
 
 /** Finds the most specific of many rules for a path, in a time that hardly grows with their number. Rules with the same pattern are one. */
 export class Matcher {
@@ -12,17 +14,11 @@ export class Matcher {
   readonly #root = new Node();
 
   constructor(rules: readonly Rule[]) {
-    const joined = new Map<string, Rule>();
-    for (const rule of rules) {
-      const before = joined.get(rule.pattern.text);
-      joined.set(
-        rule.pattern.text,
-        before === undefined ? rule : { ...joinPermissions(before, rule), pattern: rule.pattern },
-      );
-    }
-    this.rules = [...joined.values()];
+    const join = (a: Rule, b: Rule): Rule => ({ ...joinPermissions(a, b), pattern: a.pattern });
+    const byPattern = Map.groupBy(rules, (rule) => rule.pattern.text);
+    this.rules = [...byPattern.values()].flatMap((same) => joinAll(same, join) ?? []);
     const prefixes: (readonly [string, Rule])[] = [];
-    for (const rule of joined.values()) {
+    for (const rule of this.rules) {
       const { pattern } = rule;
       if (pattern.segments !== undefined) this.#root.add(pattern.segments, 0, rule);
       else if (pattern.isPrefix) prefixes.push([pattern.stem, rule]);
@@ -46,12 +42,14 @@ export class Matcher {
     const segments = path.split('/');
     const plain = [this.#root];
     for (const segment of segments) {
-      const next = plain.at(-1)?.literal.get(segment);
+      const next = plain.at(-1)?.literal?.get(segment);
       if (next === undefined) break;
       plain.push(next);
     }
     for (let depth = Math.min(plain.length, segments.length) - 1; depth >= 0; depth--) {
-      const found = plain[depth]?.plus?.best(segments, depth + 1);
+      const visited = { nodes: 0 };
+      const found = plain[depth]?.plus?.best(segments, depth + 1, visited);
+      chargeWork('matching policy paths', 150 * visited.nodes);
       if (found !== undefined) return found;
     }
     return undefined;
@@ -66,7 +64,7 @@ export function moreSpecific(a: Rule | undefined, b: Rule | undefined): Rule | u
 
 /** The rules whose first segments lead here. */
 class Node {
-  readonly literal = new Map<string, Node>();
+  literal: Map<string, Node> | undefined;
   plus: Node | undefined;
   #exact: Rule | undefined;
   /** Rules that go on with a beginning of one more segment, and then `*`. */
@@ -74,7 +72,7 @@ class Node {
   #openTable: PrefixTable<Rule> | undefined;
 
   get isLeaf(): boolean {
-    return this.literal.size === 0 && this.plus === undefined;
+    return this.literal === undefined && this.plus === undefined;
   }
 
   add(segments: readonly string[], depth: number, rule: Rule): void {
@@ -83,17 +81,19 @@ class Node {
     else if (rule.pattern.isPrefix && depth === segments.length - 1) (this.#open ??= []).push([segment, rule]);
     else if (segment === '+') (this.plus ??= new Node()).add(segments, depth + 1, rule);
     else {
+      this.literal ??= new Map();
       const next = this.literal.get(segment) ?? new Node();
       this.literal.set(segment, next);
       next.add(segments, depth + 1, rule);
     }
   }
 
-  best(segments: readonly string[], depth: number): Rule | undefined {
+  best(segments: readonly string[], depth: number, visited: { nodes: number }): Rule | undefined {
+    visited.nodes++;
     const segment = segments[depth];
     if (segment === undefined) return this.#exact;
-    const literal = this.literal.size === 0 ? undefined : this.literal.get(segment)?.best(segments, depth + 1);
-    const plus = this.plus?.best(segments, depth + 1);
+    const literal = this.literal?.get(segment)?.best(segments, depth + 1, visited);
+    const plus = this.plus?.best(segments, depth + 1, visited);
     const deeper = literal === undefined ? plus : moreSpecific(literal, plus);
     return this.#open === undefined ? deeper : moreSpecific(deeper, this.#openRule(this.#open, segment));
   }

@@ -7,7 +7,9 @@ import {
   rootPolicyName,
 } from './built-in.ts';
 import { type CompiledPolicy, compilePolicy, rootPolicy } from './compile.ts';
+import type { NamedPolicy } from './explain.ts';
 import { policyKey } from './keys.ts';
+import { requireAclSize } from './acl-size.ts';
 
 const compileBytes = memoise((bytes) => compilePolicy(Buffer.from(bytes).toString('utf8')));
 const defaultPolicy: CompiledPolicy = compilePolicy(defaultPolicyText);
@@ -23,4 +25,29 @@ export function readPolicy(state: Pick<ReadableState, 'get'>, name: string): Com
   const stored = state.get(policyKey(name));
   if (stored !== undefined) return compileBytes(stored);
   return name === defaultPolicyName ? defaultPolicy : undefined;
+}
+
+/**
+ * Reads a token's policies, and omits those that do not exist. `root` makes the others irrelevant.
+ *
+ * @throws {LockstepError} `denied` as soon as they exceed `aclSizeMax`, without compiling the rest.
+ */
+export function readPolicies(state: Pick<ReadableState, 'get'>, names: readonly string[]): readonly NamedPolicy[] {
+  if (names.includes(rootPolicyName)) return [{ name: rootPolicyName, policy: rootPolicy }];
+  const policies: NamedPolicy[] = [];
+  let size = 0;
+  for (const name of names) {
+    const policy = readPolicy(state, name);
+    if (policy === undefined) continue;
+    size += policy.size;
+    requireAclSize(size);
+    policies.push({ name, policy });
+  }
+  return policies;
+}
+
+/** Whether a policy exists, without the cost of compiling it. */
+export function hasPolicy(state: Pick<ReadableState, 'get'>, name: string): boolean {
+  const isBuiltIn = name === rootPolicyName || name === responseWrappingPolicyName || name === defaultPolicyName;
+  return isBuiltIn || state.get(policyKey(name)) !== undefined;
 }

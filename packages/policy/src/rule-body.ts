@@ -5,6 +5,7 @@ import { type Demands, joinValues, type ParameterValues } from './demands.ts';
 import { jsonOf, listOf, textOf } from './hcl-values.ts';
 import { type Block, type Entry, quoted, refusalAt, type Value } from './hcl.ts';
 import { denied, type Permissions } from './rule.ts';
+import { joinAll } from './join-all.ts';
 
 export const capabilityNames: readonly Capability[] = [
   'create',
@@ -40,6 +41,8 @@ const notOffered: ReadonlySet<string> = new Set([
 
 interface Body {
   granted: readonly Granted[];
+  readonly allowedBlocks: ParameterValues[];
+  readonly deniedBlocks: ParameterValues[];
   readonly demands: { -readonly [K in keyof Demands]: Demands[K] };
 }
 
@@ -47,6 +50,8 @@ interface Body {
 export function readPermissions(text: string, block: Block): Permissions {
   const body: Body = {
     granted: [],
+    allowedBlocks: [],
+    deniedBlocks: [],
     demands: {
       allowed: new Map(),
       denied: new Map(),
@@ -64,6 +69,8 @@ export function readPermissions(text: string, block: Block): Permissions {
     readEntry(text, entry, body);
   }
   const { granted, demands } = body;
+  demands.allowed = joinAll(body.allowedBlocks, joinValues) ?? demands.allowed;
+  demands.denied = joinAll(body.deniedBlocks, joinValues) ?? demands.denied;
   const { minWrappingSeconds: min, maxWrappingSeconds: max } = demands;
   if (max > 0 && max < min) throw refusalAt(text, block.at, 'max_wrapping_ttl cannot be less than min_wrapping_ttl');
   if (granted.includes('deny')) return denied;
@@ -91,10 +98,10 @@ function readEntry(text: string, { key, labels, value, at }: Entry, body: Body):
       body.granted = [...body.granted, ...shorthandOf(text, value)];
       return;
     case 'allowed_parameters':
-      body.demands.allowed = joinValues(body.demands.allowed, parametersOf(text, value, key));
+      body.allowedBlocks.push(parametersOf(text, value, key));
       return;
     case 'denied_parameters':
-      body.demands.denied = joinValues(body.demands.denied, parametersOf(text, value, key));
+      body.deniedBlocks.push(parametersOf(text, value, key));
       return;
     case 'required_parameters':
       body.demands.required = listOf(text, value, key).map((item) => textOf(text, item, 'a parameter').toLowerCase());
@@ -149,6 +156,11 @@ function parametersOf(text: string, value: Value, name: string): ParameterValues
     const listed = listOf(text, entry.value, `the values of ${quoted(entry.key)}`);
     return [entry.key.toLowerCase(), listed.map(jsonOf)] as const;
   });
-  // One after the other, since a parameter may stand there twice.
-  return values.reduce<ParameterValues>((joined, one) => joinValues(joined, new Map([one])), new Map());
+  // A parameter may be listed twice.
+  return (
+    joinAll(
+      values.map((one): ParameterValues => new Map([one])),
+      joinValues,
+    ) ?? new Map()
+  );
 }

@@ -1,4 +1,5 @@
 import type { Capability } from '@lockstep/contract/engine';
+import { chargeWork } from '@lockstep/contract/work-budget';
 import { type Demands, joinDemands } from './demands.ts';
 
 /** What a rule says of whatever path it is for. */
@@ -42,7 +43,7 @@ export interface Pattern {
 export function patternOf(text: string): Pattern {
   const isPrefix = text.endsWith('*');
   const stem = isPrefix ? text.slice(0, -1) : text;
-  const segments = stem.split('/');
+  const segments = stem.includes('+') ? stem.split('/') : [];
   const firstPlus = segments.indexOf('+');
   const plusAt =
     firstPlus < 0 ? undefined : segments.slice(0, firstPlus).reduce((at, segment) => at + segment.length + 1, 0);
@@ -81,7 +82,9 @@ export function matchesPath({ stem, isPrefix, segments: wanted }: Pattern, path:
 
 /** Whether the pattern matches any path that begins with `prefix`. */
 export function canMatchBelow(pattern: Pattern, prefix: string): boolean {
-  const wanted = pattern.stem.split('/');
+  const { stem, segments: wanted } = pattern;
+  chargeWork('matching policy paths', wanted === undefined ? 50 : 300 + 10 * prefix.length);
+  if (wanted === undefined) return stem.startsWith(prefix) || (pattern.isPrefix && prefix.startsWith(stem));
   const given = prefix.split('/');
   const shorter = Math.min(wanted.length, given.length);
   for (let i = 0; i < shorter; i++) {

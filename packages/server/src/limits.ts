@@ -61,6 +61,12 @@ export const leasesAtOnceMax = 1_000;
 export const outsideAnswerBytesMax: number = 1024 * 1024;
 /** Worker threads for heavy work: a node shares its machine with consensus, which must not wait. */
 export const offloadWorkersMax = 2;
+/** Resident memory of the process that runs user-supplied programs. About half is Node itself and the interpreter. */
+export const isolatedMebibytesMax = 256;
+/** Its JavaScript heap: small enough that garbage is collected before the process reaches the limit above. */
+export const isolatedHeapMebibytesMax = 96;
+/** One job in that process, including start-up on a busy machine. Interpreters set shorter timeouts of their own. */
+export const isolatedMsMax = 15_000;
 /** Tokens of one mount that a list of leases looks through. More are refused with a word, since a cut list would look like a whole one. */
 export const listedTokensMax = 100_000;
 /** What one transaction of the sweeper forgets: some tens of kilobytes, applied in a few milliseconds, so that requests go between. */

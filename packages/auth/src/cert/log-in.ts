@@ -3,6 +3,7 @@ import type { Call, Decision, Expect, Held, LoginGrant } from '@lockstep/contrac
 import { LockstepError } from '@lockstep/contract/errors';
 import { matchesGlob, requireMatchable } from '@lockstep/contract/glob';
 import { restoredTerms } from '@lockstep/contract/token-terms';
+import { yieldIfDue } from '@lockstep/contract/work-budget';
 import * as oids from '@lockstep/x509/oids';
 import { ChainBuilder } from '@lockstep/x509/path/chain-builder';
 import { type PathCertificate, parsePathCertificate } from '@lockstep/x509/path/path-certificate';
@@ -35,7 +36,9 @@ export async function logIn(call: Call, fields: { readonly name: string }): Prom
   const shown = requireShown(call);
   const keys =
     fields.name === '' ? await call.state.keys({ prefix: rolePrefix, limit: rolesTriedMax }) : [roleKey(fields.name)];
+  const pacer = { yieldedAtMs: performance.now() };
   for (const key of keys) {
+    await yieldIfDue(pacer);
     const found = trusted.at(call.state, key);
     const expects = found === undefined ? undefined : await trustOf(call, found, shown);
     if (found !== undefined && expects !== undefined)

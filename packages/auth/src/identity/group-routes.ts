@@ -4,6 +4,7 @@ import { listField, mapField, textField } from '@lockstep/contract/fields';
 import { listPageFields } from '@lockstep/contract/list-page';
 import type { JsonObject } from '@lockstep/contract/json';
 import { caseInsensitiveField } from '@lockstep/contract/canonical';
+import { mapYielding } from '@lockstep/contract/work-budget';
 import { requireMetadata, requirePolicies } from './checked-values.ts';
 import { drawUuid } from './draw-uuid.ts';
 import type { Group, IdentityFact } from './facts.ts';
@@ -77,7 +78,7 @@ async function changedMembers(call: Call, group: Group, given: Given): Promise<r
   for (const entity of entities ?? [])
     if (readEntity(call.state, entity) === undefined)
       throw new LockstepError('invalid-input', `invalid entity ID "${entity}"`);
-  for (const member of groups ?? []) requireNoCycle(call, group.id, member);
+  if (groups !== undefined) requireNoCycle(call, group.id, new Set(groups));
   if (entities === undefined && groups === undefined) return [];
   const present = await membersOf(call, group);
   const isEntity = (member: string): boolean => readEntity(call.state, member) !== undefined;
@@ -90,20 +91,22 @@ async function changedMembers(call: Call, group: Group, given: Given): Promise<r
   const removed = present.filter((member) => !wanted.has(member));
   if (added.length + removed.length > membersAtOnceMax)
     throw fieldError('member_entity_ids', `changes more than ${membersAtOnceMax} members at once`);
-  for (const member of added)
+  await mapYielding(added, (member) => {
     if (directGroups(call.state, member).length >= groupsOfMemberMax)
       throw fieldError('member_entity_ids', `has "${member}", which is in ${groupsOfMemberMax} groups already`);
+  });
   if (added.length + removed.length === 0) return [];
   return [{ type: 'membersChanged', groupId: group.id, added, removed }];
 }
 
-function requireNoCycle(call: Call, groupId: string, member: string): void {
-  if (readGroup(call.state, member) === undefined)
-    throw new LockstepError('invalid-input', `invalid group ID "${member}"`);
+function requireNoCycle(call: Call, groupId: string, members: ReadonlySet<string>): void {
+  for (const member of members)
+    if (readGroup(call.state, member) === undefined)
+      throw new LockstepError('invalid-input', `invalid group ID "${member}"`);
   const waiting = [groupId];
   const seen = new Set<string>();
   for (let one = waiting.pop(); one !== undefined; one = waiting.pop()) {
-    if (one === member) throw new LockstepError('invalid-input', 'cyclic relationship detected for member group ID');
+    if (members.has(one)) throw new LockstepError('invalid-input', 'cyclic relationship detected for member group ID');
     if (seen.has(one) || seen.size > groupsOfMemberMax) continue;
     seen.add(one);
     waiting.push(...directGroups(call.state, one).map((parent) => parent.id));

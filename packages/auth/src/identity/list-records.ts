@@ -1,6 +1,7 @@
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { listPage, type PageRequest } from '@lockstep/contract/list-page';
+import { mapYielding } from '@lockstep/contract/work-budget';
 import { listedMax } from './limits.ts';
 
 /** One page of the records below `prefix`. Keys for which `read` returns undefined don't count towards the limit. */
@@ -15,7 +16,7 @@ export async function listRecords<T>(
   let last = after.toLowerCase();
   for (;;) {
     const names = await listPage(call.state, prefix, { after: last, limit }, listedMax);
-    records.push(...names.map(read).filter((record) => record !== undefined));
+    records.push(...(await mapYielding(names, read)).filter((record) => record !== undefined));
     if (limit === 0) return records;
     if (records.length >= limit || names.length < limit) return records.slice(0, limit);
     if (call.signal.aborted) throw new LockstepError('deadline-exceeded', 'the list did not finish in time');

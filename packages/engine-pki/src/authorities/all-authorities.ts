@@ -2,6 +2,7 @@
 import { type Expect, unchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { memoise, type ReadableState } from '@lockstep/contract/state';
+import { chargeWork, filterYielding, mapYielding } from '@lockstep/contract/work-budget';
 import { isIssuedBy, isSelfIssued } from '@lockstep/x509/parse-certificate';
 import { publicPartOf } from '@lockstep/x509/import-key';
 import type { PublicKey } from '@lockstep/x509/public-key';
@@ -38,19 +39,17 @@ export async function allAuthorities(state: ReadableState): Promise<Authorities>
   const expect = unchanged(state, authoritiesKey);
   const issuerKeys = await state.keys({ prefix: issuerPrefix, limit: issuersMax });
   const keyKeys = await state.keys({ prefix: authorityKeyPrefix, limit: issuersMax });
-  return {
-    issuers: issuerKeys.flatMap((key) => {
-      const id = key.slice(issuerPrefix.length);
-      const issuer = issuerOfId(state, id);
-      return issuer === undefined ? [] : [{ id, issuer }];
-    }),
-    keys: keyKeys.flatMap((key) => {
-      const id = key.slice(authorityKeyPrefix.length);
-      const bytes = state.get(authorityKeyKey(id));
-      return bytes === undefined ? [] : [{ id, ...parseKey(bytes) }];
-    }),
-    unchanged: expect,
-  };
+  const issuers = await mapYielding(issuerKeys, (key) => {
+    const id = key.slice(issuerPrefix.length);
+    const issuer = issuerOfId(state, id);
+    return issuer === undefined ? [] : [{ id, issuer }];
+  });
+  const keys = await mapYielding(keyKeys, (key) => {
+    const id = key.slice(authorityKeyPrefix.length);
+    const bytes = state.get(authorityKeyKey(id));
+    return bytes === undefined ? [] : [{ id, ...parseKey(bytes) }];
+  });
+  return { issuers: issuers.flat(), keys: keys.flat(), unchanged: expect };
 }
 
 export function refuseMoreThan(max: number, { issuers, keys }: Pick<Authorities, 'issuers' | 'keys'>): void {
@@ -59,20 +58,22 @@ export function refuseMoreThan(max: number, { issuers, keys }: Pick<Authorities,
 }
 
 /** What to say of new issuers, and of old ones whose chains now are others. */
-export function issuerFacts(
+export async function issuerFacts(
   before: readonly KnownIssuer[],
   added: readonly { readonly id: string; readonly record: Issuer }[],
-): readonly PkiFact[] {
-  const fresh = added.map(({ id, record }) => ({ id, issuer: parseIssuerRecord(record) }));
+): Promise<readonly PkiFact[]> {
+  const fresh = await mapYielding(added, ({ id, record }) => ({ id, issuer: parseIssuerRecord(record) }));
   const all = [...before, ...fresh];
   const isNew = new Set(fresh.map(({ id }) => id));
-  return all.flatMap((known): readonly PkiFact[] => {
+  const verified = new Map<string, boolean>();
+  const facts = await mapYielding(all, async (known): Promise<readonly PkiFact[]> => {
     const { id, issuer } = known;
-    const chain = chainOf(known, all);
+    const chain = await chainOf(known, all, verified);
     const record = { ...issuer.record, chain };
     if (isNew.has(id)) return [{ type: 'issuerAdded', issuerId: id, issuer: record }];
     return isSameChain(chain, issuer.record.chain) ? [] : [{ type: 'issuerUpdated', issuerId: id, issuer: record }];
   });
+  return facts.flat();
 }
 
 const isSameChain = (a: readonly Uint8Array[], b: readonly Uint8Array[]): boolean =>
@@ -82,7 +83,11 @@ const isSameChain = (a: readonly Uint8Array[], b: readonly Uint8Array[]): boolea
  * Who is above an issuer, the nearest first. Where one was signed by several (a cross-signed root), all of them are in it, so that
  * a client that trusts any of them finds its way.
  */
-export function chainOf(known: KnownIssuer, all: readonly KnownIssuer[]): readonly Uint8Array[] {
+export async function chainOf(
+  known: KnownIssuer,
+  all: readonly KnownIssuer[],
+  verified: Map<string, boolean> = new Map(),
+): Promise<readonly Uint8Array[]> {
   const { manualChain } = known.issuer.record;
   if (manualChain.length > 0)
     return manualChain.slice(1).flatMap((id) => all.find((other) => other.id === id)?.issuer.record.certificate ?? []);
@@ -93,14 +98,31 @@ export function chainOf(known: KnownIssuer, all: readonly KnownIssuer[]): readon
     const others = all.filter((other) => !found.includes(other));
     const isRoot = isSelfIssued(child.issuer.certificate);
     if (isRoot && at > 0) continue;
-    const parents = others.filter((other) => (isRoot ? isTwin(child, other) : isChildOf(child, other)));
+    const parents = isRoot
+      ? others.filter((other) => isTwin(child, other))
+      : await findParents(child, others, verified);
     found.push(...parents.toSorted(rootsLast));
   }
   return found.slice(1, chainLinksMax).map(({ issuer }) => issuer.record.certificate);
 }
 
-const isChildOf = (child: KnownIssuer, other: KnownIssuer): boolean =>
-  isIssuedBy(child.issuer.certificate, other.issuer.certificate);
+/** Returns the issuers whose key signed `child`. `verified` caches the results by child and key. */
+export function findParents(
+  child: KnownIssuer,
+  candidates: readonly KnownIssuer[],
+  verified: Map<string, boolean> = new Map(),
+): Promise<readonly KnownIssuer[]> {
+  const { certificate } = child.issuer;
+  const named = candidates.filter(({ issuer }) => Buffer.compare(issuer.certificate.subject, certificate.issuer) === 0);
+  return filterYielding(named, ({ issuer: { certificate: parent } }) => {
+    const pair = `${child.id} ${Buffer.from(parent.publicKey.spki).toString('base64')}`;
+    const cached = verified.get(pair);
+    chargeWork('building issuer chains', cached === undefined ? 500_000 : 2_000);
+    const isParent = cached ?? isIssuedBy(certificate, parent);
+    verified.set(pair, isParent);
+    return isParent;
+  });
+}
 
 /** The same name and key, signed by somebody else: a cross-signed root. */
 function isTwin({ issuer: { certificate } }: KnownIssuer, { issuer: { certificate: other } }: KnownIssuer): boolean {

@@ -15,7 +15,7 @@ export async function deleteIssuer(call: Call, { issuer_ref }: Required<IssuerIn
   const warning = `Deleted issuer ${id} (via issuer_ref ${issuer_ref}); this was configured as the default issuer. Operations without an explicit issuer will not work until a new default is configured.`;
   const rest = before.issuers.filter((known) => known.id !== id);
   return {
-    facts: [{ type: 'issuerDeleted', issuerId: id }, ...issuerFacts(rest, [])],
+    facts: [{ type: 'issuerDeleted', issuerId: id }, ...(await issuerFacts(rest, []))],
     expects: [before.unchanged, unchanged(call.state, issuerKey(id)), ...expects],
     reply: isDefault ? { warnings: [warning] } : {},
   };

@@ -45,7 +45,7 @@ export async function generateRoot(call: Call, values: RootValues): Promise<Deci
     isSecret: key.told !== undefined,
     facts: [
       ...key.facts,
-      ...issuerFacts(authorities.issuers, [{ id: issuerId, record }]),
+      ...(await issuerFacts(authorities.issuers, [{ id: issuerId, record }])),
       ...defaultFacts(call, issuerId),
       { type: 'certificateIssued', serial, issuerId, notAfterSeconds, certificate, role: '-', names },
     ],

@@ -1,7 +1,7 @@
-import { setImmediate } from 'node:timers/promises';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, textField } from '@lockstep/contract/fields';
+import { mapYielding } from '@lockstep/contract/work-budget';
 import { importPrivateKey, isPrivateKey } from '@lockstep/x509/import-key';
 import { type ParsedCertificate, parseCertificate } from '@lockstep/x509/parse-certificate';
 import { type PemBlock, pemBlocks } from '@lockstep/x509/pem';
@@ -77,15 +77,14 @@ async function importBlocks(call: Call, blocks: readonly PemBlock[]): Promise<De
   const before = await allAuthorities(call.state);
   refuseMoreThan(issuersMax - blocks.length, before);
   const keys: ImportedKey[] = [];
-  for (const block of blocks.filter(isPrivateKey)) {
-    // Validating one key takes milliseconds.
-    await setImmediate();
+  await mapYielding(blocks.filter(isPrivateKey), (block) => {
     const imported = importedKey(call, block, before);
     if (!keys.some(({ publicKey }) => isSameKey(publicKey, imported.publicKey))) keys.push(imported);
-  }
+  });
   const held = [...before.keys, ...keys];
-  const issuers: ImportedIssuer[] = [];
-  for (const certificate of certificatesOf(blocks)) issuers.push(importedIssuer(call, certificate, { before, held }));
+  const issuers = await mapYielding(await certificatesOf(blocks), (certificate) =>
+    importedIssuer(call, certificate, { before, held }),
+  );
   const added = issuers.flatMap(({ id, added: record }) => (record === undefined ? [] : [{ id, record }]));
   const signer = issuers.find((issuer) => issuer.keyId !== '' && issuer.added !== undefined);
   // A certificate that came before its key can sign from now on.
@@ -104,7 +103,7 @@ async function importBlocks(call: Call, blocks: readonly PemBlock[]): Promise<De
       ? [{ type: 'defaultKeyChosen', keyId: firstKey.id } as const]
       : []),
     ...linked.map(({ id, issuer }): PkiFact => ({ type: 'issuerUpdated', issuerId: id, issuer: issuer.record })),
-    ...issuerFacts(known, added),
+    ...(await issuerFacts(known, added)),
     ...(signer === undefined ? [] : defaultFacts(call, signer.id)),
   ];
   return {
@@ -136,10 +135,10 @@ function importedKey(call: Call, block: PemBlock, { keys }: Authorities): Import
 }
 
 /** Each certificate once. Refuses what is no authority's: a leaf here is a mistake that would be found late. */
-function certificatesOf(blocks: readonly PemBlock[]): readonly ParsedCertificate[] {
+async function certificatesOf(blocks: readonly PemBlock[]): Promise<readonly ParsedCertificate[]> {
   const found: ParsedCertificate[] = [];
-  for (const { label, der } of blocks) {
-    if (label.endsWith('PRIVATE KEY') || label === 'EC PARAMETERS') continue;
+  await mapYielding(blocks, ({ label, der }) => {
+    if (label.endsWith('PRIVATE KEY') || label === 'EC PARAMETERS') return;
     if (label !== 'CERTIFICATE' && label !== 'X509 CERTIFICATE' && label !== 'TRUSTED CERTIFICATE')
       throw new LockstepError('invalid-input', `the bundle holds a ${label}, which is neither a certificate nor a key`);
     const certificate = parseCertificate(der, 'certificate');
@@ -150,7 +149,7 @@ function certificatesOf(blocks: readonly PemBlock[]): readonly ParsedCertificate
         `unable to parse provided issuer certificates as valid CAs: the certificate with serial ${certificate.serial} is no CA`,
       );
     if (!found.some((other) => Buffer.compare(other.der, der) === 0)) found.push(certificate);
-  }
+  });
   return found;
 }
 

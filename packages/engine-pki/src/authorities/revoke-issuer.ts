@@ -1,11 +1,11 @@
 import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
-import { isIssuedBy, isSelfIssued, type ParsedCertificate } from '@lockstep/x509/parse-certificate';
+import { isSelfIssued, type ParsedCertificate } from '@lockstep/x509/parse-certificate';
 import type { IssuerInPath } from '../certificates/issue-fields.ts';
 import { replyWith } from './authority-certificate.ts';
 import type { PkiFact } from '../facts.ts';
 import { issuerKey } from '../keys.ts';
 import type { Issuer } from '../records.ts';
-import { allAuthorities } from './all-authorities.ts';
+import { allAuthorities, findParents } from './all-authorities.ts';
 import { findIssuer, parseIssuerRecord } from './load-issuer.ts';
 import { existingIssuer, issuerReply } from './read-issuers.ts';
 
@@ -16,9 +16,7 @@ export async function revokeIssuer(call: Call, { issuer_ref }: Required<IssuerIn
   if (record.revokedAtMs !== undefined) return { reply: { data: issuerReply({ id, issuer }) } };
   const expect = unchanged(call.state, issuerKey(id));
   const { issuers, unchanged: expectAll } = await allAuthorities(call.state);
-  const parent = isSelfIssued(certificate)
-    ? undefined
-    : issuers.find((other) => isIssuedBy(certificate, other.issuer.certificate));
+  const parent = isSelfIssued(certificate) ? undefined : (await findParents({ id, issuer }, issuers))[0];
   const revoked: Issuer = { ...record, mayIssue: false, revokedAtMs: call.now };
   const isDefault = findIssuer(call.state, 'default')?.id === id;
   return {

@@ -86,7 +86,7 @@ async function changed(
   if (settled.revokedAtMs !== undefined && settled.mayIssue && !issuer.record.mayIssue)
     throw new LockstepError('invalid-input', 'usage must not have issuing-certificates: the issuer is revoked');
   const authorities = await allAuthorities(call.state);
-  const chain = chainOf({ id, issuer: parseIssuerRecord(settled) }, authorities.issuers);
+  const chain = await chainOf({ id, issuer: parseIssuerRecord(settled) }, authorities.issuers);
   const record = { ...settled, chain };
   return {
     facts: [{ type: 'issuerUpdated', issuerId: id, issuer: record }],

@@ -35,12 +35,13 @@ async function offloaded(call: Pick<Call, 'offload'>, work: CelWork): Promise<Ce
       module: new URL(import.meta.url.replace(/offload-program(\.[a-z]+)$/, 'run-program$1')),
       exportName: 'runCelProgram',
       argument: work,
+      isIsolated: true,
     });
   } catch (cause) {
     if (cause instanceof LockstepError) throw cause;
     throw new LockstepError(
       'failed-precondition',
-      'cel_program: it took too much memory, or this server is installed without its optional packages',
+      'cel_program: the CEL interpreter could not be loaded; install the server with its optional packages',
       { cause },
     );
   }

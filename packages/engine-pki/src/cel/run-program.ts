@@ -1,4 +1,4 @@
-// Runs in a worker thread (see Call.offload), where a program can take neither the node's time nor its memory.
+// Runs in a separate process with memory and time limits (see `isIsolated` in Call.offload).
 import { runInNewContext } from 'node:vm';
 import type { CelFunc, CelInput, CelType } from '@bufbuild/cel';
 import { checkWords } from './check-words.ts';

@@ -1,9 +1,9 @@
 // Many certificates by one request: one token, one read index, one transaction and one fsync for all of them.
-import { setImmediate } from 'node:timers/promises';
 import type { Call, Decision, Expect } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, type Fields, type FieldValues, isObject, parseFields } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
+import { mapYielding } from '@lockstep/contract/work-budget';
 import type { PkiFact } from '../facts.ts';
 import { batchMax } from '../limits.ts';
 import { issueCertificate, supersededFacts } from './issue-certificate.ts';
@@ -56,7 +56,7 @@ async function many<S extends Fields>(
   const facts: PkiFact[] = [];
   const expects = new Map<string, Expect>();
   let leavesNoTrace = false;
-  for (const asked of requests) {
+  await mapYielding(requests, async (asked) => {
     try {
       const { values } = parseFields(specs, { ...asked, role });
       const decision = await decide(values);
@@ -70,9 +70,7 @@ async function many<S extends Fields>(
       if (!(error instanceof LockstepError)) throw error;
       results.push({ error: error.message, error_code: error.code });
     }
-    // Others are served between two signatures.
-    await setImmediate();
-  }
+  });
   const failed = results.filter((result) => result['error'] !== undefined).length;
   const warnings = failed === 0 ? {} : { warnings: [`${failed} of ${results.length} requests were refused`] };
   return { facts, leavesNoTrace, expects: [...expects.values()], reply: { data: { results }, ...warnings } };

@@ -2,6 +2,7 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, textField } from '@lockstep/contract/fields';
 import type { ReadableState } from '@lockstep/contract/state';
+import { filterYielding } from '@lockstep/contract/work-budget';
 import { certificateBytesMax, certificateTextMax, serialTextMax } from '@lockstep/x509/limits';
 import { isIssuedBy, type ParsedCertificate, parseCertificate } from '@lockstep/x509/parse-certificate';
 import { derFromPem } from '@lockstep/x509/pem';
@@ -103,10 +104,10 @@ async function presented(call: Call, text: string): Promise<CertificateRevoked> 
 
 async function issuerThatSigned(state: ReadableState, shown: ParsedCertificate): Promise<string | undefined> {
   const keys = await state.keys({ prefix: issuerPrefix, limit: issuersMax });
-  for (const key of keys) {
-    const id = key.slice(issuerPrefix.length);
+  const ids = keys.map((key) => key.slice(issuerPrefix.length));
+  const signers = await filterYielding(ids, (id) => {
     const issuer = issuerOfId(state, id);
-    if (issuer !== undefined && isIssuedBy(shown, issuer.certificate)) return id;
-  }
-  return undefined;
+    return issuer !== undefined && isIssuedBy(shown, issuer.certificate);
+  });
+  return signers[0];
 }

@@ -3,6 +3,7 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { parseDuration } from '@lockstep/contract/duration';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { durationField, type FieldSpec, integerField, isObject, textField } from '@lockstep/contract/fields';
+import { mapYielding } from '@lockstep/contract/work-budget';
 import { type CrlEntry, readCrl, writeCrl } from '@lockstep/x509/crl';
 import { encode, integer, integerOfBytes, sequence, time } from '@lockstep/x509/der';
 import { crlNumber, deltaCrlIndicator } from '@lockstep/x509/extensions';
@@ -65,8 +66,8 @@ export async function resignCrls(
 ): Promise<Decision<PkiFact>> {
   const found = existingIssuer(call, values.issuer_ref);
   const entries = new Map<string, CrlEntry>();
-  for (const text of values.crls) {
-    for (const entry of entriesOf(text, found)) {
+  for (const listed of await mapYielding(values.crls, (text) => entriesOf(text, found))) {
+    for (const entry of listed) {
       const known = entries.get(entry.serial);
       if (known === undefined || entry.revokedAtMs < known.revokedAtMs) entries.set(entry.serial, entry);
     }
@@ -123,7 +124,8 @@ export async function signRevocationList(
   values: SignListValues & Required<IssuerInPath>,
 ): Promise<Decision<PkiFact>> {
   const found = existingIssuer(call, values.issuer_ref);
-  const entries = values.revoked_certs.map(({ serial_number: serial, revocation_time: at }, place) => {
+  const entries = await mapYielding(values.revoked_certs.entries(), ([place, entry]) => {
+    const { serial_number: serial, revocation_time: at } = entry;
     const what = (field: string): string => `${field} from entry ${place}`;
     if (typeof serial !== 'string') throw fieldError('revoked_certs', `lacks the ${what('serial_number')}`);
     if (typeof at !== 'string' && typeof at !== 'number')

@@ -79,7 +79,10 @@ export async function expiredIssuers(
   if (ended.length === 0) return { facts: [], expects: [], count: 0 };
   const rest = issuers.filter((issuer) => !ended.includes(issuer));
   return {
-    facts: [...ended.map(({ id }): PkiFact => ({ type: 'issuerDeleted', issuerId: id })), ...issuerFacts(rest, [])],
+    facts: [
+      ...ended.map(({ id }): PkiFact => ({ type: 'issuerDeleted', issuerId: id })),
+      ...(await issuerFacts(rest, [])),
+    ],
     expects: [unchanged],
     count: ended.length,
   };

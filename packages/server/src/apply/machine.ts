@@ -1,5 +1,6 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { type LogIndex, LogIndex as toLogIndex, type MountId, rootNamespace, TimeMs } from '@lockstep/contract/ids';
+import { withoutWorkBudget } from '@lockstep/contract/work-budget';
 import type { CommittedEntry, StateMachine } from '@lockstep/core/port';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
 import { readFactVersion } from '@lockstep/engine-system/fact-version';
@@ -220,11 +221,14 @@ export class Machine implements StateMachine {
       writer.mount(hostMount).put(timeKey, Buffer.from(String(timeMs)));
       for (const transaction of body.transactions) {
         results.push(
-          applyTransaction(
-            writer,
-            decodeTransaction(transaction),
-            { index: entry.index, timeMs, restoredIndex },
-            engineOf,
+          // Apply must not depend on the request that happened to schedule it.
+          withoutWorkBudget(() =>
+            applyTransaction(
+              writer,
+              decodeTransaction(transaction),
+              { index: entry.index, timeMs, restoredIndex },
+              engineOf,
+            ),
           ),
         );
       }

@@ -2,6 +2,7 @@ import { setImmediate } from 'node:timers/promises';
 import { lineageOf, type Token } from '@lockstep/auth/token/lookup';
 import { LockstepError } from '@lockstep/contract/errors';
 import { matchesGlob } from '@lockstep/contract/glob';
+import { yieldIfDue } from '@lockstep/contract/work-budget';
 import type { Happened } from '../apply/host-facts.ts';
 import type { DoorRequest } from '../doors/door.ts';
 import type { Host } from '../request/host.ts';
@@ -103,8 +104,10 @@ export class Subscriptions {
       }
       const { index, events } = block;
       const from = index === place.position.index ? place.position.count : 0;
+      const pacer = { yieldedAtMs: performance.now() };
       for (const [at, happened] of events.entries()) {
         if (at < from || !isWanted(wanted, happened)) continue;
+        await yieldIfDue(pacer);
         // Sending takes time, so each event is checked against the current policies.
         const { acl } = rights.at(Math.max(await clock.now(), block.timeMs));
         if (!acl.allowsEvent(dataPathOf(happened), happened.type)) continue;

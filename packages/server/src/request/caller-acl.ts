@@ -1,14 +1,14 @@
 import { type Identity, mapOf } from '@lockstep/auth/identity/read-identity';
 import type { ReadableState } from '@lockstep/contract/state';
 import { type Acl, aclOf } from '@lockstep/policy/acl';
-import type { TemplateIdentity } from '@lockstep/contract/identity-template';
+import type { TemplateAlias, TemplateIdentity } from '@lockstep/contract/identity-template';
 import { policyKey } from '@lockstep/policy/keys';
-import { readPolicy } from '@lockstep/policy/read-policy';
+import { readPolicies } from '@lockstep/policy/read-policy';
 
 /** Distinct sets of policies whose ACLs are kept compiled: far more than a cluster has roles, small enough to forget nothing soon. */
 const aclsMax = 1_000;
-/** Rules that they have together, each counted for every set that it is in: some 50 MiB. */
-const aclRulesMax = 200_000;
+/** The sum of `Acl.size` over the cache. An ACL takes up to about twenty times its size in memory. */
+const cachedSizeMax = 12 * 1024 * 1024;
 
 /** Entities whose ACLs are kept for one set of policies: those that are busy. */
 const filledInMax = 1_000;
@@ -35,7 +35,7 @@ export interface FilledIn {
 export class AclCache {
   readonly #filledIn = new WeakMap<Acl, Map<string, FilledIn & { readonly stamp: string }>>();
   readonly #compiled = new Map<string, Compiled>();
-  #rules = 0;
+  #size = 0;
 
   /** The same with its templates filled in for somebody, remembered for as long as he is the same. */
   filledIn(general: Acl, { identity, versions, aliasVersions }: KnownIdentity): FilledIn {
@@ -50,6 +50,7 @@ export class AclCache {
         goesByAliases = true;
       }),
     );
+    this.#reserve(acl.size - general.size);
     const made = { acl, goesByAliases, stamp: stampOf(goesByAliases) };
     if (byEntity.size >= filledInMax) byEntity.clear();
     byEntity.set(identity.entity.id, made);
@@ -59,7 +60,7 @@ export class AclCache {
   of(policies: ReadableState, names: readonly string[]): Acl {
     const key = names.join('\n');
     // A policy that doesn't exist (any more) grants nothing.
-    const sources = names.map((name) => readPolicy(policies, name)).filter((policy) => policy !== undefined);
+    const sources = readPolicies(policies, names).map(({ policy }) => policy);
     const known = this.#compiled.get(key);
     if (
       known !== undefined &&
@@ -68,14 +69,18 @@ export class AclCache {
     )
       return known.acl;
     const acl = aclOf(sources);
-    const rules = sources.reduce((sum, source) => sum + source.rules.length, 0);
-    if (this.#compiled.size >= aclsMax || this.#rules + rules > aclRulesMax) {
-      this.#compiled.clear();
-      this.#rules = 0;
-    }
-    this.#rules += rules;
+    this.#reserve(acl.size);
     this.#compiled.set(key, { sources, acl });
     return acl;
+  }
+
+  /** Empties the cache if it is full. Expanded ACLs are released with the ACL that they came from. */
+  #reserve(size: number): void {
+    if (this.#compiled.size >= aclsMax || this.#size + size > cachedSizeMax) {
+      this.#compiled.clear();
+      this.#size = 0;
+    }
+    this.#size += size;
   }
 }
 
@@ -84,6 +89,7 @@ export function templateIdentity(
   { entity, aliases, groups }: Identity,
   aliasesRead: () => void = () => undefined,
 ): TemplateIdentity {
+  let converted: readonly TemplateAlias[] | undefined;
   return {
     entity: {
       id: entity.id,
@@ -91,13 +97,14 @@ export function templateIdentity(
       metadata: mapOf(entity.metadata),
       get aliases() {
         aliasesRead();
-        return aliases.map(({ id, name, mountAccessor, metadata, customMetadata }) => ({
+        converted ??= aliases.map(({ id, name, mountAccessor, metadata, customMetadata }) => ({
           id,
           name,
           mountAccessor,
           metadata: mapOf(metadata),
           customMetadata: mapOf(customMetadata),
         }));
+        return converted;
       },
     },
     groups: groups.map(({ id, name, metadata }) => ({ id, name, metadata: mapOf(metadata) })),

@@ -1,9 +1,11 @@
+import { setImmediate } from 'node:timers/promises';
 import { batchTokenLengthMax } from '@lockstep/auth/token/limits';
 import { tokenOfAccessor, type Token } from '@lockstep/auth/token/lookup';
 import { type Call, defineEngine, type Engine, type Reply, type Route, routesOf } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { listField, textField } from '@lockstep/contract/fields';
 import { Secret } from '@lockstep/contract/secret';
+import { mapYielding } from '@lockstep/contract/work-budget';
 import { resultantAcl } from '@lockstep/policy/resultant-acl';
 import { effectiveCapabilities } from '@lockstep/policy/policy-path';
 import { aliasField } from '@lockstep/contract/canonical';
@@ -47,17 +49,17 @@ function capabilitiesOn(host: Host): readonly Route<never>[] {
         ...pathFields,
         token: textField({ description: "Unused, as in Vault; Go's client sends it", max: batchTokenLengthMax }),
       },
-      handle: (call, fields) => ({ reply: answer(host, callingToken(host, call), fields) }),
+      handle: async (call, fields) => ({ reply: await answer(host, callingToken(host, call), fields) }),
     }),
     route({
       operation: 'write',
       path: 'capabilities',
       summary: 'What a given token may do on the given paths',
       fields: { ...pathFields, token: textField({ description: 'The token to ask about', required: true }) },
-      handle: (call, fields) => {
+      handle: async (call, fields) => {
         const token = tokenPresented(host, Secret.fromText(fields.token), call.now);
         if (token === undefined) throw new LockstepError('invalid-input', 'invalid token');
-        return { reply: answer(host, token, fields) };
+        return { reply: await answer(host, token, fields) };
       },
     }),
     route({
@@ -65,11 +67,11 @@ function capabilitiesOn(host: Host): readonly Route<never>[] {
       path: 'capabilities-accessor',
       summary: 'What the token of an accessor may do on the given paths',
       fields: { ...pathFields, accessor: textField({ description: "The token's accessor", default: '' }) },
-      handle: (call, fields) => {
+      handle: async (call, fields) => {
         if (fields.accessor === '') throw new LockstepError('invalid-input', 'missing accessor');
         const token = tokenOfAccessor(host.state(host.mounts.token), fields.accessor, call.now);
         if (token === undefined) throw new LockstepError('invalid-input', 'invalid accessor');
-        return { reply: answer(host, token, fields) };
+        return { reply: await answer(host, token, fields) };
       },
     }),
   ];
@@ -82,8 +84,10 @@ function insights(host: Host): readonly Route<never>[] {
       path: 'internal/ui/resultant-acl',
       summary: 'All that the calling token may do, as consoles ask for it',
       fields: {},
-      handle: (call) => {
+      handle: async (call) => {
         const acl = rightsOf(host, callingToken(host, call))?.acl;
+        // Compiling a large ACL and listing it should not share one turn of the event loop.
+        await setImmediate();
         return { reply: { data: acl === undefined ? { root: false } : resultantAcl(acl) } };
       },
     }),
@@ -111,12 +115,12 @@ function callingToken(host: Host, call: Call): Token {
 }
 
 /** Where one path is asked about, its capabilities stand there under that name too, for older clients. */
-function answer(host: Host, token: Token, { paths, path }: Paths): Reply {
+async function answer(host: Host, token: Token, { paths, path }: Paths): Promise<Reply> {
   const asked = paths.length > 0 ? paths : path;
   if (asked.length === 0) throw new LockstepError('invalid-input', 'paths must be supplied');
   const acl = rightsOf(host, token)?.acl;
   const capabilities = (path: string): readonly string[] =>
     acl === undefined ? ['deny'] : effectiveCapabilities(acl, canonicalizePath(host, path.replace(/^\/+/, '')));
-  const byPath = Object.fromEntries(asked.map((one) => [one, capabilities(one)]));
+  const byPath = Object.fromEntries(await mapYielding(asked, (one) => [one, capabilities(one)] as const));
   return { data: asked.length === 1 ? { ...byPath, capabilities: Object.values(byPath)[0] } : byPath };
 }

@@ -4,7 +4,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import { explain } from '@lockstep/policy/explain';
 import { nobody } from '@lockstep/contract/identity-template';
-import { readPolicy } from '@lockstep/policy/read-policy';
+import { readPolicies } from '@lockstep/policy/read-policy';
 import { templateIdentity } from './caller-acl.ts';
 import { rightsOf } from './gate.ts';
 import type { Host } from './host.ts';
@@ -21,10 +21,8 @@ export function explainDenial(host: Host, id: string, call: Pick<Call, 'now'>): 
   const isNobody = token !== undefined && rights === undefined;
   const names = rights?.policies ?? denial.policies;
   const identity = rights?.identity === undefined ? nobody : templateIdentity(rights.identity);
-  const policies = names.flatMap((name) => {
-    const policy = readPolicy(host.state(host.mounts.policy), name);
-    return policy === undefined ? [] : [{ name, policy }];
-  });
+  const policies = readPolicies(host.state(host.mounts.policy), names);
+  const existing = new Set(policies.map(({ name }) => name));
   const { canonicalPath } = canonicalizePath(host, denial.path);
   const found = explain(
     { ...denial, canonicalPath, given: undefined, brokenThen: denial.broken },
@@ -42,7 +40,7 @@ export function explainDenial(host: Host, id: string, call: Pick<Call, 'now'>): 
     accessor: denial.accessor,
     display_name: denial.displayName,
     policies: names,
-    missing_policies: names.filter((name) => !policies.some((policy) => policy.name === name)),
+    missing_policies: names.filter((name) => !existing.has(name)),
     token_is_alive: token !== undefined,
   };
 }

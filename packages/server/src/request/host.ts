@@ -267,7 +267,7 @@ export class Host {
       environment: this.#parts.environment,
       databasePlugins: () => this.#plugins.list(),
       offload: (work) =>
-        work.isSlow === true
+        work.isSlow === true || work.isIsolated === true
           ? this.#runSlow(work, parts.caller?.tokenId ?? '', signal, parts.deadline)
           : this.#parts.offload.run(work, stranger),
     };

@@ -4,11 +4,13 @@ import { networkOf } from '@lockstep/core/peers/bounded-connections';
 import { offloadQueueMax, offloadWorkersMax, slowOffloadQueueMax, strangersOffloadQueueMax } from '../limits.ts';
 import { FairQueue } from './fair-queue.ts';
 import { callerGone, type Stranger } from './strangers-turns.ts';
+import { IsolatedProcess } from './isolated-process.ts';
 
 export interface Work {
   readonly module: URL;
   readonly exportName: string;
   readonly argument: unknown;
+  readonly isIsolated?: boolean;
 }
 
 interface Job {
@@ -31,12 +33,13 @@ export class Offload {
   readonly #queue: Job[] = [];
   readonly #ofStrangers = new FairQueue<Job>();
   readonly #slow = new FairQueue<Job>();
+  readonly #isolated = new IsolatedProcess();
   #isTurnOfStrangers = false;
   readonly #idle: Worker[] = [];
   readonly #busy = new Map<Worker, Job>();
 
   get waitingCount(): number {
-    return this.#queue.length + this.#ofStrangers.size + this.#slow.size;
+    return this.#queue.length + this.#ofStrangers.size + this.#slow.size + this.#isolated.waitingCount;
   }
 
   /** `stranger` is who asks where he has shown no token. */
@@ -56,6 +59,7 @@ export class Offload {
 
   /** Slow work never occupies more than one worker. Clients take turns, and a full queue refuses the one with the most tasks. */
   runSlow<R>(work: Work, client: string, signal: AbortSignal): Promise<R> {
+    if (work.isIsolated === true) return this.#isolated.run(work, client, signal);
     return new Promise<R>((resolve, reject) => {
       const settle = resolve as (result: unknown) => void;
       this.#slow.add(client, { work, isSlow: true, isForNobody: () => signal.aborted, resolve: settle, reject });
@@ -117,6 +121,7 @@ export class Offload {
   }
 
   async close(): Promise<void> {
+    this.#isolated.close();
     const workers = [...this.#idle, ...this.#busy.keys()];
     this.#idle.length = 0;
     await Promise.all(workers.map((worker) => worker.terminate()));

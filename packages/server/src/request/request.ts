@@ -2,6 +2,7 @@ import { setTimeout } from 'node:timers/promises';
 import { readSalt } from '@lockstep/auth/token/token-id';
 import type { Decision, Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
+import { withWorkBudget } from '@lockstep/contract/work-budget';
 import type { Lease } from '@lockstep/engine-system/leases/facts';
 import { type Admitted, admit } from './admit.ts';
 import type { FactResult } from '../apply/apply-transaction.ts';
@@ -91,7 +92,7 @@ async function decideAndRecord(host: Host, attempt: Attempt): Promise<Outcome> {
   if (repeats !== undefined) await requireRepeater(attempt);
   const replaceable = requireReplaceable(host, repeats?.results ?? [], call.now);
   const decide = async (): Promise<Decision<Uint8Array>> =>
-    await route.handle({ ...call, supersedes: repeats?.results }, admitted.fields as never);
+    await withWorkBudget(() => route.handle({ ...call, supersedes: repeats?.results }, admitted.fields as never));
   const decision = await (admitted.caller === undefined
     ? host.strangersTurns.run({ address: request.remoteAddress, signal: request.signal }, decide)
     : decide());

@@ -2,6 +2,7 @@ import { parseDuration } from '@lockstep/contract/duration';
 import type { Capability } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { TimeMs } from '@lockstep/contract/ids';
+import { withWorkBudgetSync } from '@lockstep/contract/work-budget';
 import type { Acl } from '@lockstep/policy/acl';
 import { brokenDemand, type Given } from '@lockstep/policy/demands';
 import { pathChecks } from '@lockstep/policy/policy-path';
@@ -24,6 +25,10 @@ export interface NeededRights {
 
 /** Throws `denied` unless the policies allow it, with an id by which whoever may can learn why. */
 export function requireAllowed(host: Host, request: DoorRequest, needed: NeededRights): void {
+  withWorkBudgetSync(() => checkPolicies(host, request, needed));
+}
+
+function checkPolicies(host: Host, request: DoorRequest, needed: NeededRights): void {
   const { acl, now, anyOf, needsSudo, target = literalTarget(request) } = needed;
   const { path } = target;
   const given = { ...givenBy(request, needed), fields: target.fields, pathParameters: target.pathParameters };

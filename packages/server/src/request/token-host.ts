@@ -1,7 +1,6 @@
 import type { TokenHost } from '@lockstep/auth/token/token-host';
 import { LockstepError } from '@lockstep/contract/errors';
-import { rootPolicyName } from '@lockstep/policy/built-in';
-import { readPolicy } from '@lockstep/policy/read-policy';
+import { hasPolicy } from '@lockstep/policy/read-policy';
 import { requestDeadlineMs } from '../limits.ts';
 import { renewLogin } from '../leases/renew-login.ts';
 import type { SealKeeper } from '../node/seal-keeper.ts';
@@ -15,8 +14,7 @@ export function tokenHostOf(host: Host, keeper: SealKeeper): TokenHost {
   const sealer = new CurrentSealer(keeper, 'token');
   return {
     identityPolicies: (entityId) => policiesOfIdentity(readIdentity(host, entityId)),
-    unknownPolicies: (names) =>
-      names.filter((name) => name !== rootPolicyName && readPolicy(host.state(host.mounts.policy), name) === undefined),
+    unknownPolicies: (names) => names.filter((name) => !hasPolicy(host.state(host.mounts.policy), name)),
     entityOfAlias: async (call, name) => {
       const login = { alias: { name, metadata: {} }, groups: [] };
       const { entityId, facts, expects } = entityOf(host, { call, mount: { view: call.mount } }, login);

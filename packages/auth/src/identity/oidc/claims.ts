@@ -3,6 +3,7 @@ import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import { nobody, parseTemplate, type TemplateIdentity } from '@lockstep/contract/identity-template';
 import type { Json, JsonObject } from '@lockstep/contract/json';
+import { chargeWork } from '@lockstep/contract/work-budget';
 
 /** What a token says by itself, and no template may. */
 const ownClaims = ['iat', 'aud', 'exp', 'iss', 'sub', 'namespace', 'nonce', 'auth_time', 'at_hash', 'c_hash'];
@@ -23,9 +24,11 @@ export function claimsOf(
   if (template === '') return {};
   if (template.split('{{').length !== template.split('}}').length)
     throw new LockstepError('invalid-input', 'error parsing template: unbalanced templating characters');
-  const filled = template.replaceAll(/\{\{(.*?)\}\}/gs, (_all, name: string) =>
-    JSON.stringify(valueOf(name.trim(), { who, nowMs })),
-  );
+  const filled = template.replaceAll(/\{\{(.*?)\}\}/gs, (_all, name: string) => {
+    const json = JSON.stringify(valueOf(name.trim(), { who, nowMs }));
+    chargeWork('expanding identity templates', 50 * json.length);
+    return json;
+  });
   const claims = parsed(filled);
   const own = ownClaims.find((name) => Object.hasOwn(claims, name));
   if (own !== undefined)

@@ -1,5 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import { unchanged } from '@lockstep/contract/engine';
+import { mapYielding } from '@lockstep/contract/work-budget';
 import { requestDeadlineMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
 import { blockAfter, type EventBlock, isBefore, oldestPosition } from '../kept-events.ts';
@@ -82,9 +83,10 @@ async function deliver(round: Round, before: Progress): Promise<Progress> {
     if (block === undefined) break;
     const { index, events } = block;
     const from = index === progress.index ? progress.count : 0;
-    const at = events.findIndex(
-      (one, place) => place >= from && isWanted(webhook, one) && acl.allowsEvent(dataPathOf(one), one.type),
-    );
+    let at = -1;
+    await mapYielding(events.slice(from).entries(), ([offset, one]) => {
+      if (at < 0 && isWanted(webhook, one) && acl.allowsEvent(dataPathOf(one), one.type)) at = from + offset;
+    });
     const next = events[at];
     progress =
       next === undefined

@@ -3,6 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, listField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { RouteTable } from '@lockstep/contract/route-table';
+import { filterYielding } from '@lockstep/contract/work-budget';
 import { version } from '../../node/version.ts';
 import type { Host } from '../host.ts';
 import { mountsOf } from '../resolve-mount.ts';
@@ -30,13 +31,13 @@ export function describeRoutes(host: Host): readonly Route<never>[] {
             default: false,
           }),
         },
-        handle: (call, fields) => {
+        handle: async (call, fields) => {
           if (fields.generic_mount_paths)
             throw new LockstepError(
               'invalid-input',
               'generic_mount_paths is not served: paths are those of the mounts',
             );
-          return { reply: plain(openApiOf(seenBy(host, call), version)) };
+          return { reply: plain(openApiOf(await seenBy(host, call), version)) };
         },
       }),
     ),
@@ -55,16 +56,16 @@ export function describeRoutes(host: Host): readonly Route<never>[] {
       summary: 'What a path does; asked as ?help=1 on the path itself',
       isPublic: true,
       fields: { path: textField({ description: 'The path, with its mount', default: '' }) },
-      handle: (call, { path }) => {
+      handle: async (call, { path }) => {
         if (call.caller === undefined) throw new LockstepError('denied', 'missing client token');
-        return { reply: helpOn(seenBy(host, call), path) };
+        return { reply: helpOn(await seenBy(host, call), path) };
       },
     }),
   ];
 }
 
-function seenBy(host: Host, call: Call): readonly DescribedMount[] {
-  return [nodePaths, ...mountsOf(host)].filter(({ path }) => call.caller?.mayUseBelow(path) === true);
+function seenBy(host: Host, call: Call): Promise<readonly DescribedMount[]> {
+  return filterYielding([nodePaths, ...mountsOf(host)], ({ path }) => call.caller?.mayUseBelow(path) === true);
 }
 
 function helpOn(mounts: readonly DescribedMount[], path: string): Reply {

@@ -2,6 +2,7 @@ import type { Engine, Operation, Route } from '@lockstep/contract/engine';
 import { isListing } from '@lockstep/contract/operation';
 import type { FieldSpec, FieldType } from '@lockstep/contract/fields';
 import { isJsonObject, type JsonObject } from '@lockstep/contract/json';
+import { chargeWork } from '@lockstep/contract/work-budget';
 
 export interface DescribedMount {
   /** With its slash at the end. */
@@ -36,6 +37,7 @@ export function openApiOf(mounts: readonly DescribedMount[], version: string): J
   for (const { path: mounted, engine } of mounts)
     for (const route of engine.routes) {
       if (route.isSignpost) continue;
+      chargeWork('describing every mount that the token can access', 15_000 + 2_000 * Object.keys(route.fields).length);
       const path = templateOf(mounted, route);
       const method = methods[route.operation];
       const known = paths.get(path) ?? { description: route.summary, parameters: pathParameters(route) };

@@ -1,0 +1,52 @@
+import { setImmediate } from 'node:timers/promises';
+import { expect, test } from 'vitest';
+import {
+  chargeWork,
+  mapYielding,
+  stepNanosecondsMax,
+  totalNanosecondsMax,
+  withoutWorkBudget,
+  withWorkBudget,
+  withWorkBudgetSync,
+} from './work-budget.ts';
+
+const step = (): void => chargeWork('testing', stepNanosecondsMax);
+const overrun = (): void => chargeWork('testing', stepNanosecondsMax + 1);
+const exceeded = 'exceeds its work budget while testing';
+
+test('limits the work of one step', () => {
+  withWorkBudgetSync(step);
+  expect(() => withWorkBudgetSync(overrun)).toThrow(exceeded);
+});
+
+test('limits the total work of each request separately', async () => {
+  const run = (length: number): Promise<unknown> => withWorkBudget(() => mapYielding(Array.from({ length }), step));
+  const stepsMax = totalNanosecondsMax / stepNanosecondsMax;
+  await Promise.all([run(stepsMax), expect(run(stepsMax + 1)).rejects.toThrow(exceeded)]);
+});
+
+test('fails a request that catches the error', async () => {
+  await expect(
+    withWorkBudget(() =>
+      setImmediate()
+        .then(overrun)
+        .catch(() => 'allowed'),
+    ),
+  ).rejects.toThrow(exceeded);
+});
+
+test('does not charge work that is exempt or outlives the request', async () => {
+  withWorkBudgetSync(() => withoutWorkBudget(overrun));
+  await expect(withWorkBudgetSync(() => setImmediate().then(overrun))).resolves.toBeUndefined();
+});
+
+test('yields to the event loop between slow items', async () => {
+  const order: string[] = [];
+  let other: Promise<unknown> | undefined;
+  await mapYielding(['a', 'b'], (item) => {
+    other ??= setImmediate().then(() => order.push('other'));
+    order.push(item);
+    for (const untilMs = performance.now() + 6; performance.now() < untilMs; );
+  });
+  expect(order).toEqual(['a', 'other', 'b']);
+});

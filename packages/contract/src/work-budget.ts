@@ -1,0 +1,107 @@
+// Bounds the work of one request on the event loop. Limits on single inputs cannot do that, because costs multiply:
+// paths by rules, names by patterns. Primitives that run in such loops charge their cost here, whatever their caller.
+// Costs are estimates computed from input sizes, so the outcome does not depend on the node's load.
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { LockstepError } from './errors.ts';
+
+/** Estimated work between two yield points. Well below the election timeout. */
+export const stepNanosecondsMax = 100_000_000;
+/** Estimated work of all steps together. */
+export const totalNanosecondsMax = 5_000_000_000;
+/** How long `mapYielding` runs before it yields. */
+const yieldAfterMs = 5;
+
+interface Budget {
+  step: number;
+  total: number;
+  yieldedAtMs: number;
+  exceeded: LockstepError | undefined;
+  /** Timers and sockets inherit the context, and may outlive the request that created them. */
+  isClosed: boolean;
+}
+
+const current = new AsyncLocalStorage<Budget | undefined>();
+
+/**
+ * Runs `work` with a new budget.
+ *
+ * @throws {LockstepError} `invalid-input` if the budget was exceeded, even if `work` caught that error. An interrupted
+ * check can therefore never count as passed.
+ */
+export async function withWorkBudget<T>(work: () => T | Promise<T>): Promise<T> {
+  const budget = openBudget();
+  try {
+    return await current.run(budget, work);
+  } finally {
+    closeBudget(budget);
+  }
+}
+
+/** The synchronous form of `withWorkBudget`. */
+export function withWorkBudgetSync<T>(work: () => T): T {
+  const budget = openBudget();
+  try {
+    return current.run(budget, work);
+  } finally {
+    closeBudget(budget);
+  }
+}
+
+/** Runs `work` outside any budget that the calling context inherited. */
+export function withoutWorkBudget<T>(work: () => T): T {
+  return current.run(undefined, work);
+}
+
+/**
+ * Charges work to the current budget. Does nothing outside a budget.
+ *
+ * @param activity - Names the work in the error, for example `matching glob patterns`.
+ * @param nanoseconds - Estimated CPU time.
+ * @throws {LockstepError} `invalid-input` if the budget is exceeded.
+ */
+export function chargeWork(activity: string, nanoseconds: number): void {
+  const budget = current.getStore();
+  if (budget === undefined || budget.isClosed) return;
+  budget.step += nanoseconds;
+  budget.total += nanoseconds;
+  if (budget.step > stepNanosecondsMax || budget.total > totalNanosecondsMax)
+    budget.exceeded ??= new LockstepError(
+      'invalid-input',
+      `the request exceeds its work budget while ${activity}; use fewer or shorter values`,
+    );
+  if (budget.exceeded !== undefined) throw budget.exceeded;
+}
+
+/** Maps `items` in order, and yields to the event loop every few milliseconds. Each item starts a new step of the budget. */
+export async function mapYielding<T, R>(items: Iterable<T>, map: (item: T) => R | Promise<R>): Promise<readonly R[]> {
+  const budget = current.getStore() ?? openBudget();
+  const results: R[] = [];
+  for (const item of items) {
+    await yieldIfDue(budget);
+    budget.step = 0;
+    results.push(await map(item));
+  }
+  return results;
+}
+
+/** Filters `items`, and yields as `mapYielding` does. */
+export async function filterYielding<T>(items: readonly T[], keep: (item: T) => boolean): Promise<readonly T[]> {
+  const kept = await mapYielding(items, keep);
+  return items.filter((_, at) => kept[at] === true);
+}
+
+/** Yields to the event loop if a few milliseconds have passed since `pacer.yieldedAtMs`, a `performance.now()` time. */
+export async function yieldIfDue(pacer: { yieldedAtMs: number }): Promise<void> {
+  if (performance.now() - pacer.yieldedAtMs <= yieldAfterMs) return;
+  await new Promise((resolve) => setImmediate(resolve));
+  pacer.yieldedAtMs = performance.now();
+}
+
+function openBudget(): Budget {
+  return { step: 0, total: 0, yieldedAtMs: performance.now(), exceeded: undefined, isClosed: false };
+}
+
+function closeBudget(budget: Budget): void {
+  budget.isClosed = true;
+  if (budget.exceeded !== undefined) throw budget.exceeded;
+}

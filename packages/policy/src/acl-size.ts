@@ -1,0 +1,24 @@
+import { LockstepError } from '@lockstep/contract/errors';
+import { aclSizeMax, listedValueSize, ruleSize, wildcardSegmentSize } from './limits.ts';
+import type { Pattern, Permissions } from './rule.ts';
+
+/** The size of a rule in addition to its text. An ACL's compilation time and memory are proportional to its size. */
+export function ruleOverhead({ segments }: Pattern): number {
+  return ruleSize + wildcardSegmentSize * (segments?.length ?? 0);
+}
+
+/** The size of a rule's constraints in addition to their text. */
+export function constraintOverhead({ demands }: Permissions): number {
+  if (demands === undefined) return 0;
+  const lists = [...demands.allowed.values(), ...demands.denied.values(), demands.required, demands.eventTypes];
+  return lists.reduce((sum, values) => sum + ruleSize + listedValueSize * values.length, 0);
+}
+
+/** @throws {LockstepError} `denied` if `size`, the sum over a token's policies, exceeds `aclSizeMax`. */
+export function requireAclSize(size: number): void {
+  if (size > aclSizeMax)
+    throw new LockstepError(
+      'denied',
+      `permission denied: the token's policies exceed the combined size limit of ${aclSizeMax} bytes; attach fewer or smaller policies`,
+    );
+}

@@ -1,0 +1,30 @@
+// Entry point of an IsolatedProcess. The argument is the limit on resident memory, in bytes.
+import { once } from 'node:events';
+import { Worker } from 'node:worker_threads';
+import type { IsolatedResponse } from './isolated-process.ts';
+import { type ExportCall, runExport } from './run-export.ts';
+
+// V8's heap limit does not cover array buffers, so a second thread polls resident memory while a job runs. Its source is
+// inline because loading TypeScript in another thread would use a large part of the limit.
+const watchdogSource = `
+  const { parentPort, workerData: { busy, bytesMax } } = require('node:worker_threads');
+  parentPort.postMessage('ready');
+  for (;;) {
+    Atomics.wait(busy, 0, 0);
+    if (process.memoryUsage.rss() > bytesMax) process.kill(process.pid, 'SIGKILL');
+    Atomics.wait(busy, 0, 1, 2);
+  }`;
+const busy = new Int32Array(new SharedArrayBuffer(4));
+const watchdog = new Worker(watchdogSource, { eval: true, workerData: { busy, bytesMax: Number(process.argv[2]) } });
+await once(watchdog, 'message');
+// The process exits when the node closes the channel.
+watchdog.unref();
+
+process.on('message', (call: ExportCall) => {
+  Atomics.store(busy, 0, 1);
+  Atomics.notify(busy, 0);
+  void runExport(call).then((response) => {
+    Atomics.store(busy, 0, 0);
+    process.send?.({ ...response, residentBytes: process.memoryUsage.rss() } satisfies IsolatedResponse);
+  });
+});

@@ -1,0 +1,18 @@
+import type { OffloadAnswer } from './offload.ts';
+
+/** Offloaded work, as it is sent to a worker thread or process. `module` is a URL. */
+export interface ExportCall {
+  readonly module: string;
+  readonly exportName: string;
+  readonly argument: unknown;
+}
+
+/** Never rejects: an error is returned as its message. */
+export async function runExport(call: ExportCall): Promise<OffloadAnswer> {
+  try {
+    const loaded: { readonly [name: string]: (argument: unknown) => unknown } = await import(call.module);
+    return { result: await loaded[call.exportName]?.(call.argument) };
+  } catch (error) {
+    return { error: error instanceof Error ? error.message : String(error) };
+  }
+}
