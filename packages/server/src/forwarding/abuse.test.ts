@@ -66,6 +66,22 @@ test.each([
   expect(tokensSent()).toEqual([]);
 });
 
+test('another spelling does not bypass a policy on a forwarded mount', async () => {
+  const denied = 'denied_parameters = { token_policies = ["admin"], serial_number = ["0a:1b"] }';
+  const policy = `path "*" { capabilities = ["update"] ${denied} }
+    path "auth/userpass/users/admin" { capabilities = ["read"] }`;
+  await node.call('PUT', 'sys/policies/acl/narrow', { body: { policy } });
+  const token = await appToken({ policies: ['narrow'] });
+  const put = async (path: string, body = {}) => (await node.call('PUT', path, { token, body })).status;
+  expect([
+    await put('auth/userpass/users/ADMIN'),
+    await put('auth/userpass/users/adm%C4%B0n'),
+    await put('auth/userpass/users/bob', { policies: 'Admin' }),
+    await put('pki/revoke', { serial_number: '0A-1B' }),
+    await put('auth/userpass/users/Bob', { policies: 'web' }),
+  ]).toEqual([403, 403, 403, 403, 200]);
+});
+
 test('a forwarded request spends a use of its token', async () => {
   const token = await appToken({ num_uses: 2 });
   const answers = await Promise.all([1, 2, 3, 4].map(() => node.call('GET', 'secret/a', { token })));

@@ -6,6 +6,7 @@ import { type Asker, askerOf } from '../request/gate.ts';
 import type { Host } from '../request/host.ts';
 import { requireAllowed } from '../request/require-allowed.ts';
 import { type Destination, leasePaths } from './destination.ts';
+import { forwardedTarget } from './forwarded-target.ts';
 
 /** Relative to their mounts. */
 const loginPaths = /^(?:login(?:\/.*)?|oidc\/(?:auth_url|callback|poll))$/;
@@ -30,7 +31,8 @@ export function authorise(
     if (operation !== 'read' || !asker.acl.grantsBelow(mount.path)) throw denied();
   } else {
     const anyOf = [operation === 'write' ? 'update' : operation] as const;
-    requireAllowed(host, request, { acl: asker.acl, now, anyOf, needsSudo: needsSudo(request, to) });
+    const target = forwardedTarget(host, request, mount?.path ?? '');
+    requireAllowed(host, request, { acl: asker.acl, now, anyOf, target, needsSudo: needsSudo(request, to) });
   }
   // Policies saw the lease in the path, and Vault prefers the one in the body.
   const lease = leasePaths.exec(path)?.[1];
