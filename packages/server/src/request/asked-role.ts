@@ -18,7 +18,8 @@ function askedRole(host: Host, { path, data }: Pick<DoorRequest, 'path' | 'data'
   if (mount?.class !== 'auth' || path !== `${mount.view.path}login`) return '';
   const text = (name: string): string => {
     const value = data[name];
-    return typeof value === 'string' ? value : '';
+    // Text fields also accept numbers and booleans.
+    return typeof value === 'string' || typeof value === 'number' || typeof value === 'boolean' ? String(value) : '';
   };
   if (mount.kind === 'cert') return text('name');
   const state = host.state(mount.view.id);

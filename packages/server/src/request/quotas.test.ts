@@ -40,6 +40,8 @@ test('a role that logs in too often is told to wait, and no other', async () => 
   for (const id of [busy, busy, calm, calm])
     statuses.push((await node.call('POST', 'auth/approle/login', { token: '', body: { role_id: id } })).status);
   expect(statuses).toEqual([200, 429, 200, 200]);
+  await node.call('POST', 'auth/approle/role/busy/role-id', { body: { role_id: '123' } });
+  expect((await node.call('POST', 'auth/approle/login', { token: '', body: { role_id: 123 } })).status).toBe(429);
 });
 
 test('a role that a login leaves to the mount, or spells otherwise, is counted all the same', async () => {
