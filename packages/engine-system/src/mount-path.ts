@@ -12,7 +12,7 @@ export function requireMountPath(path: string): string {
   const refuse = (rule: string): never => {
     throw new LockstepError('invalid-input', `mount path ${rule}`);
   };
-  const trimmed = path.replace(/\/+$/, '');
+  const trimmed = trimTrailingSlashes(path);
   if (trimmed === '') return refuse('must not be empty');
   if (trimmed.length > mountPathLengthMax) return refuse(`must be at most ${mountPathLengthMax} characters long`);
   if (!/^[A-Za-z0-9._~-]+(\/[A-Za-z0-9._~-]+)*$/.test(trimmed))
@@ -20,6 +20,11 @@ export function requireMountPath(path: string): string {
   if (trimmed.split('/').some((segment) => segment === '.' || segment === '..'))
     return refuse('must not have dot segments');
   return `${trimmed}/`;
+}
+
+export function trimTrailingSlashes(path: string): string {
+  // The lookbehind keeps the search linear.
+  return path.replace(/(?<!\/)\/+$/, '');
 }
 
 /**

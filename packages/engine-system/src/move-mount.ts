@@ -1,10 +1,11 @@
 import { type Call, type Decision, type Route, routesOf, unchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
+import { withCanonicalForm } from '@lockstep/contract/canonical';
 import { drawMountUuid } from './change-mounts.ts';
 import type { SystemFact } from './facts.ts';
 import { mountsKey } from './keys.ts';
-import { requireFreePath, requireMountPath } from './mount-path.ts';
+import { requireFreePath, requireMountPath, trimTrailingSlashes } from './mount-path.ts';
 import { builtInMounts } from './built-in-mounts.ts';
 import { readMountTable } from './mount-table.ts';
 
@@ -64,8 +65,8 @@ export const moveRoutes: readonly Route<SystemFact>[] = [
     summary: 'Move a mount to another path, with all that it holds',
     needsSudo: true,
     fields: {
-      from: textField({ description: 'Its path', default: '' }),
-      to: textField({ description: 'The path that it gets', default: '' }),
+      from: withCanonicalForm(textField({ description: 'Its path', default: '' }), trimTrailingSlashes),
+      to: withCanonicalForm(textField({ description: 'The path that it gets', default: '' }), trimTrailingSlashes),
     },
     handle: moveMount,
   }),
