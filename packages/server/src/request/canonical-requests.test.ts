@@ -127,6 +127,7 @@ describe('parameter constraints', () => {
     ['ssh/sign/r', allowed({ valid_principals: ['web-*'] }), { valid_principals: 'web-a,root' }, { valid_principals: 'web-a' }],
     ['transit/sign/k', denied({ hash_algorithm: ['sha1'] }), { urlalgorithm: 'sha1' }, { algorithm: 'sha2-256' }],
     ['transit/decrypt/k', allowed({ context: ['YQ=='] }), { batch_input: [{ context: 'yQ==' }] }, { batch_input: [{ context: 'YQ==' }] }],
+    ['sys/remount', denied({ from: ['prod'] }), { from: 'prod//' }, { from: 'test/' }],
     ['kv/a', denied({ a: ['x'] }), { a: 'x' }, { a: 'X' }],
     ['sys/rotate/config', denied({ enabled: [false] }), { enabled: '0' }, { enabled: '1' }],
   ])('%s with %j rejects %j and accepts %j', async (path, constraint, rejected, accepted) => {
