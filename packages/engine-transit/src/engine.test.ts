@@ -119,7 +119,7 @@ describe('what is refused changes nothing', () => {
     ['write', 'keys/app/import', { ciphertext: 'YQ==' }, 'cannot be used with an existing key'],
     ['write', 'keys/new/import', { ciphertext: 'YQ==' }, 'there is no wrapping key yet'],
     ['write', 'keys/new/import', { public_key: 'x' }, 'does not support public_key import'],
-    ['write', 'keys/new/import', { public_key: 'x', type: 'rsa-2048' }, 'public_key cannot be read'],
+    ['write', 'keys/new/import', { public_key: 'x', type: 'rsa-2048' }, 'public_key must be public keys'],
     ['write', 'keys/app/import_version', { ciphertext: 'YQ==' }, 'only be used with an imported key'],
     ['write', 'cache-config', { size: 500 }, 'size must be 0'],
   ])('%s %s %j', async (operation, path, body, says) => {
