@@ -222,7 +222,8 @@ class Driver {
       },
       onDisconnected: (from) => this.loop.enter(() => this.#disconnected(from)),
       onIncarnation: (node, incarnation) => this.loop.enter(() => this.leaderRequests.shown(node, incarnation)),
-      onRefused: (by, refusal) => this.loop.enter(() => this.membership.refused(by, refusal)),
+      onRefused: (by, refusal, proof) => this.loop.enter(() => this.membership.fencing.receive(by, refusal, proof)),
+      proveRefusal: (to, refusal) => this.membership.fencing.prove(to, refusal),
       greeting: (to) => (this.quarantine === undefined ? [...this.#disk.greeting(), ...this.#talk.greeting(to)] : []),
     };
   }
@@ -249,7 +250,8 @@ class Driver {
       send: (to, message) => this.#talk.outbox.add(to, message),
     });
     const parts = { proposals, reads, state, leaderRequests, membership, introductions };
-    return { raft, asked, ...parts, clocks: this.#clocks, disk: this.#disk };
+    const hasShownKeys = (from: NodeId): boolean => this.#talk.hasShownKeys(from);
+    return { raft, asked, hasShownKeys, ...parts, clocks: this.#clocks, disk: this.#disk };
   }
 
   #newClocks(): MemberClocks {
@@ -279,6 +281,7 @@ class Driver {
 
   /** Everything that was entered has run: requests, the tick, what the core is ready for, the next write, and out. */
   #turn(isTick: boolean): void {
+    this.membership.fencing.verifyPending();
     this.#talk.inbox.empty();
     this.#install.deliver();
     this.#clocks.maybeAsk();

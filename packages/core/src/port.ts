@@ -132,6 +132,8 @@ export interface MemberSealer {
   readonly seal: (place: Uint8Array, words: Uint8Array) => Uint8Array;
   /** Undefined for what no holder of the cluster's keys has sealed for that place. */
   readonly open: (place: Uint8Array, sealed: Uint8Array) => Uint8Array | undefined;
+  /** Computes a MAC that is the same on every unsealed member, including one that has missed key rotations. */
+  readonly mac: (message: Uint8Array) => Uint8Array;
 }
 
 /** The other side of the port. All calls come from the driver's loop, one at a time; none may throw. */

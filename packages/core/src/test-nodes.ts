@@ -85,6 +85,7 @@ export class TestMachine implements StateMachine {
   memberSealer(): MemberSealer | undefined {
     if (this.isSealed) return undefined;
     return {
+      mac: (message) => message,
       seal: (place, words) => Buffer.concat([place, words]),
       open: (place, sealed) =>
         Buffer.compare(sealed.subarray(0, place.length), place) === 0 ? sealed.slice(place.length) : undefined,

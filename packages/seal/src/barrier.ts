@@ -189,7 +189,7 @@ export class Barrier {
       log: new RecordSealer({ keyring, use: 'log', random }),
       values: new RecordSealer({ keyring, use: 'state', random }),
       snapshots: new RecordSealer({ keyring, use: 'snapshot', random }),
-      members: new MemberSealer(new RecordSealer({ keyring, use: 'member', random })),
+      members: new MemberSealer(new RecordSealer({ keyring, use: 'member', random }), keyring, this.#clusterId),
     };
   }
 

@@ -12,7 +12,7 @@ const random = pooledRandom();
 const [place, words] = [Buffer.from('1 to 2'), Buffer.from('written')];
 
 /** Two members of one cluster, unsealed. */
-async function members(): Promise<{
+async function members(secondClusterId = 'c1'): Promise<{
   readonly configuration: SealConfiguration;
   readonly barriers: readonly [Barrier, Barrier];
 }> {
@@ -20,8 +20,11 @@ async function members(): Promise<{
   const { signal } = new AbortController();
   const options = { clusterId: 'c1', seals: [{ kind: 'auto', seal } as const], nowMs: 1, random, signal };
   const { configuration, rootKey } = await initialise(options);
-  const barriers = [new Barrier({ clusterId: 'c1', random }), new Barrier({ clusterId: 'c1', random })] as const;
-  for (const barrier of barriers) barrier.unseal(configuration, rootKey.copy());
+  const barriers = [
+    new Barrier({ clusterId: 'c1', random }),
+    new Barrier({ clusterId: secondClusterId, random }),
+  ] as const;
+  for (const barrier of barriers) barrier.unseal({ ...configuration, restoredInto: secondClusterId }, rootKey.copy());
   return { configuration, barriers };
 }
 
@@ -63,4 +66,15 @@ test('a derived key serves so many messages, and then another; a sealed member h
   expect(salts.at(-1)).not.toBe(salts[0]);
   barriers[0].seal();
   expect(barriers[0].memberSealer()).toBeUndefined();
+});
+
+test('a MAC survives key rotation, and depends on the message, the keys and the cluster', async () => {
+  const mac = (barrier: Barrier): Uint8Array => sealerOf(barrier).mac(words);
+  const [ahead, behind] = (await members()).barriers;
+  ahead.adopt(ahead.rotated({ nowMs: 2, lastIndex: 1 }));
+  expect(mac(ahead)).toEqual(mac(behind));
+  expect(sealerOf(ahead).mac(place)).not.toEqual(mac(ahead));
+  const [original, clone] = (await members('c2')).barriers;
+  expect(mac(original)).not.toEqual(mac(ahead));
+  expect(mac(clone)).not.toEqual(mac(original));
 });

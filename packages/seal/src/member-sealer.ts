@@ -1,3 +1,4 @@
+import { createHmac } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { BatchSealer } from './aead.ts';
 import { memberBatchRecords } from './limits.ts';
@@ -15,10 +16,24 @@ interface Batch {
  */
 export class MemberSealer {
   readonly #records: RecordSealer;
+  readonly #clusterId: string;
+  #keyring: Keyring;
   #batch: Batch | undefined;
 
-  constructor(records: RecordSealer) {
+  /** `clusterId` is this node's cluster. It differs from the keyring's after a restore of another cluster's snapshot. */
+  constructor(records: RecordSealer, keyring: Keyring, clusterId: string) {
     this.#records = records;
+    this.#keyring = keyring;
+    this.#clusterId = clusterId;
+  }
+
+  /**
+   * Computes an HMAC-SHA256 that is bound to this cluster. It uses the first key version, which two members share however long ago their
+   * logs diverged.
+   */
+  mac(message: Uint8Array): Uint8Array {
+    const hmac = createHmac('sha256', this.#keyring.lastingKey('fencing'));
+    return hmac.update(JSON.stringify(this.#clusterId)).update(message).digest();
   }
 
   seal(place: Uint8Array, words: Uint8Array): Uint8Array {
@@ -43,6 +58,7 @@ export class MemberSealer {
    */
   renew(keyring: Keyring): void {
     this.#currentBatch().sealed = 0;
+    this.#keyring = keyring;
     this.#records.renew(keyring);
   }
 

@@ -47,6 +47,7 @@ export interface MachineOptions {
 
 /** Every unsealed node has the same keys, so the place is all that there is to check. */
 const memberSealer: MemberSealer = {
+  mac: (message) => message,
   seal: (place, words) => Buffer.concat([place, words]),
   open: (place, sealed) =>
     Buffer.compare(sealed.subarray(0, place.length), place) === 0 ? sealed.slice(place.length) : undefined,

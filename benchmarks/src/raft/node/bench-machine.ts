@@ -124,7 +124,11 @@ export class BenchMachine implements StateMachine {
 }
 
 /** As entries are, what followers send is left unsealed: it is consensus that is measured. */
-const memberSealer: MemberSealer = { seal: (_place, words) => words, open: (_place, sealed) => sealed };
+const memberSealer: MemberSealer = {
+  seal: (_place, words) => words,
+  open: (_place, sealed) => sealed,
+  mac: (message) => message,
+};
 
 const encoder: EntryEncoder = { encode: (_place, timeMs, transactions) => packed(timeMs, transactions) };
 

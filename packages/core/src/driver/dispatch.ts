@@ -15,6 +15,8 @@ export interface Receivers {
   readonly raft: (from: NodeId, message: Message) => void;
   /** A peer that serves clients asks something of this node. */
   readonly asked: (from: NodeId) => void;
+  /** Whether a peer has proven on its current connection that it has the cluster's keys. */
+  readonly hasShownKeys: (from: NodeId) => boolean;
   readonly proposals: Proposals;
   readonly reads: Reads;
   readonly clocks: MemberClocks;
@@ -52,7 +54,7 @@ export function dispatch(to: Receivers, from: NodeId, message: PeerMessage): voi
     case 'rolled-back':
       return to.disk.accused(from, message);
     case 'roster':
-      return to.membership.introduced(from, message.roster);
+      return to.membership.introduced(from, message.roster, to.hasShownKeys(from));
     case 'state-ask':
     case 'state-offer':
       return to.state.receive(from, message);

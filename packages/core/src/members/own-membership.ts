@@ -4,12 +4,13 @@ import { MembershipHistory } from './membership-history.ts';
 import type { PeerAddress, Peers, StandingRefusal } from '../peers/peers.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Membership, Roster } from '../raft/types.ts';
+import { Fencing, type FencingOptions } from './fencing.ts';
 import { peersOf, withIntroduced } from './founding.ts';
 import { isLater, isNews } from './introductions.ts';
 import { indexOf } from './plan-change.ts';
 import { isSilenced, leftBehind, type Standing, standingAfter, standingIn } from './standing.ts';
 
-export interface OwnMembershipOptions {
+export interface OwnMembershipOptions extends Pick<FencingOptions, 'machine' | 'incarnation'> {
   readonly id: NodeId;
   readonly core: Raft;
   readonly stored: Pick<StoredLog, 'appliedMembershipIndex' | 'membership'>;
@@ -22,6 +23,7 @@ export interface OwnMembershipOptions {
 /** The memberships that have taken effect on this node, the peers that follow from the last one, and what this node is in it. */
 export class OwnMembership {
   readonly history: MembershipHistory;
+  readonly fencing: Fencing;
   readonly #options: OwnMembershipOptions;
   #peers: Peers | undefined;
   #onRemoved: (index: LogIndex) => void = () => undefined;
@@ -30,11 +32,13 @@ export class OwnMembership {
   #toldIndex: LogIndex | undefined;
   /** Who the members are by a later membership than this log's. */
   #introduced: Roster | undefined;
+  #isIntroductionProven = false;
   #standing: Standing;
 
   constructor(options: OwnMembershipOptions) {
     const { stored, id } = options;
     this.#options = options;
+    this.fencing = new Fencing({ ...options, membership: this });
     this.history = new MembershipHistory(stored.appliedMembershipIndex, stored.membership);
     this.#standing = standingIn(stored.membership, id);
   }
@@ -71,7 +75,7 @@ export class OwnMembership {
     this.#follow();
   }
 
-  /** A member refuses this node for what it has become. Only the keys of members are listened to, so it is the membership that says so. */
+  /** Acts on a refusal that `Fencing` has accepted. */
   refused(by: NodeId, refusal: StandingRefusal): void {
     const { id, core, log, store } = this.#options;
     const standing = standingAfter(refusal, this.current.roster);
@@ -87,11 +91,21 @@ export class OwnMembership {
   }
 
   /** A member has told who the members are, by an entry that this node does not have yet. Until it has it, it hears them too. */
-  introduced(by: NodeId, roster: Roster): void {
+  introduced(by: NodeId, roster: Roster, isProven: boolean): void {
+    // A roster replaces the peers' addresses and TLS keys. A sealed node can't verify the sender, and needs the roster to catch up.
+    if (!isProven && this.#options.machine.memberSealer() !== undefined) return;
     const known = this.#introduced ?? this.current.roster;
     if (this.#standing === 'removed' || this.isSilenced || !isNews(roster, { id: this.#options.id, known })) return;
     this.#introduced = roster;
+    this.#isIntroductionProven = isProven;
     this.#options.log('introduced', { by, index: roster.index });
+    this.#follow();
+  }
+
+  /** Discards a roster that was accepted while this node was sealed. Peers repeat a genuine one every second. */
+  dropUnprovenIntroduction(): void {
+    if (this.#introduced === undefined || this.#isIntroductionProven) return;
+    this.#introduced = undefined;
     this.#follow();
   }
 

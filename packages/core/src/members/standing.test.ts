@@ -36,7 +36,7 @@ describe('a member’s word', () => {
   });
 
   test('of another disk silences it', () => {
-    expect(standingAfter({ kind: 'other-disk' }, roster)).toBe('other-disk');
+    expect(standingAfter({ kind: 'other-disk', incarnation: 7 }, roster)).toBe('other-disk');
     expect((['joining', 'member', 'removed', 'left-behind', 'other-disk'] as const).filter(isSilenced)).toEqual([
       'left-behind',
       'other-disk',

@@ -42,7 +42,7 @@ interface TestNode extends GrpcPeers {
   readonly disconnected: NodeId[];
   readonly incarnations: Map<NodeId, number>;
   /** What others say that this node has become. */
-  readonly told: { by: NodeId; refusal: StandingRefusal }[];
+  readonly told: { by: NodeId; refusal: StandingRefusal; proof: Uint8Array | undefined }[];
   readonly log: PeerLogEvent[];
 }
 
@@ -89,7 +89,8 @@ async function start(node: NodeId, options: Partial<GrpcPeersOptions> = {}): Pro
       onMessages: (from, messages) => received.push({ from, messages }),
       onDisconnected: (from) => disconnected.push(from),
       onIncarnation: (from, incarnation) => incarnations.set(from, incarnation),
-      onRefused: (by, refusal) => told.push({ by, refusal }),
+      onRefused: (by, refusal, proof) => told.push({ by, refusal, proof }),
+      proveRefusal: (to, { kind }) => (kind === 'removed' ? Buffer.of(0xff, to) : undefined),
     },
     snapshot: noSnapshots,
     log: (event) => log.push(event),
@@ -265,7 +266,7 @@ describe('gRPC peers refuse', () => {
     );
     expect(isConnected(a, n2)).toBe(false);
     await until(() => reborn.told.length > 0);
-    expect(reborn.told[0]).toEqual({ by: n1, refusal: { kind: 'other-disk' } });
+    expect(reborn.told[0]).toEqual({ by: n1, refusal: { kind: 'other-disk', incarnation: 999 } });
   });
 
   test('another disk than the membership knows of, though it is the first that is seen', async () => {
@@ -274,7 +275,7 @@ describe('gRPC peers refuse', () => {
     reborn.peers.setPeers([at(n1, a.port)]);
     a.peers.setPeers([{ ...at(n2, reborn.port), incarnation: 77 }]);
     await until(() => reborn.told.length > 0);
-    expect(reborn.told[0]).toEqual({ by: n1, refusal: { kind: 'other-disk' } });
+    expect(reborn.told[0]).toEqual({ by: n1, refusal: { kind: 'other-disk', incarnation: 102 } });
     expect([...a.incarnations]).toEqual([]);
     expect(isConnected(a, n2)).toBe(false);
     a.peers.setPeers([{ ...at(n2, reborn.port), incarnation: 102 }]);
@@ -287,7 +288,7 @@ describe('gRPC peers refuse', () => {
     const tombstone = { node: n2, pin: pins.get(n2) ?? expect.unreachable() };
     a.peers.setPeers([], { epoch: 3, index: 9, removed: [tombstone] });
     await until(() => b.told.length > 0);
-    expect(b.told[0]).toEqual({ by: n1, refusal: { kind: 'removed', epoch: 3, index: 9 } });
+    expect(b.told[0]).toEqual({ by: n1, refusal: { kind: 'removed', epoch: 3, index: 9 }, proof: Buffer.of(0xff, n2) });
     expect(refusals(a)).toContain('2: node 2 was removed from this cluster: it must join under a new id');
     b.peers.send(n1, [heartbeat(n2, n1, 1)]);
     a.peers.send(n2, [heartbeat(n1, n2, 1)]);

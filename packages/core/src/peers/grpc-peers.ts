@@ -176,7 +176,8 @@ class Links {
       remote: call.getPeer(),
       reason: error instanceof Error ? error.message : String(error),
     });
-    refuseCall(call, error);
+    const { proveRefusal } = this.#options.events;
+    refuseCall(call, error, error instanceof StandingRefused ? proveRefusal?.(node, error.refusal) : undefined);
   }
 
   pull(from: NodeId, request: { id: string; offset: number; handlers: PullHandlers }): { readonly cancel: () => void } {

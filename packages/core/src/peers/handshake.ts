@@ -54,7 +54,7 @@ export class Handshake {
     const known = incarnation ?? this.#incarnations.get(node);
     if (known !== undefined && known !== hello.incarnation) {
       throw new StandingRefused(
-        { kind: 'other-disk' },
+        { kind: 'other-disk', incarnation: hello.incarnation },
         `node ${node} came back with another disk: it must join under a new id`,
       );
     }

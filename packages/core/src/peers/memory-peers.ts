@@ -159,12 +159,12 @@ export class MemoryNetwork {
     const known = target.peers.get(sender.node);
     if (known === undefined) return false;
     if (isOtherDisk(known, sender)) {
-      this.#refuse(sender, target, { kind: 'other-disk' });
+      this.#refuse(sender, target, { kind: 'other-disk', incarnation: sender.incarnation ?? 0 });
       return false;
     }
     const self = sender.peers.get(target.node);
     if (self !== undefined && isOtherDisk(self, target)) {
-      this.#refuse(target, sender, { kind: 'other-disk' });
+      this.#refuse(target, sender, { kind: 'other-disk', incarnation: target.incarnation ?? 0 });
       return false;
     }
     if (sender.incarnation !== undefined && !target.seen.has(sender)) {
@@ -176,7 +176,8 @@ export class MemoryNetwork {
 
   #refuse(refused: Member, by: Member, refusal: StandingRefusal): void {
     const told = { from: by.node, kind: 'refusal' as const, frame: '' };
-    this.#deliverTo(refused, told, () => refused.events.onRefused?.(by.node, refusal));
+    const proof = by.events.proveRefusal?.(refused.node, refusal);
+    this.#deliverTo(refused, told, () => refused.events.onRefused?.(by.node, refusal, proof));
   }
 
   #target(sender: Member, to: NodeId): Member | undefined {

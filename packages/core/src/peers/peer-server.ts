@@ -188,9 +188,9 @@ const grpcCodes = new Map([
 const refuseFault = (fault: unknown, call: AnyCall): void => refuseCall(call, fault);
 
 /** Ends a call with an error's code and message, and with the standing that it tells the other side of. */
-export function refuseCall(call: AnyCall, error: unknown): void {
+export function refuseCall(call: AnyCall, error: unknown, proof?: Uint8Array): void {
   const code = error instanceof LockstepError ? (grpcCodes.get(error.code) ?? status.INTERNAL) : status.INTERNAL;
-  const metadata = error instanceof StandingRefused ? standingMetadata(error.refusal) : new Metadata();
+  const metadata = error instanceof StandingRefused ? standingMetadata(error.refusal, proof) : new Metadata();
   call.emit('error', { code, details: error instanceof LockstepError ? error.message : 'internal error', metadata });
 }
 

@@ -90,7 +90,9 @@ export interface PeerEvents {
   /** A peer has shown the incarnation of its disk. */
   readonly onIncarnation?: (node: NodeId, incarnation: number) => void;
   /** A peer refuses this node for what it has become. */
-  readonly onRefused?: (by: NodeId, refusal: StandingRefusal) => void;
+  readonly onRefused?: (by: NodeId, refusal: StandingRefusal, proof: Uint8Array | undefined) => void;
+  /** Returns the proof of the cluster's keys to send with a refusal, if this node can make one. */
+  readonly proveRefusal?: (to: NodeId, refusal: StandingRefusal) => Uint8Array | undefined;
 }
 
 export interface PeerAddress {
@@ -113,4 +115,5 @@ export interface Buried {
 /** What a peer says that this node has become: a member no more, or one whose disk was lost. */
 export type StandingRefusal =
   | { readonly kind: 'removed'; readonly epoch: number; readonly index: number }
-  | { readonly kind: 'other-disk' };
+  /** `incarnation` identifies the refused disk. It is 0 from a build that sends no proofs. */
+  | { readonly kind: 'other-disk'; readonly incarnation: number };

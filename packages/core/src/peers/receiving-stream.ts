@@ -8,7 +8,7 @@ import type { PeerDialer } from './peer-dialer.ts';
 import type { PeerLog } from './peer-log.ts';
 import { asIs, receiveMethod, toBuffer } from './peer-method.ts';
 import type { PeerAddress, PeerEvents } from './peers.ts';
-import { standingOf } from './standing-refusal.ts';
+import { readProof, standingOf } from './standing-refusal.ts';
 
 export interface ReceivingStreamOptions {
   readonly self: PeerIdentity;
@@ -101,7 +101,7 @@ export class ReceivingStream {
     if (standing !== undefined) {
       // It will be refused again and again: no hurry.
       this.#attempts = Number.MAX_SAFE_INTEGER;
-      this.#options.events.onRefused?.(this.#node, standing);
+      this.#options.events.onRefused?.(this.#node, standing, readProof(error.metadata));
     }
     this.#broke(attempt, error.details || error.message);
   }

@@ -15,24 +15,33 @@ export class StandingRefused extends LockstepError {
 const kindKey = 'lockstep-standing';
 const epochKey = 'lockstep-epoch';
 const indexKey = 'lockstep-membership-index';
+const incarnationKey = 'lockstep-incarnation';
+const proofKey = 'lockstep-proof-bin';
 
-export function standingMetadata(refusal: StandingRefusal): Metadata {
+export function standingMetadata(refusal: StandingRefusal, proof: Uint8Array | undefined): Metadata {
   const metadata = new Metadata();
   metadata.set(kindKey, refusal.kind);
   if (refusal.kind === 'removed') {
     metadata.set(epochKey, String(refusal.epoch));
     metadata.set(indexKey, String(refusal.index));
-  }
+  } else metadata.set(incarnationKey, String(refusal.incarnation));
+  if (proof !== undefined) metadata.set(proofKey, Buffer.from(proof));
   return metadata;
 }
 
 /** Undefined where a call ended for another reason. */
 export function standingOf(metadata: Metadata | undefined): StandingRefusal | undefined {
   const [kind] = metadata?.get(kindKey) ?? [];
-  if (kind === 'other-disk') return { kind };
+  if (kind === 'other-disk') return { kind, incarnation: numberIn(metadata, incarnationKey) ?? 0 };
   const epoch = numberIn(metadata, epochKey);
   const index = numberIn(metadata, indexKey);
   return kind === 'removed' && epoch !== undefined && index !== undefined ? { kind, epoch, index } : undefined;
+}
+
+/** Returns the proof that came with a refusal. Sealed nodes and earlier builds send none. */
+export function readProof(metadata: Metadata | undefined): Uint8Array | undefined {
+  const [proof] = metadata?.get(proofKey) ?? [];
+  return typeof proof === 'string' ? undefined : proof;
 }
 
 function numberIn(metadata: Metadata | undefined, key: string): number | undefined {

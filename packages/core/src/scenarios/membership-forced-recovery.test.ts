@@ -94,3 +94,48 @@ test('the cluster grows again, with new ids', () => {
   expect(textsAt(nodes, 4)).toEqual(['acknowledged']);
   expect(nodes.get(4).node.status().membership.roster).toMatchObject({ epoch: 1 });
 });
+
+function unseal(nodes: TestNodes, id: number): void {
+  nodes.get(id).machine.isSealed = false;
+  nodes.get(id).node.resumeApply();
+}
+
+/** Recovers learner 4 and starts it sealed, while the three voters keep running. */
+function recoverLearner(): TestNodes {
+  const nodes = cluster(3);
+  joined(nodes, 4);
+  nodes.time.pass(200);
+  const disk = nodes.crash(4);
+  disk.machine.isSealed = true;
+  restart(nodes, 4, { ...disk, image: forced(disk.image, 4) });
+  return nodes;
+}
+
+const standings = (nodes: TestNodes): readonly string[] => ids.map((id) => nodes.get(id).node.standing());
+
+test('a recovered disk fences no voter until it is unsealed', () => {
+  const nodes = recoverLearner();
+  nodes.time.pass(5_000);
+  expect(standings(nodes)).toEqual(['member', 'member', 'member']);
+  expect(nodes.get(1).events.filter((event) => event === 'unproven-refusal')).toHaveLength(1);
+  write(nodes, nodes.get(1), 'undisturbed');
+  unseal(nodes, 4);
+  nodes.time.pass(5_000);
+  expect(standings(nodes)).toEqual(['left-behind', 'left-behind', 'left-behind']);
+});
+
+test.each([
+  { hasKeys: true, standing: 'left-behind' },
+  { hasKeys: false, standing: 'member' },
+])('sealed voters verify a new epoch at unseal (sender has the keys: $hasKeys)', ({ hasKeys, standing }) => {
+  const nodes = recoverLearner();
+  for (const id of ids) nodes.get(id).machine.isSealed = true;
+  if (hasKeys) unseal(nodes, 4);
+  nodes.time.pass(5_000);
+  nodes.crash(4);
+  nodes.time.pass(100);
+  expect(standings(nodes)).toEqual(['member', 'member', 'member']);
+  for (const id of ids) unseal(nodes, id);
+  nodes.time.pass(0);
+  expect(standings(nodes)).toEqual([standing, standing, standing]);
+});

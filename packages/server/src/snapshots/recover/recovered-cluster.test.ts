@@ -191,11 +191,17 @@ test('a recovered node has nobody to fetch a state from: it refuses to start wit
   await until(async () => (await call(survivor(), 'GET', 'secret/data/after')).status === 200);
 });
 
-test('a node that was left behind is refused when it comes back, and says so', {
+test('a node that was left behind is fenced only by an unsealed node, even after a key rotation', {
   timeout: readyWithinMs,
 }, async () => {
   renameSync(`${at(2).data}.away`, at(2).data);
+  expect((await call(survivor(), 'POST', 'sys/rotate')).status).toBe(204);
+  expect((await call(survivor(), 'POST', 'sys/seal')).status).toBe(204);
   at(2).process.start();
+  await until(() => unsealed(at(2)));
+  await until(async () => readFileSync(at(2).logFile, 'utf8').includes('the peer sent no proof'));
+  expect((await call(at(2), 'GET', 'sys/health')).body['standing']).toBe('member');
+  await until(() => unsealed(survivor()));
   await until(async () => (await call(at(2), 'GET', 'sys/health')).body['standing'] === 'left-behind');
   expect((await call(at(2), 'GET', 'sys/health')).status).toBe(530);
   expect((await call(at(2), 'GET', 'secret/data/kept')).text).toContain('went on without it, by force');

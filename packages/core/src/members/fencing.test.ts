@@ -1,0 +1,79 @@
+import { NodeId } from '@lockstep/contract/ids';
+import { expect, test } from 'vitest';
+import type { PeerEvents, Peers, StandingRefusal } from '../peers/peers.ts';
+import { TestMachine, type TestNodes } from '../test-nodes.ts';
+import { encodeClaim } from './fencing.ts';
+import { cluster, diskOf, write } from './test-members.ts';
+
+const [n1, n2, n3] = [NodeId(1), NodeId(2), NodeId(3)];
+const voters = [n1, n2].map((node) => ({ node, address: `${node}:1` }));
+const removed = voters.map(({ node }) => ({ node, pin: '' }));
+
+/** Replaces node 3 with an attacker that has its TLS key. */
+function impersonate(nodes: TestNodes, events: Partial<PeerEvents> = {}): Peers {
+  nodes.crash(3);
+  const silent = { onMessages: () => undefined, onDisconnected: () => undefined };
+  return nodes.network.join(n3, { ...silent, ...events }, { read: () => undefined }, diskOf(3)).peers;
+}
+
+const sign = (by: NodeId, to: NodeId, refusal: StandingRefusal): Uint8Array | undefined =>
+  new TestMachine(by).memberSealer()?.mac(encodeClaim(by, to, refusal));
+
+const claims: { readonly [standing: string]: (peers: Peers) => void } = {
+  removed: (peers) => peers.setPeers([], { epoch: 0, index: 99, removed }),
+  'left-behind': (peers) => peers.setPeers([], { epoch: 1, index: 99, removed }),
+  'other-disk': (peers) => peers.setPeers(voters.map((voter) => ({ ...voter, incarnation: 7 }))),
+};
+
+const invalidProofs: { readonly [name: string]: NonNullable<PeerEvents['proveRefusal']> } = {
+  'no proof': () => undefined,
+  'a made-up proof': () => Buffer.alloc(32),
+  'a proof for another node': (_to, refusal) => sign(n3, NodeId(9), refusal),
+  'a proof from another node': (to, refusal) => sign(NodeId(9), to, refusal),
+  'a proof for another epoch or disk': (to, refusal) =>
+    sign(n3, to, refusal.kind === 'removed' ? { ...refusal, epoch: 5 } : { ...refusal, incarnation: 5 }),
+};
+
+for (const [standing, claim] of Object.entries(claims)) {
+  test.each(Object.entries(invalidProofs))(`ignores the claim "${standing}" with %s`, (_name, proveRefusal) => {
+    const nodes = cluster(3);
+    claim(impersonate(nodes, { proveRefusal }));
+    nodes.time.pass(3_000);
+    expect(nodes.running.map(({ node }) => node.standing())).toEqual(['member', 'member']);
+    write(nodes, nodes.leader(), 'undisturbed');
+  });
+
+  test(`accepts the claim "${standing}" with a valid proof`, () => {
+    const nodes = cluster(3);
+    claim(impersonate(nodes, { proveRefusal: (to, refusal) => sign(n3, to, refusal) }));
+    nodes.time.pass(3_000);
+    expect(nodes.running.map(({ node }) => node.standing())).toEqual([standing, standing]);
+  });
+}
+
+test.each([false, true])('a forged roster does not turn one voter against another (sealed: %s)', (isSealed) => {
+  const nodes = cluster(3);
+  const { machine, node } = nodes.get(1);
+  const roster = node.status().membership.roster ?? expect.unreachable();
+  const members = roster.members.map((member) => ({ ...member, incarnation: 7 }));
+  machine.isSealed = isSealed;
+  const attacker = impersonate(nodes);
+  attacker.setPeers(voters);
+  attacker.send(n1, [{ kind: 'roster', from: n3, roster: { ...roster, epoch: 1, members } }]);
+  nodes.time.pass(3_000);
+  machine.isSealed = false;
+  node.resumeApply();
+  nodes.time.pass(5_000);
+  expect(nodes.get(2).node.standing()).toBe('member');
+  write(nodes, nodes.leader(), 'undisturbed');
+});
+
+test('a wiped node, which can never be unsealed, reports its refusal without verifying it', () => {
+  const nodes = cluster(3);
+  nodes.crash(3);
+  const machine = new TestMachine(n3);
+  machine.isSealed = true;
+  const { node } = nodes.start(n3, [n1, n2, n3], { incarnation: 999, machine });
+  nodes.time.pass(3_000);
+  expect(node.standing()).toBe('other-disk');
+});
