@@ -74,6 +74,7 @@ const writers: { readonly [folder: string]: readonly string[] } = {
     'packages/seal/src/envelope-seal.ts',
     'packages/server/src/apply/transaction.ts',
     'packages/server/src/apply/control-entry.ts',
+    'packages/server/src/apply/last-rollback.ts',
     'packages/server/src/snapshots/recover/recoveries.ts',
     'packages/server/src/request/idempotency.ts',
     'packages/server/src/state/state-records.ts',

@@ -16,6 +16,7 @@ import {
 } from './engine.ts';
 import { LockstepError } from './errors.ts';
 import { newestFactVersion } from './fact-version.ts';
+import { noRollback } from './rollback.ts';
 import { parseFields } from './fields.ts';
 import { nobody } from './identity-template.ts';
 import { LogIndex, MountId, rootNamespace, TimeMs } from './ids.ts';
@@ -81,6 +82,8 @@ export interface TriedEngine {
   /** Does the work that is due by now, each key once, and tells which. */
   readonly runDue: () => Promise<readonly string[]>;
   readonly advance: (ms: number) => void;
+  /** Advances the clock by 1 ms, and behaves as if the current state had just been restored or recovered. */
+  readonly markRollback: () => void;
   readonly nowMs: () => number;
   /** Closes what the engine keeps. */
   readonly close: () => Promise<void>;
@@ -100,9 +103,8 @@ export const trialCaller: Caller = {
   mayUseBelow: () => true,
 };
 
-const trialCluster: Call['cluster'] = {
+const trialCluster: Omit<Call['cluster'], 'rollback'> = {
   address: () => 'https://lockstep.example.com',
-  restoredMs: () => 0,
   loginMount: (accessor) => ({ path: `auth/${accessor}/`, kind: 'userpass' }),
 };
 
@@ -143,6 +145,7 @@ export function tryEngine(engine: Engine, options: TryEngineOptions): TriedEngin
     revoke: async (lease) => await trial.revoke(lease),
     runDue: async () => await trial.runDue(),
     advance: (ms) => trial.advance(ms),
+    markRollback: () => trial.markRollback(),
     nowMs: () => trial.nowMs,
     close: async () => await trial.close(),
   };
@@ -156,6 +159,7 @@ class Trial {
   readonly #routes: RouteTable<Uint8Array>;
   readonly #kept = new Map<string, { readonly close?: () => void | Promise<void> }>();
   #index = 0;
+  #rollback = noRollback;
   nowMs: number;
 
   constructor(engine: Engine, options: TryEngineOptions) {
@@ -167,6 +171,11 @@ class Trial {
 
   advance(ms: number): void {
     this.nowMs += ms;
+  }
+
+  markRollback(): void {
+    this.advance(1);
+    this.#rollback = { index: this.#index, version: this.#index, timeMs: this.nowMs };
   }
 
   async decide(
@@ -264,7 +273,7 @@ class Trial {
       now: TimeMs(this.nowMs),
       random,
       mount: mountView(this.#options),
-      cluster: this.#options.cluster ?? trialCluster,
+      cluster: this.#options.cluster ?? { ...trialCluster, rollback: () => this.#rollback },
       caller: caller ?? trialCaller,
       presentedToken,
       factVersion: this.#options.factVersion ?? newestFactVersion,

@@ -5,6 +5,7 @@ import { setImmediate } from 'node:timers/promises';
 import type { Call, Decision, Held } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { listPage, type PageRequest } from '@lockstep/contract/list-page';
+import { predatesRollback } from '@lockstep/contract/rollback';
 import { isIn, networksOf } from './addresses.ts';
 import type { Role, SshFact } from './facts.ts';
 import { uuidOf } from './issuers.ts';
@@ -64,7 +65,8 @@ export function verifyPassword(call: Call, asked: { readonly otp: string }): Dec
   if (asked.otp === 'verify-echo-request') return { reply: { data: { message: 'verify-echo-response' } } };
   const found = hashOf(asked.otp);
   const use = readPassword(call.state, found);
-  if (use === undefined) throw new LockstepError('invalid-input', 'OTP not found');
+  if (use === undefined || predatesRollback(call, passwordKey(found)))
+    throw new LockstepError('invalid-input', 'OTP not found');
   return {
     facts: [{ type: 'passwordSpent', hash: found }],
     // Of two servers that ask at once, one is told.

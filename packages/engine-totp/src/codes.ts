@@ -2,6 +2,7 @@ import { createHmac, timingSafeEqual } from 'node:crypto';
 import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
 import { goDuration } from '@lockstep/contract/duration';
 import { LockstepError } from '@lockstep/contract/errors';
+import { predatesRollback } from '@lockstep/contract/rollback';
 import type { TotpFact, TotpKey } from './facts.ts';
 import { failuresKey, totpKeyKey, usedKey } from './keys.ts';
 import { failuresMax, lockoutMsFirst, lockoutMsMax } from './limits.ts';
@@ -55,7 +56,7 @@ export function checkCode(call: Call, asked: { readonly name: string; readonly c
   const counter = periods.find((period) => timingSafeEqual(Buffer.from(codeAt(key, period)), Buffer.from(code)));
   if (counter === undefined)
     return { facts: failureFacts(call, name, count + 1), expects, reply: { data: { valid: false } } };
-  if (readUsed(call.state, name).includes(counter))
+  if (readUsed(call.state, name).includes(counter) || wasValidBeforeRollback(call, name, key, counter))
     throw new LockstepError('invalid-input', 'code already used; wait until the next time period');
   return {
     facts: [{ type: 'codeUsed', name, counter }],
@@ -68,4 +69,10 @@ function failureFacts(call: Call, name: string, count: number): readonly TotpFac
   if (call.factVersion < 4) return [];
   const lockoutMs = Math.min(lockoutMsFirst * 2 ** (count - failuresMax), lockoutMsMax);
   return [{ type: 'codeRejected', name, count, lockedUntilMs: count < failuresMax ? 0 : call.now + lockoutMs }];
+}
+
+/** Reports whether a restore or recovery may have lost the use of the code for time step `counter`. */
+function wasValidBeforeRollback(call: Call, name: string, key: TotpKey, counter: number): boolean {
+  const validFromMs = (counter - key.skew) * key.periodSeconds * 1_000;
+  return validFromMs < call.cluster.rollback().timeMs && predatesRollback(call, totpKeyKey(name));
 }

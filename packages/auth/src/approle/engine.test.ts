@@ -144,12 +144,9 @@ describe('a secret id', () => {
   });
 
   it('from before a restore is good no more if it was for so many logins, since some may have been made since the snapshot', async () => {
-    let restoredMs = 0;
-    const cluster = { address: () => '', loginMount: () => undefined, restoredMs: () => restoredMs };
-    const mount = await mountWith({}, { cluster });
+    const mount = await mountWith({});
     const [once, always] = [await secretIdOf(mount, { num_uses: 1 }), await secretIdOf(mount)];
-    mount.advance(1);
-    restoredMs = mount.nowMs();
+    mount.markRollback();
     expect(await refusal(mount.logIn('login', { role_id: 'web-id', secret_id: once.id }))).toBe(wrong);
     await mount.logIn('login', { role_id: 'web-id', secret_id: always.id });
     await mount.logIn('login', { role_id: 'web-id', secret_id: (await secretIdOf(mount, { num_uses: 1 })).id });

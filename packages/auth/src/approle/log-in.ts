@@ -50,9 +50,9 @@ function refused(): LockstepError {
   return new LockstepError('invalid-input', 'invalid role or secret ID');
 }
 
-/** Whether it may have been used up after the snapshot was saved that the state was restored from since: then it counts as used. */
+/** Reports whether a restore or recovery may have lost uses of the secret ID. It then counts as spent. */
 function isInDoubt(call: Call, { numUses, createdMs }: IssuedSecretId): boolean {
-  return numUses > 0 && createdMs < call.cluster.restoredMs();
+  return numUses > 0 && createdMs < call.cluster.rollback().timeMs;
 }
 
 /** What a repeated login has spent before is spent again, so that the next repeat finds it too. */

@@ -109,6 +109,16 @@ describe('a client that the browser does not come back to', () => {
   const role = async (callback_mode: string) =>
     await mount.request('write', 'role/people', { callback_mode, allowed_redirect_uris: [redirectUri, directUri] });
 
+  it('does not get a login that was confirmed before a restore or recovery', async () => {
+    await role('direct');
+    const back = await returned(await begin({ redirect_uri: directUri, client_nonce: 'mine' }));
+    const page = Buffer.from((await mount.request('read', 'oidc/callback', back)).raw?.body ?? []).toString();
+    const confirmation = /name="confirmation" value="([\w-]+)"/.exec(page)?.[1];
+    await mount.request('read', 'oidc/callback', { ...back, confirmation });
+    mount.markRollback();
+    expect(await refusal(ask(back['state']))).toContain('expired or missing OAuth state');
+  });
+
   it('gets its login once the user has agreed to it on our page, once', async () => {
     await role('direct');
     const begun = { redirect_uri: directUri, client_nonce: 'mine' };

@@ -1,4 +1,5 @@
 import { type Call, type Decision, observe } from '@lockstep/contract/engine';
+import { predatesRollback } from '@lockstep/contract/rollback';
 import { provenClaims, requireFlow, unknownFlow } from './callback.ts';
 import { pending } from './exchange-code.ts';
 import { agreedLogin, type JwtFact, jwtLogin } from './facts.ts';
@@ -19,6 +20,7 @@ export async function pollFlow(
   }
   const { value, unchanged } = observe(call.state, agreedKey(flow.id));
   if (value === undefined) throw pending();
+  if (predatesRollback(call, agreedKey(flow.id))) throw unknownFlow();
   const found = roles.find(call.state, flow.roleName);
   if (found === undefined) throw unknownFlow();
   return {

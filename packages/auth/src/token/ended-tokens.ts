@@ -37,14 +37,14 @@ export async function expiredTokens(state: ReadableState, { nowMs, from, limit }
  */
 export async function deadTokens(
   state: ReadableState,
-  { nowMs, from, limit, restoredMs = 0 }: Stretch & { readonly restoredMs?: number },
+  { nowMs, from, limit, rollbackMs = 0 }: Stretch & { readonly rollbackMs?: number },
 ): Promise<EndedTokens> {
   const keys = await state.keys({ prefix: tokenPrefix, limit, ...(from === '' ? {} : { from }) });
   const dead = keys
     .map((key) => key.slice(tokenPrefix.length))
     .filter((id) => {
       const found = lookupToken(state, id, nowMs);
-      if (found.kind === 'alive') return mayBeUsedUp(found.token, restoredMs);
+      if (found.kind === 'alive') return mayBeUsedUp(found.token, rollbackMs);
       return found.reason === 'ancestor' || found.reason === 'used-up';
     });
   const last = keys.at(-1);

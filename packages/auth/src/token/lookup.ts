@@ -74,11 +74,11 @@ export function lineageOf(state: TokenState, token: Token): readonly Token[] {
 }
 
 /**
- * Whether it may have been used up after the snapshot was saved that the state was restored from since: then it counts as used up. Wrapping
- * tokens are of that kind.
+ * Reports whether a restore or recovery at `rollbackMs` may have lost uses of a limited-use token, such as a wrapping token. It then counts
+ * as spent.
  */
-export function mayBeUsedUp({ numUses, createdMs }: Token, restoredMs: number): boolean {
-  return numUses > 0 && createdMs < restoredMs;
+export function mayBeUsedUp({ numUses, createdMs }: Token, rollbackMs: number): boolean {
+  return numUses > 0 && createdMs < rollbackMs;
 }
 
 function endOf(state: TokenState, token: Token, nowMs: number): 'expired' | 'used-up' | undefined {

@@ -139,5 +139,6 @@ highest last_index. The others rejoin, with empty directories. Nothing was chang
 }
 
 const next = `Done. Start the node, unseal it as usual, and look: lockstep cluster members.
+Leases and changes to external systems are paused. Review them with lockstep lease resume -dry-run, then run lockstep lease resume.
 The nodes that were left behind must never start again with their old directories. New ones join by lockstep cluster invite.
 `;

@@ -94,7 +94,7 @@ function stuck(connect: Connect): Command {
 }
 
 function resume(connect: Connect): Command {
-  return command('resume', 'after a restore: allow this cluster to change external systems again', [
+  return command('resume', 'after a restore or recovery: allow this cluster to change external systems again', [
     'lockstep lease resume -dry-run',
     'lockstep lease resume',
   ])

@@ -1,6 +1,7 @@
 // Accounts (RFC 8555 §7.3): a key, and whom to write to.
 import { unchanged } from '@lockstep/contract/engine';
 import { isObject } from '@lockstep/contract/fields';
+import { predatesRollback } from '@lockstep/contract/rollback';
 import { uuid } from '../authorities/authority-key.ts';
 import { idOf } from '../apply.ts';
 import { type AcmeAnswer, type AcmeAsked, type KnownAccount, requireUsableAccount } from './acme-request.ts';
@@ -105,6 +106,7 @@ function bindingOf({ call, directory, header, payload = {} }: AcmeAsked, jwk: Ac
   if (alg !== 'HS256' || url !== header.url) return refused('must be signed by HS256 for the same URL');
   if (known === undefined || known.directory !== directory.path || !isBoundBy(jws, known.key))
     return refused('is not known, was used, or is not signed by its key');
+  if (predatesRollback(call, bindingKey(kid))) return refused('predates a restore or recovery: request a new one');
   if (keyOf(payloadOf(jws)).json !== jwk.json) return refused("must be of the account's own key");
   return kid;
 }

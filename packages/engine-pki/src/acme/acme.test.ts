@@ -247,6 +247,14 @@ describe('a request is refused', () => {
     expect((await client.send(String(client.kid), reading)).status).toBe(200);
   });
 
+  test('with a nonce from before a restore or recovery', async () => {
+    await client.register();
+    const order = await client.signed('new-order', dnsNames('a.example.com'));
+    mount.markRollback();
+    expect(await client.send('new-order', order)).toMatchObject(problem('badNonce'));
+    expect((await client.post('new-order', dnsNames('a.example.com'))).status).toBe(201);
+  });
+
   test('twice at once, one of them', async () => {
     await client.register();
     const body = await client.signed('new-order', dnsNames('a.example.com'));
@@ -304,6 +312,14 @@ describe('an account', () => {
     expect((await client.post(String(kid), { contact: ['mailto:you@example.com'] })).body['contact']).toHaveLength(1);
     expect((await client.post(String(kid), { status: 'deactivated' })).body['status']).toBe('deactivated');
     expect(await client.post(String(kid))).toMatchObject(problem('unauthorized'));
+  });
+
+  test('cannot use a binding from before a restore or recovery', async () => {
+    const made = (await mount.request('write', 'acme/new-eab')).data ?? {};
+    const header = { alg: 'HS256', kid: made['id'], url: `${address}/acme/new-account` };
+    const externalAccountBinding = jws(header, client.jwk, Buffer.from(textOf(made, 'key'), 'base64url'));
+    mount.markRollback();
+    expect(await client.post('new-account', { externalAccountBinding })).toMatchObject(problem('unauthorized'));
   });
 
   test('needs a binding where it is asked for, each for one account', async () => {

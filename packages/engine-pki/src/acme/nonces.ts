@@ -28,7 +28,11 @@ export interface SpentNonce {
 }
 
 /** Refuses a nonce that is not ours, has ended or is spent: a client then tries again with a new one. */
-export function takeNonce(call: Pick<Call, 'now' | 'state'>, { nonceKey }: AcmeConfig, nonce: string): SpentNonce {
+export function takeNonce(
+  call: Pick<Call, 'now' | 'state' | 'cluster'>,
+  { nonceKey }: AcmeConfig,
+  nonce: string,
+): SpentNonce {
   const bytes = Buffer.from(nonce, 'base64url');
   const head = bytes.subarray(0, 6 + randomBytes);
   const mac = bytes.subarray(6 + randomBytes);
@@ -36,7 +40,8 @@ export function takeNonce(call: Pick<Call, 'now' | 'state'>, { nonceKey }: AcmeC
   const endsMs = isOurs ? head.readUIntBE(0, 6) : 0;
   const hour = Math.floor(endsMs / 3600_000);
   const key = spentNonceKey(hour, nonce);
-  if (endsMs < call.now || call.state.get(key) !== undefined || bytes.toString('base64url') !== nonce)
+  const isExpired = endsMs < call.now || endsMs - nonceLifeMs < call.cluster.rollback().timeMs;
+  if (isExpired || call.state.get(key) !== undefined || bytes.toString('base64url') !== nonce)
     throw new AcmeProblem('badNonce', 'the nonce is not known, has ended or was used');
   return { fact: { type: 'acmeNonceSpent', nonce, hour }, expect: { kind: 'absent', key } };
 }

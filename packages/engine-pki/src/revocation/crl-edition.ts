@@ -52,11 +52,13 @@ function since({ changedAtMs }: CrlConfig, nowMs: number, intervalSeconds: numbe
 
 /**
  * The number grows with every revocation that is in a list and with its date, and lists of one number are the same but for the
- * randomness in their signature (RFC 5280 §5.2.3).
+ * randomness in their signature (RFC 5280 §5.2.3). A restore or recovery can decrease the counters, so the time of the last one,
+ * `rollbackMs`, forms the most significant bytes. The RFC allows 20 bytes.
  */
-export function editionNumber({ through, generation, atSeconds }: Edition): Der {
-  const bytes = Buffer.alloc(12);
-  bytes.writeBigUInt64BE(BigInt(through + generation), 0);
-  bytes.writeUInt32BE(Math.floor(atSeconds / crlEpochSeconds), 8);
+export function editionNumber({ through, generation, atSeconds }: Edition, rollbackMs: number): Der {
+  const bytes = Buffer.alloc(18);
+  bytes.writeUIntBE(rollbackMs, 0, 6);
+  bytes.writeBigUInt64BE(BigInt(through + generation), 6);
+  bytes.writeUInt32BE(Math.floor(atSeconds / crlEpochSeconds), 14);
   return integerOfBytes(bytes);
 }

@@ -5,6 +5,7 @@ import type { TriedEngine } from '@lockstep/contract/try-engine';
 import { hasOpenssl, openssl } from '@lockstep/x509/trial-csr.fixture';
 import * as x509 from '@peculiar/x509';
 import { beforeEach, describe, expect, test } from 'vitest';
+import { crlConfigKey } from '../keys.ts';
 import { revocationsKey } from '../keys.ts';
 import { RevokedEntries } from './revoked-entries.ts';
 import { issue, type TrialPki, textOf, trialPki, valuesOf } from '../trial-pki.fixture.ts';
@@ -102,6 +103,21 @@ describe('a CRL', () => {
       expect(check('bad.pem')).toContain('certificate revoked');
     },
   );
+
+  test.each([false, true])('has a higher number and date after a rollback (auto_rebuild: %s)', async (auto_rebuild) => {
+    await mount.request('write', 'config/crl', { auto_rebuild });
+    const saved = mount.state.readable.get(crlConfigKey) ?? expect.unreachable();
+    mount.advance(1_000);
+    await mount.request('read', 'crl/rotate');
+    const lost = await crlOf(mount);
+    mount.advance(1_000);
+    mount.state.transact(1, (state) => state.put(crlConfigKey, saved));
+    mount.markRollback();
+    const current = await crlOf(mount);
+    expect(numberOf(current)).toBeGreaterThan(numberOf(lost));
+    expect(numberOf(current)).toBeLessThan(2n ** 159n);
+    expect(current.thisUpdate.getTime()).toBeGreaterThan(lost.thisUpdate.getTime());
+  });
 
   test('has a number that grows with each revocation, setting, rotation and minute', async () => {
     const numbers: bigint[] = [];

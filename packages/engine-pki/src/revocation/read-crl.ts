@@ -151,14 +151,20 @@ function makeCrl(
   found: FoundIssuer,
   { scope, entries, last }: Pick<Kept, 'entries' | 'last'> & { readonly scope: Scope },
 ): Promise<Crl> {
-  const config = crlConfigOf(call.state.get(crlConfigKey));
+  // Earlier builds ignore rollbacks, and all nodes must produce the same numbers.
+  const rollbackMs = call.factVersion >= 4 ? call.cluster.rollback().timeMs : 0;
+  const stored = crlConfigOf(call.state.get(crlConfigKey));
+  // A rollback rebuilds the lists, so that thisUpdate does not go backwards either.
+  const config = { ...stored, changedAtMs: Math.max(stored.changedAtMs, rollbackMs) };
   const base = completeEdition(config, entries, call.now);
   const delta = scope === 'delta' ? deltaEdition(config, entries, call.now) : undefined;
   const places = typeof scope === 'number' ? placesOf(call.state, found, scope) : [];
-  const name = JSON.stringify([base, delta, places]);
+  const name = JSON.stringify([base, delta, places, rollbackMs]);
   const known = last.get(scope);
   if (known?.edition === name) return known.crl;
-  const crl = signList(call.state, found, { entries, config, base, delta, places }).then((der) => new Crl(der));
+  const crl = signList(call.state, found, { entries, config, base, delta, places, rollbackMs }).then(
+    (der) => new Crl(der),
+  );
   last.set(scope, { edition: name, crl });
   crl.catch(() => last.delete(scope));
   return crl;
@@ -184,13 +190,14 @@ interface List {
   readonly delta: Edition | undefined;
   /** Where a shard's list is; none for a list of all. */
   readonly places: readonly string[];
+  readonly rollbackMs: number;
 }
 
 /** An entry leaves only after a list of a later time than its certificate's end has had it (RFC 5280 §3.3). */
 async function signList(
   state: ReadableState,
   { issuer }: FoundIssuer,
-  { entries, config, base, delta, places }: List,
+  { entries, config, base, delta, places, rollbackMs }: List,
 ): Promise<Buffer> {
   const key = signingKeyOf(state, issuer);
   const algorithm = revocationAlgorithm(issuer, key);
@@ -214,8 +221,8 @@ async function signList(
       entries: der,
       extensions: [
         issuer.authorityKeyId,
-        crlNumber(editionNumber(edition)),
-        ...(delta === undefined ? [] : [deltaCrlIndicator(editionNumber(base))]),
+        crlNumber(editionNumber(edition, rollbackMs)),
+        ...(delta === undefined ? [] : [deltaCrlIndicator(editionNumber(base, rollbackMs))]),
         ...(places.length === 0 ? [] : [issuingDistributionPoint(places)]),
       ],
     },

@@ -52,7 +52,7 @@ export type HostFact =
   | { readonly type: 'dueDone'; readonly mount: string; readonly key: string; readonly atMs: number }
   /** It could not be done, for the `attempts`th time, and is due again. */
   | ({ readonly type: 'dueDeferred' } & Deferred)
-  /** An operator says that this cluster may act on other systems by the state that was restored there. */
+  /** An operator allows changes to external systems after the restore or recovery at `restoredIndex`. */
   | { readonly type: 'outsideCallsAllowed'; readonly restoredIndex: number; readonly clusterId: string }
   /** It comes right after the facts that it tells of. */
   | { readonly type: 'happened'; readonly events: readonly Happened[] };

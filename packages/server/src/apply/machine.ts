@@ -10,6 +10,7 @@ import { decodeControlEntry, foundingPlace, sealInForce } from './control-entry.
 import { keepEvents } from '../events/kept-events.ts';
 import { sealedBeforeRestoreMax } from '../limits.ts';
 import type { Happened } from './host-facts.ts';
+import { writeLastRecovery } from './last-rollback.ts';
 import { hostMount, rootMounts } from '../request/mounts.ts';
 import type { PendingWrites } from '../request/pending-writes.ts';
 import { keepRecovery } from '../snapshots/recover/recoveries.ts';
@@ -213,12 +214,9 @@ export class Machine implements StateMachine {
     let events: readonly Happened[] = [];
     const { index: restoredIndex = 0, timeMs: restoredMs = 0 } = this.#state.restored ?? {};
     this.#state.applyEntry(entry.index, (writer) => {
-      if (entry.type === 'control')
-        keepRecovery(writer.mount(rootMounts.system), decodeControlEntry(entry.data).recovery);
+      if (entry.type === 'control') this.#applyRecovery(writer, entry);
       if (body === undefined) return;
-      const timeMs = TimeMs(Math.max(body.timeMs, this.#lastTimeMs));
-      this.#lastTimeMs = timeMs;
-      writer.mount(hostMount).put(timeKey, Buffer.from(String(timeMs)));
+      const timeMs = this.#advanceTime(writer, body.timeMs);
       for (const transaction of body.transactions) {
         results.push(
           // Apply must not depend on the request that happened to schedule it.
@@ -237,6 +235,22 @@ export class Machine implements StateMachine {
     });
     this.#pendingWrites.entryApplied(entry.index, entry.term, results);
     if (events.length > 0) this.#pendingWrites.events.tell();
+  }
+
+  #applyRecovery(writer: EntryWriter, { index, data }: CommittedEntry): void {
+    const { recovery } = decodeControlEntry(data);
+    const system = writer.mount(rootMounts.system);
+    keepRecovery(system, recovery);
+    if (recovery === undefined || readFactVersion(system) < 4) return;
+    // Strictly after every surviving entry, even if the recovering machine's clock is behind.
+    const timeMs = this.#advanceTime(writer, Math.max(recovery.atMs, this.#lastTimeMs + 1));
+    writeLastRecovery(writer.mount(hostMount), { index, timeMs }, this.#state.restored);
+  }
+
+  #advanceTime(writer: EntryWriter, toMs: number): TimeMs {
+    this.#lastTimeMs = Math.max(toMs, this.#lastTimeMs);
+    writer.mount(hostMount).put(timeKey, Buffer.from(String(this.#lastTimeMs)));
+    return TimeMs(this.#lastTimeMs);
   }
 
   #open(entry: CommittedEntry): { readonly timeMs: number; readonly transactions: readonly Uint8Array[] } | undefined {

@@ -46,11 +46,12 @@ export async function sweep(
   cursor: SweepCursor = newSweepCursor(),
 ): Promise<{ readonly keys: number; readonly isMore: boolean }> {
   const now = await host.confirmRead(deadline);
-  const { restoredIndex, restoredMs } = host;
+  const { restoredIndex } = host;
+  const rollbackMs = host.rollback.timeMs;
   if (cursor.restoredIndex !== restoredIndex) Object.assign(cursor, newSweepCursor(), { restoredIndex });
   const state = host.state(host.mounts.token);
   const expired = await expiredTokens(state, { nowMs: now, from: cursor.expired, limit: sweepKeysMax });
-  const dead = await deadTokens(state, { nowMs: now, from: cursor.walked, limit: sweepWalkMax, restoredMs });
+  const dead = await deadTokens(state, { nowMs: now, from: cursor.walked, limit: sweepWalkMax, rollbackMs });
   const closing = await closingMounts(host, cursor.closing);
   const moved = await movedMount(host, cursor.moved);
   const found = [

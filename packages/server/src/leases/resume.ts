@@ -51,7 +51,7 @@ export function resumeRoutes(host: Host): readonly Route<LeaseFact>[] {
       operation: 'write',
       path: 'leases/resume',
       summary:
-        'After a restore: allow this cluster to change other systems again, or (dry_run) show what it would take back',
+        'After a restore or recovery: allow this cluster to change other systems again, or (dry_run) show what it would take back',
       needsSudo: true,
       fields: { dry_run: booleanField({ description: 'Only show what would happen', default: false }) },
       handle: async (call, fields) => {
@@ -61,8 +61,8 @@ export function resumeRoutes(host: Host): readonly Route<LeaseFact>[] {
           .map(({ key }) => key.slice(leasePrefix.length));
         const isWaiting = !host.mayCallOutside();
         if (isWaiting && !fields.dry_run) {
-          const { restoredIndex, clusterId, factVersion } = host;
-          const fact = hostFacts.encode({ type: 'outsideCallsAllowed', restoredIndex, clusterId });
+          const { rollback, clusterId, factVersion } = host;
+          const fact = hostFacts.encode({ type: 'outsideCallsAllowed', restoredIndex: rollback.index, clusterId });
           const facts = [{ mount: hostMount, factVersion, fact }];
           await host.recordFacts({ facts, expects: [] }, performance.now() + requestDeadlineMs);
         }

@@ -3,6 +3,7 @@ import type { Call, Decision, Expect } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { NodeId } from '@lockstep/contract/ids';
 import type { JsonObject } from '@lockstep/contract/json';
+import { predatesRollback } from '@lockstep/contract/rollback';
 import { pinOf } from '@lockstep/core/peers/peer-pin';
 import type { Consensus } from '@lockstep/core/port';
 import { membersOf } from '@lockstep/core/raft/membership';
@@ -111,6 +112,8 @@ async function spend(
   if (invite.expiresMs <= call.now)
     throw new LockstepError('denied', `the invitation expired at ${new Date(invite.expiresMs).toISOString()}`);
   const key = inviteKey(invite.id);
+  if (predatesRollback(call, key))
+    throw new LockstepError('denied', 'the invitation predates a restore or recovery: create a new one');
   await parts.record(
     [{ type: 'inviteUsed', id: invite.id, node, pin }],
     [{ kind: 'unchanged', key, version: call.state.version(key) }],

@@ -6,7 +6,7 @@ import type { Host } from './host.ts';
 
 /** What engines may know of what is around their mount. */
 export function clusterView(
-  host: Pick<Host, 'state' | 'mounts' | 'restoredMs'>,
+  host: Pick<Host, 'state' | 'mounts' | 'rollback'>,
   consensus: Pick<Consensus, 'status'>,
 ): ClusterView {
   return {
@@ -15,7 +15,7 @@ export function clusterView(
       const [first] = [...consensus.status().members].sort((a, b) => a.node - b.node);
       return first?.apiAddress ?? '';
     },
-    restoredMs: () => host.restoredMs,
+    rollback: () => host.rollback,
     loginMount: (accessor) => {
       const { mounts } = readMountTable(host.state(host.mounts.system));
       const found = [tokenMountRecord, ...mounts].find(

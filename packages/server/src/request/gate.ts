@@ -44,8 +44,8 @@ export function tokenPresented(host: Host, presented: Secret, nowMs: number): To
   const state = host.state(host.mounts.token);
   const token = openBatchToken(host.tokens, state, { presented, nowMs }) ?? authenticate(state, presented, nowMs);
   if (token === undefined) return undefined;
-  const { restoredMs } = host;
-  const isOver = (one: Token): boolean => isOfDisabledMethod(host, one) || mayBeUsedUp(one, restoredMs);
+  const rollbackMs = host.rollback.timeMs;
+  const isOver = (one: Token): boolean => isOfDisabledMethod(host, one) || mayBeUsedUp(one, rollbackMs);
   return lineageOf(state, token).some(isOver) ? undefined : token;
 }
 

@@ -6,6 +6,7 @@ import { type ErrorCode, LockstepError } from '@lockstep/contract/errors';
 import { type MountId, type NamespaceId, rootNamespace, TimeMs } from '@lockstep/contract/ids';
 import type { Secret } from '@lockstep/contract/secret';
 import { type ReadableState, rememberReads } from '@lockstep/contract/state';
+import type { Rollback } from '@lockstep/contract/rollback';
 import { passwordPolicy } from '@lockstep/policy/passwords/routes';
 import type { RefusedReason } from '@lockstep/core/peers/peers';
 import type { Consensus } from '@lockstep/core/port';
@@ -14,6 +15,7 @@ import { systemFacts } from '@lockstep/engine-system/facts';
 import type { Lease } from '@lockstep/engine-system/leases/facts';
 import { holds } from '../apply/expectations.ts';
 import type { FactResult } from '../apply/apply-transaction.ts';
+import { readRollback } from '../apply/last-rollback.ts';
 import { mayCallOutside } from '../apply/outside-calls.ts';
 import { webhookRoutes } from '../events/webhooks/routes.ts';
 import { Forwarding } from '../forwarding/forwarding.ts';
@@ -123,7 +125,12 @@ export class Host {
     return this.#parts.state.mountState(this.namespace, mount);
   }
 
-  /** When that was, by the log's clock. */
+  /** The last restore or recovery. Guards against lost writes use this, not `restoredMs` or `restoredIndex`. */
+  get rollback(): Rollback {
+    return readRollback(this.state(hostMount), this.#parts.state.restored);
+  }
+
+  /** The log time of the last restore from a snapshot, or 0. */
   get restoredMs(): number {
     return this.#parts.state.restored?.timeMs ?? 0;
   }
@@ -215,7 +222,7 @@ export class Host {
   /** Whether engines may change other systems; see `apply/outside-calls.ts`. */
   mayCallOutside(): boolean {
     const { clusterId } = this.#parts.members;
-    return mayCallOutside(this.state(hostMount), { restoredIndex: this.restoredIndex, clusterId });
+    return mayCallOutside(this.state(hostMount), { rollbackIndex: this.rollback.index, clusterId });
   }
 
   /** What handlers draw from. */

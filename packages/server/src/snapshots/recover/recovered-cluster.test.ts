@@ -9,6 +9,7 @@ import { anyBasePort } from '../../dev/free-ports.ts';
 import { NodeProcess } from '../../dev/node-process.ts';
 import { writeQuarantine } from '../../disk/quarantine-file.ts';
 import { exitDamaged } from '../../node/exit-codes.ts';
+import { type Credentials, enableEngines, issueCredentials, useCredentials } from './single-use.fixture.ts';
 import { commandBytesMax } from './limits.ts';
 import { type RecoveredNode, recoverNode, type RecoverOptions } from './recover-node.ts';
 
@@ -17,11 +18,13 @@ const directory = mkdtempSync(join(tmpdir(), 'lockstep-recover-'));
 /** Cold starts and elections on a machine that does ten other things. */
 const readyWithinMs = 120_000;
 const askEveryMs = 50;
-const nowMs = Date.UTC(2027, 0, 1, 3);
+/** The recovering machine's clock is far behind the log's. */
+const nowMs = Date.UTC(2020, 0, 1, 3);
 let cluster: ClusterFiles;
 let nodes: readonly Node[];
 let rootToken: string;
 let share: string;
+let oldCredentials: Credentials;
 
 interface Node extends DevNodeFiles {
   readonly process: NodeProcess;
@@ -47,6 +50,8 @@ beforeAll(async () => {
   await until(async () => (await call(survivor(), 'GET', 'sys/mounts')).status === 200);
   await call(survivor(), 'POST', 'sys/mounts/secret', { type: 'kv', options: { version: '2' } });
   await call(survivor(), 'POST', 'secret/data/kept', { data: { word: 'plover' } });
+  await enableEngines(admin());
+  oldCredentials = await issueCredentials(admin());
 }, readyWithinMs);
 
 afterAll(async () => {
@@ -59,6 +64,7 @@ function at(index: number): Node {
 }
 
 const survivor = (): Node => at(0);
+const admin = () => ({ address: survivor().http, caFile: cluster.caFile, token: rootToken });
 
 async function call(
   { http }: DevNodeFiles,
@@ -164,7 +170,7 @@ test('a recovered node starts alone, is unsealed as ever, has all that it had, a
       {
         epoch: 1,
         node: String(survivor().id),
-        time: '2027-01-01T03:00:00.000Z',
+        time: '2020-01-01T03:00:00.000Z',
         command: 'lockstep cluster recover --config node.json',
         by: 'root@here',
         last_index: done.forced.lastIndex,
@@ -172,6 +178,12 @@ test('a recovered node starts alone, is unsealed as ever, has all that it had, a
       },
     ],
   });
+});
+
+test('a recovered cluster changes no external system until an operator resumes it', async () => {
+  const resume = async (): Promise<unknown> => (await call(survivor(), 'POST', 'sys/leases/resume', {})).body['data'];
+  expect(await resume()).toMatchObject({ was_waiting: true });
+  expect(await resume()).toMatchObject({ was_waiting: false });
 });
 
 test('a recovered node has nobody to fetch a state from: it refuses to start without one, and keeps what is left', {
@@ -210,4 +222,10 @@ test('a node that was left behind is fenced only by an unsealed node, even after
   const again = recover({ at: { configFile: at(2).configFile } });
   await expect(again).rejects.toThrow(/was removed from its cluster/);
   expect((await call(survivor(), 'GET', 'secret/data/after')).status).toBe(200);
+});
+
+test('single-use credentials from before the recovery are rejected, and new ones work', async () => {
+  expect(await useCredentials(admin(), oldCredentials)).toEqual([]);
+  const accepted = await useCredentials(admin(), await issueCredentials(admin()));
+  expect(accepted).toEqual(['wrappingToken', 'token', 'secretId', 'otp', 'invitation']);
 });
