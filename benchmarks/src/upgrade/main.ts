@@ -7,7 +7,7 @@ import { temporaryFolder } from '../temporary-folder.ts';
 import { runUpgrade } from './run-upgrade.ts';
 
 /** The last commit with the previous fact version. Move it when `newestFactVersion` is raised. */
-const previousRevision = '40c94807922a5a276b7dd95c5e9ececde7bb6715';
+const previousRevision = '9449e753e2bb1fc4dafff7260bbb33df7253789c';
 const root = join(import.meta.dirname, '..', '..', '..');
 const usage = `usage: npm run upgrade -- [--from REVISION]
 
