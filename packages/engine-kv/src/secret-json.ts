@@ -18,7 +18,7 @@ function ordered(value: Json | undefined, depth: number, count: { keys: number }
   if (typeof value !== 'object' || value === null) return JSON.stringify(value);
   if (depth > secretDepthMax)
     throw new LockstepError('invalid-input', `data must be nested at most ${secretDepthMax} levels deep`);
-  if (isList(value)) return `[${value.map((item) => ordered(item, depth + 1, count)).join(',')}]`;
+  if (isList(value)) return `[${joinMembers(value.map((item) => ordered(item, depth + 1, count)))}]`;
   const keys = Object.keys(value).sort();
   count.keys += keys.length;
   if (count.keys > secretKeysMax)
@@ -28,7 +28,12 @@ function ordered(value: Json | undefined, depth: number, count: { keys: number }
       throw new LockstepError('invalid-input', `data: each key must be at most ${secretKeyBytesMax} bytes long`);
     return `${JSON.stringify(key)}:${ordered(value[key], depth + 1, count)}`;
   });
-  return `{${members.join(',')}}`;
+  return `{${joinMembers(members)}}`;
+}
+
+/** Concatenation is lazy in V8, whereas `join` would copy a nested value once for each level above it. */
+function joinMembers(members: readonly string[]): string {
+  return members.reduce((joined, member, at) => (at === 0 ? member : `${joined},${member}`), '');
 }
 
 function isList(value: object): value is readonly Json[] {
