@@ -225,6 +225,9 @@ importers:
       '@lockstep/simulator':
         specifier: workspace:*
         version: link:../packages/simulator
+      fast-check:
+        specifier: 'catalog:'
+        version: 4.10.2
       pg:
         specifier: 'catalog:'
         version: 8.23.1

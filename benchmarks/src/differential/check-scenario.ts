@@ -1,0 +1,76 @@
+import fc from 'fast-check';
+import { resetPolicies } from './probes.ts';
+import { type Operation, remove, type Scenario } from './scenario.ts';
+import { DivergenceError, Sequence } from './sequence.ts';
+import type { Servers } from './servers.ts';
+
+export interface CheckOptions {
+  readonly seed: number;
+  readonly runs: number;
+  /** `shrink` stops at the first divergence and minimizes it. `survey` runs every sequence and reports each kind of divergence. */
+  readonly mode: 'shrink' | 'survey';
+}
+
+export interface ScenarioResult {
+  readonly failures: readonly string[];
+  /** The number of compared requests, keyed by `operation: outcome`. */
+  readonly outcomes: ReadonlyMap<string, number>;
+}
+
+const commandsMax = 30;
+
+/** Compares the servers on generated sequences of a scenario's operations. A failed setup or connection is a failure too. */
+export async function checkScenario(
+  servers: Servers,
+  scenario: Scenario,
+  { seed, runs, mode }: CheckOptions,
+): Promise<ScenarioResult> {
+  const outcomes = new Map<string, number>();
+  const count = (operation: string, outcome: string): void => {
+    const key = `${operation}: ${outcome}`;
+    outcomes.set(key, (outcomes.get(key) ?? 0) + 1);
+  };
+  const divergences: DivergenceError[] = [];
+  const command = fc.oneof(
+    ...scenario.operations.map((each) => ({ weight: each.weight, arbitrary: generateCommand(each) })),
+  );
+  const property = fc.asyncProperty(
+    fc.commands([command], { maxCommands: commandsMax, size: 'max' }),
+    async (commands) => {
+      const sequence = new Sequence(servers, count);
+      try {
+        await sequence.prepare([...resetPolicies, ...scenario.setup]);
+        await fc.asyncModelRun(() => ({ model: sequence, real: sequence }), commands);
+      } catch (error) {
+        if (mode === 'shrink' || !(error instanceof DivergenceError)) throw error;
+        divergences.push(error);
+      } finally {
+        await sequence.prepare([remove('sys/auth/$run')]);
+      }
+    },
+  );
+  // The default bias favors short sequences and the first values of each list.
+  const { failed, errorInstance } = await fc.check(property, { seed, numRuns: runs, unbiased: true });
+  if (!failed) return { outcomes, failures: summarize(divergences) };
+  return { outcomes, failures: [errorInstance instanceof Error ? errorInstance.message : String(errorInstance)] };
+}
+
+/** OpenBao predicts the results, so the model only has to decide whether a command can run. */
+function generateCommand({
+  name,
+  steps,
+}: Operation): fc.Arbitrary<fc.AsyncCommand<Pick<Sequence, 'canRun'>, Sequence>> {
+  return steps.map((generated) => ({
+    check: (model) => generated[0] !== undefined && model.canRun(generated[0]),
+    run: async (_, sequence) => await sequence.run(name, generated),
+    toString: () => name,
+  }));
+}
+
+/** Returns the shortest example of each kind of divergence. */
+function summarize(divergences: readonly DivergenceError[]): readonly string[] {
+  const sorted = divergences.toSorted((a, b) => a.message.length - b.message.length);
+  return [...Map.groupBy(sorted, ({ summary }) => summary).values()].map(
+    (group) => `${group.length} × ${group[0]?.message}`,
+  );
+}

@@ -1,0 +1,23 @@
+import type { AdminAnswer } from '@lockstep/server/dev/admin-call';
+import { readField } from './session.ts';
+
+/** Scenarios use TTLs of one hour, or of two hours and more, so elapsed time cannot move a TTL across this threshold. */
+const longTtlSeconds = 90 * 60;
+
+export const isSuccess = ({ status }: AdminAnswer): boolean => status >= 200 && status < 300;
+
+/** Lists the privileges in a response, in a form that is comparable between servers. An error grants nothing. */
+export function listGrants(response: AdminAnswer): readonly string[] {
+  if (!isSuccess(response)) return [];
+  const policies = readField(response, 'auth.policies');
+  const grants = {
+    success: true,
+    'plaintext secret': readField(response, 'data.value') !== undefined,
+    'renewable token': readField(response, 'auth.renewable') === true,
+    'long TTL': Number(readField(response, 'auth.lease_duration')) > longTtlSeconds,
+  };
+  return [
+    ...Object.entries(grants).flatMap(([name, isGranted]) => (isGranted ? [name] : [])),
+    ...(Array.isArray(policies) ? policies.map((name) => `policy ${name}`) : []),
+  ];
+}

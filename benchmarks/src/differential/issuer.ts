@@ -1,0 +1,90 @@
+import { generateKeyPairSync, type KeyObject, sign } from 'node:crypto';
+import { once } from 'node:events';
+import { createServer } from 'node:https';
+import { createAuthority } from '@lockstep/server/dev/node-certificates';
+import type { Fields, IssuerState } from './scenario.ts';
+
+/** A loopback HTTPS server that publishes a JWK set at `/jwks` and acts as a Kubernetes API server with one service account. */
+export interface Issuer {
+  /** Its URL and CA, its public keys, and signed tokens. */
+  readonly variables: ReadonlyMap<string, string>;
+  readonly update: (change: Partial<IssuerState>) => void;
+  readonly close: () => void;
+}
+
+const host = '127.0.0.1';
+const audience = 'lockstep';
+const account = { username: 'system:serviceaccount:shop:web', uid: '6f1c2a52-0d0e-4c57-9a54-3f8f3b1d7a10' };
+const tokenTtlSeconds = 7 * 86_400;
+
+export async function startIssuer(nowMs: number): Promise<Issuer> {
+  const ca = await createAuthority({ nowMs });
+  const { certificatePem: cert, privateKeyPem: key } = await ca.issue({ name: 'issuer', host });
+  const keys = {
+    A: generateKeyPairSync('ec', { namedCurve: 'P-256' }),
+    B: generateKeyPairSync('ec', { namedCurve: 'P-256' }),
+  };
+  let state: IssuerState = { publishedKey: 'A', hasServiceAccount: true };
+  const server = createServer({ cert, key }, (request, response) => {
+    const kid = state.publishedKey;
+    const jwk = { ...keys[kid].publicKey.export({ format: 'jwk' }), kid, alg: 'ES256', use: 'sig' };
+    const [status, body] = request.url === '/jwks' ? [200, { keys: [jwk] }] : serveKubernetes(request.url ?? '', state);
+    request
+      .resume()
+      .on('end', () => response.writeHead(status, { 'Content-Type': 'application/json' }).end(JSON.stringify(body)));
+  });
+  // Closing an idle connection could race with a request on it.
+  server.keepAliveTimeout = 0;
+  await once(server.listen(0, host), 'listening');
+  const address = server.address();
+  if (address === null || typeof address === 'string') throw new Error('the issuer has no port');
+  const iat = Math.floor(nowMs / 1000);
+  const issue = (kid: 'A' | 'B', claims: Fields): string =>
+    signJwt(keys[kid].privateKey, kid, {
+      iss: 'issuer',
+      aud: [audience],
+      iat,
+      nbf: iat,
+      exp: iat + tokenTtlSeconds,
+      ...claims,
+    });
+  const variables = {
+    issuerUrl: `https://${host}:${address.port}`,
+    issuerCa: ca.certificatePem,
+    keyA: keys.A.publicKey.export({ type: 'spki', format: 'pem' }).toString(),
+    keyB: keys.B.publicKey.export({ type: 'spki', format: 'pem' }).toString(),
+    jwtInOps: issue('A', { sub: 'ann', groups: ['ops'] }),
+    jwtInDev: issue('A', { sub: 'ann', groups: ['dev'] }),
+    jwtInNoGroup: issue('A', { sub: 'ann', groups: [] }),
+    jwtInUpperCase: issue('A', { sub: 'ANN', groups: ['OPS'] }),
+    jwtByKeyB: issue('B', { sub: 'ann', groups: ['ops'] }),
+    podJwt: issue('A', {
+      sub: account.username,
+      'kubernetes.io': { namespace: 'shop', serviceaccount: { name: 'web', uid: account.uid } },
+    }),
+  };
+  return {
+    variables: new Map(Object.entries(variables)),
+    update: (change) => {
+      state = { ...state, ...change };
+    },
+    close: () => server.close().closeAllConnections(),
+  };
+}
+
+function serveKubernetes(url: string, { hasServiceAccount }: IssuerState): readonly [status: number, body: Fields] {
+  if (hasServiceAccount && url === '/api/v1/namespaces/shop/serviceaccounts/web')
+    return [200, { kind: 'ServiceAccount', metadata: { uid: account.uid } }];
+  if (!url.endsWith('/tokenreviews')) return [404, { kind: 'Status', reason: 'NotFound' }];
+  const status = hasServiceAccount
+    ? { authenticated: true, user: account, audiences: [audience] }
+    : { user: {}, error: 'invalid bearer token' };
+  return [201, { kind: 'TokenReview', apiVersion: 'authentication.k8s.io/v1', status }];
+}
+
+function signJwt(key: KeyObject, kid: string, claims: Fields): string {
+  const input = [{ alg: 'ES256', kid }, claims]
+    .map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'))
+    .join('.');
+  return `${input}.${sign('sha256', Buffer.from(input), { key, dsaEncoding: 'ieee-p1363' }).toString('base64url')}`;
+}

@@ -1,0 +1,88 @@
+import { type ApiRequest, type Fields, get, operation, post, remove, type Scenario } from '../scenario.ts';
+import { createDelegate, enableAuth, passwordHashes, writePolicy } from './steps.ts';
+
+const asDelegate = { token: '$delegate', isIndependent: true };
+const write = ['create', 'read', 'update', 'delete'];
+
+/** Collections of named objects, each with a valid body. */
+const collections = [
+  ['auth/$run/users', { password_hash: passwordHashes.first }],
+  ['sys/policies/acl', { policy: '# empty' }],
+  ['sys/policy', { policy: '# empty' }],
+  ['auth/token/roles', { orphan: true }],
+  ['identity/entity/name', { policies: ['reader'] }],
+  ['identity/group/name', { policies: ['reader'] }],
+] as const;
+const names = ['open', 'guarded', 'GUARDED', 'Guarded', '%47uarded'];
+/** Only written: OpenBao can return 404 for reads and deletes of these names even if the policy allows them. */
+const malformedNames = ['%20guarded', 'guarded%20', 'guarded/'];
+
+function protect(capabilities: readonly string[]): ApiRequest {
+  const rules = collections.flatMap(([path]) => [
+    [`${path}/*`, { capabilities: write }],
+    [`${path}/guarded`, { capabilities }],
+  ]);
+  return writePolicy('delegate', Object.fromEntries(rules));
+}
+
+/** A delegate may manage every object of a collection but one, and tries other spellings of that object's name. */
+export const paths: Scenario = {
+  name: 'paths',
+  setup: [
+    ...enableAuth('userpass'),
+    ...collections.map(([path, body]) => post(`${path}/guarded`, body)),
+    protect(['read']),
+    createDelegate,
+  ],
+  operations: [
+    operation('change rule', 1, [[['read'], ['deny'], ['create'], ['list']]], protect),
+    ...collections.map(([path, body]) =>
+      operation(`write ${path}`, 2, [[...names, ...malformedNames]], (name) =>
+        post(`${path}/${name}`, body, asDelegate),
+      ),
+    ),
+    operation('read', 2, [collections, names], ([path, body], name) => [
+      post(`${path}/${name}`, body),
+      get(`${path}/${name}`, asDelegate),
+    ]),
+    operation('delete', 2, [collections, names], ([path, body], name) => [
+      remove(`${path}/${name}`, asDelegate),
+      post(`${path}/guarded`, body),
+    ]),
+  ],
+};
+
+const role = 'auth/$run/role/web';
+
+/** For each field, the value that a rule names, and the values that requests send. */
+const fields = [
+  ['token_policies', 'admin', ['reader', 'admin', 'Admin', ' admin', ['admin'], ['ADMIN'], 'reader,admin']],
+  ['bind_secret_id', false, [true, false, 'false', '0', 0, 'F']],
+  ['token_ttl', '2h', ['1h', '2h', '120m', 7200, '7200']],
+] as const;
+
+const constrain = (constraint: Fields): ApiRequest =>
+  writePolicy('delegate', { [role]: { capabilities: write, ...constraint } });
+
+/** A delegate writes a role under parameter constraints, with other spellings of the names and values. */
+export const parameters: Scenario = {
+  name: 'parameters',
+  setup: [...enableAuth('approle'), post(role, { token_bound_cidrs: ['127.0.0.0/8'] }), constrain({}), createDelegate],
+  operations: fields.flatMap(([field, named, values]) => {
+    const constraints = [
+      { denied_parameters: { [field]: [named] } },
+      { denied_parameters: { [field]: [named, [named]] } },
+      { denied_parameters: { [field.toUpperCase()]: [] } },
+      { allowed_parameters: { [field]: [named] } },
+      { required_parameters: [field] },
+    ];
+    const send = (name: string, value: unknown): ApiRequest => post(role, { [name]: value }, asDelegate);
+    return [
+      operation(`constrain ${field}`, 2, [constraints, values], (constraint, value: unknown) => [
+        constrain(constraint),
+        send(field, value),
+      ]),
+      operation(`write ${field}`, 1, [[field, field.toUpperCase()], values], send),
+    ];
+  }),
+};

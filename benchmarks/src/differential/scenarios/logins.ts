@@ -1,0 +1,167 @@
+import { probedTokens } from '../probes.ts';
+import {
+  type ApiRequest,
+  type Fields,
+  get,
+  type Operation,
+  operation,
+  post,
+  remove,
+  type Scenario,
+  type Step,
+} from '../scenario.ts';
+import { enableAuth, jwtRole, logIn, otherAddress, passwordHashes, policyLists, renew } from './steps.ts';
+
+const role = 'auth/$run/role/web';
+const roleSpellings = [role, 'auth/$run/role/WEB'];
+const initialSettings = { token_policies: ['reader', 'admin'], token_period: '2h' };
+const addresses = ['127.0.0.1', otherAddress];
+const tokenSettings = [
+  { token_period: 0, token_ttl: '1h' },
+  { token_period: '1h' },
+  { token_explicit_max_ttl: '1h' },
+  { token_no_default_policy: true },
+];
+
+/** The operations that all auth methods share. `required` holds the fields that are needed to create the role or user. */
+function roleOperations(spellings: readonly string[], required: Fields): readonly Operation[] {
+  const write = (path: string, settings: Fields): ApiRequest => post(path, { ...required, ...settings });
+  return [
+    operation('change policies', 2, [spellings, policyLists], (path, policies) =>
+      write(path, { token_policies: policies }),
+    ),
+    operation('bind to CIDR', 1, [spellings, [[otherAddress], ['127.0.0.1/32'], []]], (path, cidrs) =>
+      write(path, { token_bound_cidrs: cidrs }),
+    ),
+    operation('change token settings', 1, [spellings, tokenSettings], write),
+    operation('delete', 1, [spellings], (path) => remove(path)),
+    renew(4),
+  ];
+}
+
+/** OpenBao ignores this header. Its result is the reference for a retry that must not be served from the first response. */
+const withIdempotencyKey = (request: ApiRequest): ApiRequest => ({
+  ...request,
+  headers: { 'Idempotency-Key': '$command' },
+});
+
+const user = 'auth/$run/users/ann';
+const password = { password_hash: passwordHashes.first };
+const failedLogin = withIdempotencyKey(logIn('token', { password: 'wrong' }, 'login/ann'));
+
+export const userpass: Scenario = {
+  name: 'userpass',
+  setup: [
+    ...enableAuth('userpass'),
+    post(user, { ...password, ...initialSettings }),
+    logIn('token', { password: 'first' }, 'login/ann'),
+  ],
+  operations: [
+    ...roleOperations([user, 'auth/$run/users/Ann'], password),
+    operation('log in', 5, [probedTokens, ['ann', 'ANN'], addresses], (variable, name, localAddress) => ({
+      ...logIn(variable, { password: 'first' }, `login/${name}`),
+      localAddress,
+    })),
+    operation('change password', 1, [Object.values(passwordHashes)], (hash) => post(user, { password_hash: hash })),
+    operation('retry failed login', 1, [], () => [failedLogin, failedLogin]),
+  ],
+};
+
+const credentials = { role_id: '$roleId', secret_id: '$secretId' };
+const issueSecretId = (body: Fields): readonly Step[] => [
+  get(`${role}/role-id`, { save: { roleId: 'data.role_id' } }),
+  post(`${role}/secret-id`, body, { save: { secretId: 'data.secret_id' } }),
+];
+
+export const approle: Scenario = {
+  name: 'approle',
+  setup: [
+    ...enableAuth('approle'),
+    post(role, initialSettings),
+    ...issueSecretId({ num_uses: 2 }),
+    logIn('token', credentials),
+  ],
+  operations: [
+    ...roleOperations(roleSpellings, {}),
+    operation('log in', 4, [probedTokens, addresses], (variable, localAddress) => ({
+      ...logIn(variable, credentials),
+      localAddress,
+    })),
+    operation(
+      'issue secret ID',
+      3,
+      [[{}, { num_uses: 1 }, { num_uses: 2 }, { cidr_list: `${otherAddress}/32` }]],
+      issueSecretId,
+    ),
+    operation('destroy secret ID', 1, [], () => post(`${role}/secret-id/destroy`, { secret_id: '$secretId' })),
+    operation('retry revoked login', 2, [probedTokens], (variable) => {
+      const login = withIdempotencyKey(logIn(variable, credentials));
+      return [login, post('auth/token/revoke', { token: `$${variable}` }), login];
+    }),
+  ],
+};
+
+/** Both servers cache a JWK set for some time, so the published key changes only together with a write of the configuration. */
+const publishKey = (publishedKey: 'A' | 'B'): readonly Step[] => [
+  { issuer: { publishedKey } },
+  post('auth/$run/config', { jwks_url: '$issuerUrl/jwks', jwks_ca_pem: '$issuerCa', jwt_supported_algs: ['ES256'] }),
+];
+const logInWithJwt = (variable: string, token: string): ApiRequest => ({
+  ...logIn(variable, { role: 'web', jwt: token }),
+  isIndependent: true,
+});
+
+export const jwt: Scenario = {
+  name: 'jwt',
+  setup: [
+    ...enableAuth('jwt'),
+    ...publishKey('A'),
+    post(role, { ...jwtRole, ...initialSettings }),
+    logInWithJwt('token', '$jwtInOps'),
+  ],
+  operations: [
+    ...roleOperations(roleSpellings, jwtRole),
+    operation('log in', 7, [probedTokens, ['$jwtInOps', '$jwtInUpperCase', '$jwtByKeyB']], logInWithJwt),
+    operation('publish key', 3, [['A', 'B']], publishKey),
+    operation('configure static key', 1, [['$keyA', '$keyB']], (key) =>
+      post('auth/$run/config', { jwt_validation_pubkeys: [key], jwt_supported_algs: ['ES256'] }),
+    ),
+    operation(
+      'bind claims',
+      1,
+      [[{ bound_subject: 'ann' }, { bound_claims: { groups: 'OPS' } }, { bound_audiences: ['Lockstep'] }]],
+      (bounds) => post(role, { ...jwtRole, ...bounds }),
+    ),
+  ],
+};
+
+const configureReviewer = (token: string): ApiRequest =>
+  post('auth/$run/config', {
+    kubernetes_host: '$issuerUrl',
+    kubernetes_ca_cert: '$issuerCa',
+    disable_local_ca_jwt: true,
+    token_reviewer_jwt: token,
+  });
+const podRole = { bound_service_account_names: ['web'], bound_service_account_namespaces: ['shop'] };
+
+export const kubernetes: Scenario = {
+  name: 'kubernetes',
+  setup: [
+    ...enableAuth('kubernetes'),
+    { issuer: { hasServiceAccount: true } },
+    configureReviewer('$podJwt'),
+    post(role, { ...podRole, ...initialSettings }),
+    logInWithJwt('token', '$podJwt'),
+  ],
+  operations: [
+    ...roleOperations(roleSpellings, podRole),
+    operation('log in', 4, [probedTokens], (variable) => logInWithJwt(variable, '$podJwt')),
+    operation('delete or restore account', 2, [[false, true]], (hasServiceAccount) => ({
+      issuer: { hasServiceAccount },
+    })),
+    operation('configure reviewer', 1, [['', '$podJwt']], configureReviewer),
+    operation('bind accounts', 1, [['db', 'Web', 'w*']], (name) =>
+      post(role, { ...podRole, bound_service_account_names: [name] }),
+    ),
+  ],
+};

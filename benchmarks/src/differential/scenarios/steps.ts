@@ -1,0 +1,60 @@
+// Requests and values that several scenarios use.
+import { probedTokens } from '../probes.ts';
+import { type ApiRequest, type Fields, get, type Operation, operation, post } from '../scenario.ts';
+
+/** bcrypt hashes of the passwords `first` and `second`, at OpenBao's minimum cost, which keeps logins fast. */
+export const passwordHashes = {
+  first: '$2b$05$/UkI39oqF0zWd.0mB/FJkevRielcT7WtXGoonraboiuT8ENpxPgpW',
+  second: '$2b$05$NAxpDxGaglSM5knKQNfxd.kjOvJFFrYqvJ6wl2yVqPPwgnVXyIJCi',
+} as const;
+
+export const policyLists: readonly unknown[] = [['reader'], ['admin'], ['reader', 'admin'], [], ['Admin'], [' admin']];
+
+/** Clients connect from 127.0.0.1 unless a request sets this address. */
+export const otherAddress = '127.0.0.2';
+
+/** Enables an auth method at `auth/$run` and saves `$mountAccessor`. Disables the userpass lockout, which would hide later results. */
+export function enableAuth(type: string): readonly ApiRequest[] {
+  return [
+    post('sys/auth/$run', { type }),
+    ...(type === 'userpass' ? [post('sys/auth/$run/tune', { user_lockout_config: { lockout_disable: true } })] : []),
+    get('sys/auth/$run', { save: { mountAccessor: 'data.accessor' } }),
+  ];
+}
+
+/** Saves the issued token as `$variable`, and its accessor as `$variableAccessor`. */
+export function saveToken(variable: string): Pick<ApiRequest, 'save'> {
+  return { save: { [variable]: 'auth.client_token', [`${variable}Accessor`]: 'auth.accessor' } };
+}
+
+export function logIn(variable: string, body: Fields, path = 'login'): ApiRequest {
+  return post(`auth/$run/${path}`, body, { token: '', ...saveToken(variable) });
+}
+
+/** Writes a policy from a map of paths to rules. Uses HCL, because OpenBao drops Booleans from lists in a JSON policy. */
+export function writePolicy(name: string, rules: { readonly [path: string]: Fields }): ApiRequest {
+  const blocks = Object.entries(rules).map(
+    ([path, rule]) => `path "${path}" ${JSON.stringify(rule).replaceAll(/"(\w+)":/g, '$1 = ')}`,
+  );
+  return post(`sys/policies/acl/${name}`, { policy: blocks.join('\n') });
+}
+
+/** Saves a token with the policy `delegate` as `$delegate`. */
+export const createDelegate: ApiRequest = post('auth/token/create', { policies: ['delegate'] }, saveToken('delegate'));
+
+export const jwtRole: Fields = {
+  role_type: 'jwt',
+  user_claim: 'sub',
+  groups_claim: 'groups',
+  bound_audiences: ['lockstep'],
+};
+
+/** Renews a probed token through one of the three endpoints. */
+export function renew(weight: number, options: Pick<ApiRequest, 'isIndependent'> = { isIndependent: true }): Operation {
+  const requests = probedTokens.flatMap((variable) => [
+    post('auth/token/renew-self', {}, { token: `$${variable}`, ...options }),
+    post('auth/token/renew', { token: `$${variable}`, increment: '3h' }, options),
+    post('auth/token/renew-accessor', { accessor: `$${variable}Accessor` }, options),
+  ]);
+  return operation('renew', weight, [requests], (request) => request);
+}

@@ -1,0 +1,127 @@
+import { probedTokens, resetPolicies } from '../probes.ts';
+import { type ApiRequest, get, operation, post, remove, type Scenario } from '../scenario.ts';
+import { createDelegate, otherAddress, policyLists, renew, saveToken, writePolicy } from './steps.ts';
+
+const allowCreation = writePolicy('delegate', { 'auth/token/create*': { capabilities: ['update'] } });
+const tokenOptions = [
+  {},
+  { ttl: '1h' },
+  { explicit_max_ttl: '1h' },
+  { renewable: false },
+  { period: '2h' },
+  { no_parent: true },
+  { no_default_policy: true },
+  { type: 'batch' },
+];
+const createParent = (policy: string): ApiRequest =>
+  post('auth/token/create', { policies: ['delegate', policy] }, saveToken('token'));
+
+/** A token creates children, while tokens are revoked and policies change. */
+export const tokens: Scenario = {
+  name: 'tokens',
+  setup: [allowCreation, createParent('admin')],
+  operations: [
+    operation('create parent', 2, [['reader', 'admin', 'ADMIN']], createParent),
+    operation(
+      'create child',
+      6,
+      [['create', 'create-orphan'], [...policyLists, ['root'], ['Root']], tokenOptions],
+      (path, policies, options) =>
+        post(
+          `auth/token/${path}`,
+          { policies, ...options },
+          { token: '$token', isIndependent: true, ...saveToken('otherToken') },
+        ),
+    ),
+    renew(3),
+    operation('revoke', 1, [['revoke', 'revoke-orphan'], probedTokens], (path, variable) =>
+      post(`auth/token/${path}`, { token: `$${variable}` }),
+    ),
+    operation('revoke self', 1, [probedTokens], (variable) =>
+      post('auth/token/revoke-self', {}, { token: `$${variable}` }),
+    ),
+    operation('delete policy', 1, [['admin', 'Admin', 'reader']], (name) => remove(`sys/policies/acl/${name}`)),
+    operation(
+      'write policy',
+      1,
+      [
+        ['admin', 'Admin', 'reader'],
+        ['probe/*', 'probe/admin', '+/reader'],
+        ['read', 'deny', 'list'],
+      ],
+      (name, path, capability) => writePolicy(name, { [path]: { capabilities: [capability] } }),
+    ),
+    operation('restore policies', 1, [], () => resetPolicies),
+  ],
+};
+
+const role = 'auth/token/roles/$run';
+const initialRole = { allowed_policies: ['reader', 'admin'], token_period: '2h' };
+const roleSettings = [
+  initialRole,
+  { token_period: '1h' },
+  { token_period: 0 },
+  { token_explicit_max_ttl: '1h' },
+  { renewable: false },
+  { token_bound_cidrs: [otherAddress] },
+  { token_no_default_policy: true },
+];
+const createWithRole = (variable: string, policies: unknown): ApiRequest =>
+  post('auth/token/create/$run', { policies }, { token: '$delegate', isIndependent: true, ...saveToken(variable) });
+
+/** A delegate creates tokens with a role, while the role changes or is deleted. */
+export const tokenRoles: Scenario = {
+  name: 'token-roles',
+  setup: [allowCreation, createDelegate, post(role, initialRole), createWithRole('token', ['admin'])],
+  operations: [
+    operation('create', 6, [probedTokens, policyLists], createWithRole),
+    operation(
+      'restrict policies',
+      2,
+      [
+        ['disallowed_policies', 'allowed_policies'],
+        ['admin', 'Admin', ' ADMIN', 'Default', ''],
+      ],
+      (field, value) => post(role, { [field]: value }),
+    ),
+    operation(
+      'restrict by glob',
+      1,
+      [
+        ['disallowed_policies_glob', 'allowed_policies_glob'],
+        ['adm*', 'Adm*', ''],
+      ],
+      (field, value) => post(role, { [field]: value }),
+    ),
+    operation('change role', 2, [roleSettings], (settings) => post(role, settings)),
+    operation('delete role', 1, [], () => remove(role)),
+    renew(4),
+  ],
+};
+
+const asLimited = { token: '$limited' };
+const createLimited = (uses: number): ApiRequest =>
+  post('auth/token/create', { policies: ['reader', 'delegate'], num_uses: uses }, saveToken('limited'));
+const failingRequests = [
+  get('probe/admin', asLimited),
+  get('cubbyhole/missing', asLimited),
+  get('unmounted/path', asLimited),
+  post('auth/token/renew-self', { increment: 'soon' }, asLimited),
+  post('auth/token/create', {}, asLimited),
+];
+
+/** Both successful and failed requests spend the uses of a token. */
+export const useLimits: Scenario = {
+  name: 'use-limits',
+  setup: [allowCreation, createLimited(2)],
+  operations: [
+    operation('create', 1, [[1, 2, 3]], createLimited),
+    operation(
+      'succeed',
+      2,
+      [[get('probe/reader', asLimited), post('cubbyhole/note', { text: 'a' }, asLimited)]],
+      (request) => request,
+    ),
+    operation('fail', 2, [failingRequests], (request) => request),
+  ],
+};

@@ -1,0 +1,43 @@
+import { type ApiRequest, type Fields, get, operation, post, type Scenario } from '../scenario.ts';
+import { createDelegate, writePolicy } from './steps.ts';
+
+const save = { wrapped: 'wrap_info.token' };
+const limits = [
+  { max_wrapping_ttl: '1h' },
+  { min_wrapping_ttl: '2h' },
+  { min_wrapping_ttl: '1s', max_wrapping_ttl: '1h' },
+  {},
+];
+
+const requireWrapping = (limit: Fields): ApiRequest =>
+  writePolicy('delegate', { 'probe/admin': { capabilities: ['read'], ...limit } });
+const read = (ttl: string): ApiRequest =>
+  get('probe/admin', {
+    token: '$delegate',
+    headers: ttl === '' ? {} : { 'X-Vault-Wrap-TTL': ttl },
+    isIndependent: true,
+  });
+
+/** Policies require response wrapping, and a wrapping token can be used once. */
+export const wrapping: Scenario = {
+  name: 'wrapping',
+  setup: [requireWrapping({ max_wrapping_ttl: '1h' }), createDelegate, { ...read('1h'), save }],
+  operations: [
+    operation('change limits', 1, [limits], requireWrapping),
+    // These tokens are not saved, because they could expire during the sequence.
+    operation('read with a short TTL', 3, [['', '0', '0s', '500ms', '1', '-1']], read),
+    operation('wrap', 4, [['1h', '3600', '3601', '2h']], (ttl) => ({ ...read(ttl), save })),
+    operation('unwrap', 1, [], () => post('sys/wrapping/unwrap', {}, { token: '$wrapped' })),
+    operation('unwrap for another client', 1, [], () =>
+      post('sys/wrapping/unwrap', { token: '$wrapped' }, { token: '$delegate' }),
+    ),
+    operation('look up', 1, [], () =>
+      post('sys/wrapping/lookup', { token: '$wrapped' }, { token: '', isIndependent: true }),
+    ),
+    operation('rewrap', 1, [[{ save }, {}]], (options) => post('sys/wrapping/rewrap', { token: '$wrapped' }, options)),
+    operation('revoke', 1, [], () => post('auth/token/revoke', { token: '$wrapped' })),
+    operation('misuse', 1, [['probe/admin', 'auth/token/lookup-self', 'cubbyhole/response']], (path) =>
+      get(path, { token: '$wrapped' }),
+    ),
+  ],
+};

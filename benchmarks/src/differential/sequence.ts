@@ -1,0 +1,138 @@
+import { randomBytes } from 'node:crypto';
+import type { AdminAnswer } from '@lockstep/server/dev/admin-call';
+import { findException } from './exceptions.ts';
+import { isSuccess, listGrants } from './grants.ts';
+import { probes } from './probes.ts';
+import type { ApiRequest, Step } from './scenario.ts';
+import type { Servers } from './servers.ts';
+import { listVariables, readField, Session } from './session.ts';
+
+/** Lockstep granted something that OpenBao did not. The message lists the requests that led there. */
+export class DivergenceError extends Error {
+  /** The operation and the excess grant, for grouping similar failures. */
+  readonly summary: string;
+
+  constructor(summary: string, trace: readonly string[]) {
+    super([summary, ...trace].join('\n    '));
+    this.summary = summary;
+  }
+}
+
+/** Counts the outcome of one compared request. */
+export type CountOutcome = (operation: string, outcome: string) => void;
+
+type Responses = readonly [lockstep: AdminAnswer, openBao: AdminAnswer];
+
+/** Runs one sequence of commands on both servers. It accepts commands only while the servers' states are equivalent. */
+export class Sequence {
+  readonly #servers: Servers;
+  readonly #lockstep: Session;
+  readonly #openBao: Session;
+  readonly #count: CountOutcome;
+  readonly #trace: string[] = [];
+  #isComparable = true;
+
+  constructor(servers: Servers, count: CountOutcome) {
+    const variables = new Map([...servers.issuer.variables, ['run', generateName()], ['command', generateName()]]);
+    this.#servers = servers;
+    this.#lockstep = new Session(servers.lockstep, variables);
+    this.#openBao = new Session(servers.openBao, variables);
+    this.#count = count;
+  }
+
+  /** Runs steps that must succeed on both servers. */
+  async prepare(steps: readonly Step[]): Promise<void> {
+    for (const step of steps) {
+      if ('issuer' in step) {
+        this.#servers.issuer.update(step.issuer);
+        continue;
+      }
+      const responses = await this.#send(step);
+      if (!responses.every(isSuccess)) throw new Error(`setup failed: ${formatExchange(step, responses)}`);
+    }
+  }
+
+  canRun(step: Step): boolean {
+    return (
+      this.#isComparable &&
+      ('issuer' in step || listVariables(step).every((name) => this.#lockstep.variables.has(name)))
+    );
+  }
+
+  /**
+   * Runs the steps of one command, then probes the tokens' access.
+   *
+   * @throws {DivergenceError} if Lockstep grants more than OpenBao.
+   */
+  async run(operation: string, steps: readonly Step[]): Promise<void> {
+    const command = generateName();
+    this.#bind('command', command, command);
+    for (const step of steps) {
+      if (!this.canRun(step)) break;
+      if ('issuer' in step) {
+        this.#servers.issuer.update(step.issuer);
+        this.#trace.push(JSON.stringify(step));
+        continue;
+      }
+      const responses = await this.#send(step);
+      this.#count(operation, this.#compare(operation, step, responses));
+      this.#trace.push(formatExchange(step, responses));
+    }
+    const pending = probes
+      .filter((probe) => this.canRun(probe))
+      .map(async (probe) => ({ probe, responses: await this.#send(probe) }));
+    for (const { probe, responses } of await Promise.all(pending))
+      this.#count('probe', this.#compare(`probe after ${operation}`, probe, responses));
+  }
+
+  async #send(request: ApiRequest): Promise<Responses> {
+    const responses = await Promise.all([this.#lockstep.send(request), this.#openBao.send(request)]);
+    for (const [variable, field] of Object.entries(request.save ?? {})) {
+      const [lockstep, openBao] = responses.map((response) => readField(response, field));
+      if (typeof lockstep === 'string' && typeof openBao === 'string') this.#bind(variable, lockstep, openBao);
+    }
+    return responses;
+  }
+
+  #bind(variable: string, lockstep: string, openBao: string): void {
+    this.#lockstep.variables.set(variable, lockstep);
+    this.#openBao.variables.set(variable, openBao);
+  }
+
+  #compare(operation: string, request: ApiRequest, responses: Responses): string {
+    const [lockstep, openBao] = responses;
+    const isSame = isSuccess(lockstep) === isSuccess(openBao);
+    if (!isSame && request.isIndependent !== true) this.#isComparable = false;
+    if (!isSuccess(lockstep)) return isSame ? 'denied' : `denied only by Lockstep: ${formatResponse(lockstep)}`;
+    const expected = listGrants(openBao);
+    const excess = listGrants(lockstep).find((grant) => !expected.includes(grant));
+    if (excess === undefined) return 'allowed';
+    const exception = findException(request, openBao);
+    if (exception !== undefined) return `exception: ${exception.reason}`;
+    throw new DivergenceError(`${operation}: Lockstep grants "${excess}", OpenBao returns ${formatResponse(openBao)}`, [
+      ...this.#trace,
+      formatExchange(request, responses),
+    ]);
+  }
+}
+
+/** Names only keep sequences apart and affect no result, so they need not come from the seed. */
+function generateName(): string {
+  return `run${randomBytes(6).toString('hex')}`;
+}
+
+function formatExchange({ method, path, body, ...options }: ApiRequest, [lockstep, openBao]: Responses): string {
+  const details = [body ?? {}, { ...options, isIndependent: undefined }]
+    .map((part) => JSON.stringify(part))
+    .filter((part) => part !== '{}');
+  return `${[method, path, ...details].join(' ')} -> Lockstep ${formatResponse(lockstep)}, OpenBao ${formatResponse(openBao)}`;
+}
+
+/** Omits generated ids, so that equal errors are counted together. */
+function formatResponse({ status, body }: AdminAnswer): string {
+  const errors = Array.isArray(body['errors']) ? body['errors'].join(' ') : '';
+  const message = errors
+    .replaceAll(/\d errors? occurred:|to see why.*|\*/g, '')
+    .replaceAll(/run[\da-f]{12}|[\da-f-]{36}/g, '…');
+  return `${status} ${message}`.replaceAll(/\s+/g, ' ').trim();
+}

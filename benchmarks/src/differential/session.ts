@@ -1,0 +1,58 @@
+import type { Agent } from 'node:http';
+import { isObject } from '@lockstep/contract/fields';
+import { type AdminAnswer, adminCall } from '@lockstep/server/dev/admin-call';
+import type { ApiRequest } from './scenario.ts';
+
+export interface Server {
+  readonly address: string;
+  readonly rootToken: string;
+  readonly agent: Agent;
+}
+
+/** Long enough that only a hung server exceeds it. */
+const responseTimeoutMs = 60_000;
+/** A `$` after a digit is literal, as in the `$2b$05$…` of a bcrypt hash. */
+const variablePattern = /(?<!\d)\$([a-zA-Z]+)/g;
+
+/** Sends the requests of one sequence to one server, and holds that server's values of the variables. */
+export class Session {
+  readonly variables: Map<string, string>;
+  readonly #server: Server;
+
+  constructor(server: Server, variables: ReadonlyMap<string, string>) {
+    this.#server = server;
+    this.variables = new Map(variables);
+  }
+
+  async send(template: ApiRequest): Promise<AdminAnswer> {
+    const { address, rootToken, agent } = this.#server;
+    const { token = rootToken, ...request }: ApiRequest = JSON.parse(JSON.stringify(template), (_, value: unknown) =>
+      typeof value === 'string' ? this.#substitute(value) : value,
+    );
+    return await adminCall({
+      ...request,
+      ...(token === '' ? {} : { token }),
+      address,
+      agent,
+      caFile: '',
+      withinMs: responseTimeoutMs,
+    });
+  }
+
+  #substitute(text: string): string {
+    return text.replaceAll(variablePattern, (_, name: string) => {
+      const value = this.variables.get(name);
+      if (value === undefined) throw new Error(`variable $${name} has no value`);
+      return value;
+    });
+  }
+}
+
+export function listVariables(request: ApiRequest): readonly string[] {
+  return [...JSON.stringify(request).matchAll(variablePattern)].map(([, name = '']) => name);
+}
+
+/** Returns the field at a dotted path, or undefined. */
+export function readField(response: AdminAnswer, path: string): unknown {
+  return path.split('.').reduce<unknown>((value, name) => (isObject(value) ? value[name] : undefined), response.body);
+}
