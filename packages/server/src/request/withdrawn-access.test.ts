@@ -137,7 +137,7 @@ describe('renewal', () => {
     expect((await renew(auth)).lease_duration).toBeLessThanOrEqual(300);
   });
 
-  test('checks the Kubernetes service account and namespace, or warns that it could not', async () => {
+  test('checks the Kubernetes service account and namespace, and skips the check only during an outage', async () => {
     const api = await startApiServer(() => Date.now());
     onTestFinished(() => api.close());
     const reviewAs = async (account: string) =>
@@ -163,9 +163,31 @@ describe('renewal', () => {
     expect(await renewalStatuses(web)).toEqual([403]);
     await selectTeam('other');
     expect(await renewalStatuses(db)).toEqual([403]);
+    await selectTeam('sales');
     await reviewAs('shop/db');
+    expect(await renewalStatuses(web)).toEqual([403]);
+    const config = { kubernetes_host: api.url, kubernetes_ca_cert: certificate, disable_local_ca_jwt: true };
+    await write('auth/pods/config', config);
+    expect(await renewalStatuses(web)).toEqual([403]);
+    await write('auth/pods/config', { ...config, kubernetes_host: 'https://127.0.0.1:1', token_reviewer_jwt: await api.accounts.token('kube-system/reviewer') });
     const { body } = await node.call('POST', 'auth/token/renew-self', { token: db.client_token });
-    expect(body['warnings']).toEqual([expect.stringContaining('status 403')]);
+    expect(body['warnings']).toEqual([expect.stringContaining('could not be checked')]);
+  });
+});
+
+describe.each(['userpass', 'approle', 'jwt'] as const)('%s, with the name in another case', (method) => {
+  const respell = (path: string) => path.replace(/[^/]+$/, (name) => name.toUpperCase());
+
+  test('deletes the role', async () => {
+    const { path, login, body } = await createRole(method);
+    await succeed('DELETE', respell(path));
+    expect(await statusOf('POST', login, { body })).toBe(400);
+  });
+
+  test('updates the role', async () => {
+    const { path } = await createRole(method, { token_policies: 'ops' });
+    await write(respell(path), { ...(method === 'jwt' ? jwtRole : {}), token_policies: 'web' });
+    expect(await succeed('GET', path)).toMatchObject({ token_policies: ['web'] });
   });
 });
 
@@ -196,6 +218,12 @@ describe('membership of an external group', () => {
     await write('identity/group-alias', { ...alias, name: 'new' });
     expect(await hasAccess(auth)).toBe(false);
     expect(await hasAccess(await logIn('new'))).toBe(true);
+  });
+
+  test('is reflected in the response of the login that changes it', async () => {
+    const { logIn, auth } = await createMember();
+    expect(auth).toMatchObject({ policies: ['default', 'ops'], identity_policies: ['ops'] });
+    expect(await logIn('other')).toMatchObject({ policies: ['default'] });
   });
 
   test('survives rewriting the same alias and group', async () => {
