@@ -111,7 +111,7 @@ export async function renewLogin(call: Call, held: Held): Promise<Decision<Kuber
   return { expects: [found.unchanged], reply: { warnings }, login: grantOf(found.role, login) };
 }
 
-/** Returns a warning if the API server cannot be queried. Failing instead would expire every token during an outage. */
+/** Returns a warning if the API server is unavailable. Failing instead would expire every token during an outage. */
 async function revalidateAccount(call: Call, role: KubernetesRole, login: KubernetesLogin): Promise<readonly string[]> {
   try {
     const cluster = await findCluster(call);

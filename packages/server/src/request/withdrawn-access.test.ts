@@ -169,7 +169,11 @@ describe('renewal', () => {
     const config = { kubernetes_host: api.url, kubernetes_ca_cert: certificate, disable_local_ca_jwt: true };
     await write('auth/pods/config', config);
     expect(await renewalStatuses(web)).toEqual([403]);
-    await write('auth/pods/config', { ...config, kubernetes_host: 'https://127.0.0.1:1', token_reviewer_jwt: await api.accounts.token('kube-system/reviewer') });
+    await write('auth/pods/config', {
+      ...config,
+      kubernetes_host: 'https://127.0.0.1:1',
+      token_reviewer_jwt: await api.accounts.token('kube-system/reviewer'),
+    });
     const { body } = await node.call('POST', 'auth/token/renew-self', { token: db.client_token });
     expect(body['warnings']).toEqual([expect.stringContaining('could not be checked')]);
   });
