@@ -315,12 +315,10 @@ describe('a role', () => {
   });
 
   it.each([
-    ['write', 'role/Web', { bind_secret_id: true }, 'invalid-input: name "Web" is taken by the role "web"'],
     ['write', 'role/ｗeb', {}, 'invalid-input: role_name must be ascii'],
     ['write', 'role/web', { local_secret_ids: true }, 'invalid-input: local_secret_ids can only be modified'],
     ['write', 'role/web', { role_id: '' }, 'invalid-input: role_id must not be empty'],
     ['write', 'role/web', { token_policies: 'root' }, 'invalid-input: token_policies cannot have "root"'],
-    ['read', 'role/Web', {}, 'not-found: '],
     ['read', 'role/none/role-id', {}, 'not-found: '],
     ['write', 'role/none/token-ttl', { token_ttl: 1 }, 'not-found: role "none" does not exist'],
     ['write', 'role/none/secret-id', {}, 'not-found: role "none" does not exist'],
@@ -340,8 +338,6 @@ describe('a role', () => {
     expect((await approle.renew?.(mount.call(), held))?.login).toEqual(grant);
 
     await mount.request('delete', 'role/Web');
-    expect(await mount.read('role/web')).toBeDefined();
-    await mount.request('delete', 'role/web');
     await mount.write('role/web', { role_id: 'web-id' });
     expect(await refusal(mount.logIn('login', { role_id: 'web-id', secret_id: id }))).toBe(wrong);
     expect(await refusal(Promise.resolve(approle.renew?.(mount.call(), held)))).toContain('role "web" does not exist');

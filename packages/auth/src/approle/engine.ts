@@ -68,7 +68,7 @@ const login: Route<AppRoleFact> = route({
 });
 
 function deleteRole(call: Call, name: string): Decision<AppRoleFact> {
-  const found = appRoles.findSpelled(call.state, name);
+  const found = appRoles.find(call.state, name);
   if (found === undefined) return { reply: {} };
   return { facts: [{ type: 'roleDeleted', name }], expects: [found.unchanged], reply: {} };
 }

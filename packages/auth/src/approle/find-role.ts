@@ -17,7 +17,7 @@ export function findByRoleId(
 
 /** By the name in a path. Refuses in Vault's words, which clients look for. */
 export function requireRole(state: ReadableState, name: string): FoundRole<AppRole> {
-  const found = appRoles.findSpelled(state, name);
+  const found = appRoles.find(state, name);
   if (found === undefined) throw new LockstepError('not-found', `role "${name}" does not exist`);
   return found;
 }

@@ -68,7 +68,7 @@ function deleteRoute(path: string, names: readonly [SettingName, ...SettingName[
     summary: `reset ${names[0]} of a role`,
     fields: named,
     handle: (call, fields) =>
-      appRoles.findSpelled(call.state, fields.role_name) === undefined
+      appRoles.find(call.state, fields.role_name) === undefined
         ? { reply: {} }
         : changeRole(call, { ...nothingGiven, [names[0]]: unset(names[0]), ...fields }),
   });

@@ -3,7 +3,7 @@ import { requireCidr } from '@lockstep/contract/cidr';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { changedTerms, restoredTerms, type TokenTerms } from '@lockstep/contract/token-terms';
 import { oldNamesUsed, underNewNames } from '../roles/old-terms.ts';
-import { requireSameSpelling, roleKey } from '../roles/role-name.ts';
+import { roleKey } from '../roles/role-name.ts';
 import type { AppRole, AppRoleFact } from './facts.ts';
 import { appRoles, requireRole } from './find-role.ts';
 import { drawId, idHash } from './id-hash.ts';
@@ -15,7 +15,6 @@ import type { RoleValues } from './role-fields.ts';
 export function writeRole(call: Call, fields: RoleValues & { readonly role_name: string }): Decision<AppRoleFact> {
   const name = fields.role_name;
   const found = appRoles.find(call.state, name);
-  requireSameSpelling(found?.role, name);
   const before = found?.role;
   if (before !== undefined && (fields.local_secret_ids ?? before.hasLocalSecretIds) !== before.hasLocalSecretIds)
     throw fieldError('local_secret_ids', 'can only be modified during role creation');
@@ -26,7 +25,7 @@ export function writeRole(call: Call, fields: RoleValues & { readonly role_name:
   const roleIdHash = idHash(salt.value, { of: 'role', id: roleId });
   const terms = changedTerms(restoredTerms(before?.terms), underNewNames(fields));
   const role: AppRole = {
-    name,
+    name: before?.name ?? name,
     uid: before?.uid ?? call.random(idBytes).toString('base64url'),
     roleId,
     roleIdHash,

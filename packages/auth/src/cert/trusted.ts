@@ -15,7 +15,7 @@ import { aliasField } from '@lockstep/contract/canonical';
 import { parseUntrustedCertificates } from '@lockstep/x509/untrusted-key';
 import { type Roles, rolesOf } from '../roles/find-role.ts';
 import { oldNamesUsed, oldTermFields, termsReplyWithOldNames, underNewNames } from '../roles/old-terms.ts';
-import { requireSameSpelling, roleKey, roleNameField } from '../roles/role-name.ts';
+import { roleKey, roleNameField } from '../roles/role-name.ts';
 import { type CertFact, type TrustedCertificate, trustedCertificate } from './facts.ts';
 import { requireExtensionRules, requireOids } from './holder-extensions.ts';
 import { certificateLengthMax, extensionsMax, namesMax, ocspServersMax } from './limits.ts';
@@ -84,13 +84,12 @@ export const trustedFields: typeof tokenTermFields &
 /** Trusts a certificate, or changes what is given of one that is trusted. */
 export function writeTrusted(call: Call, fields: FieldValues<typeof trustedFields>): Decision<CertFact> {
   const before = trusted.find(call.state, fields.name)?.role;
-  requireSameSpelling(before, fields.name);
   const certificate = fields.certificate ?? before?.certificate ?? '';
   if (certificate === '') throw new LockstepError('invalid-input', 'certificate is required');
   if (certificatesIn(certificate).length === 0) throw fieldError('certificate', 'must hold certificates in PEM');
   const given = { ...fields, ttl: fields.ttl ?? fields.lease };
   const stored: TrustedCertificate = {
-    name: fields.name,
+    name: before?.name ?? fields.name,
     certificate,
     displayName: fields.display_name ?? before?.displayName ?? '',
     allowedNames: fields.allowed_names ?? before?.allowedNames ?? [],

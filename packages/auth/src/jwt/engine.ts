@@ -44,7 +44,7 @@ const routes: readonly Route<JwtFact>[] = [
   route({ operation: 'list', path: 'role', summary: 'names of the roles', fields: pageFields, handle: async (call, page) => ({ reply: { data: { keys: await listNames(call, rolePrefix, page) } } }) }),
   route({ operation: 'write', path: 'role/:name', summary: 'make or change a role', fields: roleFields, exists: (call, { name }) => roles.find(call.state, name) !== undefined, handle: writeRole }),
   route({ operation: 'read', path: 'role/:name', summary: 'read a role', fields: named, handle: (call, { name }) => ({ reply: { data: roleReply(roles.require(call.state, name).role) } }) }),
-  route({ operation: 'delete', path: 'role/:name', summary: 'delete a role', fields: named, handle: (call, { name }) => ({ facts: roles.findSpelled(call.state, name) === undefined ? [] : [{ type: 'roleDeleted', name }], reply: {} }) }),
+  route({ operation: 'delete', path: 'role/:name', summary: 'delete a role', fields: named, handle: (call, { name }) => ({ facts: roles.find(call.state, name) === undefined ? [] : [{ type: 'roleDeleted', name }], reply: {} }) }),
   route({ operation: 'write', path: 'login', summary: 'log in by a token', fields: { role, jwt: jwtField }, isPublic: true, handle: logIn }),
   route({ operation: 'write', path: 'oidc/auth_url', summary: 'begin a login by browser', fields: authUrlFields, isPublic: true, handle: makeAuthUrl }),
   route({ operation: 'read', path: 'oidc/callback', summary: 'end it', fields: callbackFields, isPublic: true, handle: endFlow }),

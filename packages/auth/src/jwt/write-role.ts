@@ -5,7 +5,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { changedTerms, restoredTerms, type TokenTerms } from '@lockstep/contract/token-terms';
 import { type Roles, rolesOf } from '../roles/find-role.ts';
 import { oldNamesUsed, termsReplyWithOldNames, underNewNames } from '../roles/old-terms.ts';
-import { requireSameSpelling, roleKey } from '../roles/role-name.ts';
+import { roleKey } from '../roles/role-name.ts';
 import { type ClaimMapping, type JwtFact, type JwtRole, jwtRole } from './facts.ts';
 import { modeOf } from './flow-state.ts';
 import { boundClaimsLengthMax, claimMappingsMax } from './limits.ts';
@@ -19,13 +19,12 @@ type RoleValues = FieldValues<typeof roleFields>;
 /** Makes a role, or changes what is given of one. */
 export function writeRole(call: Call, fields: RoleValues): Decision<JwtFact> {
   const found = roles.find(call.state, fields.name);
-  requireSameSpelling(found?.role, fields.name);
   const before = found?.role ?? newRole;
   const leeway = (given: number | undefined, former: number | undefined): number | undefined =>
     given === undefined ? former : given === switchedOff ? undefined : given;
   const fillsInPolicies = fields.token_policies_template_claims ?? before.fillsInPolicies;
   const role: JwtRole = {
-    name: fields.name,
+    name: found?.role.name ?? fields.name,
     kind: fields.role_type ?? before.kind,
     boundAudiences: fields.bound_audiences ?? before.boundAudiences,
     boundSubject: fields.bound_subject ?? before.boundSubject,

@@ -25,7 +25,7 @@ const routes: readonly Route<KubernetesFact>[] = [
   route({ operation: 'list', path: 'role', summary: 'names of the roles', fields: pageFields, handle: async (call, page) => ({ reply: { data: { keys: await listNames(call, rolePrefix, page) } } }) }),
   route({ operation: 'write', path: 'role/:name', summary: 'make or change a role', fields: roleFields, exists: (call, { name }) => roles.find(call.state, name) !== undefined, handle: writeRole }),
   route({ operation: 'read', path: 'role/:name', summary: 'read a role', fields: named, handle: (call, { name }) => ({ reply: { data: roleReply(roles.require(call.state, name).role) } }) }),
-  route({ operation: 'delete', path: 'role/:name', summary: 'delete a role', fields: named, handle: (call, { name }) => ({ facts: roles.findSpelled(call.state, name) === undefined ? [] : [{ type: 'roleDeleted', name }], reply: {} }) }),
+  route({ operation: 'delete', path: 'role/:name', summary: 'delete a role', fields: named, handle: (call, { name }) => ({ facts: roles.find(call.state, name) === undefined ? [] : [{ type: 'roleDeleted', name }], reply: {} }) }),
   route({ operation: 'write', path: 'login', summary: 'log in', fields: loginFields, isPublic: true, handle: logIn }),
 ];
 

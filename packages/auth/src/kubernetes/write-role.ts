@@ -5,7 +5,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { changedTerms, restoredTerms, tokenTermFields } from '@lockstep/contract/token-terms';
 import { type Roles, rolesOf } from '../roles/find-role.ts';
 import { oldNamesUsed, oldTermFields, termsReplyWithOldNames, underNewNames } from '../roles/old-terms.ts';
-import { requireSameSpelling, roleKey, roleNameField } from '../roles/role-name.ts';
+import { roleKey, roleNameField } from '../roles/role-name.ts';
 import { type KubernetesFact, type KubernetesRole, kubernetesRole } from './facts.ts';
 import { boundNamesMax, selectorLengthMax } from './limits.ts';
 import { requireSelector } from './namespace-selector.ts';
@@ -47,10 +47,9 @@ export const roleFields: typeof tokenTermFields &
 /** Makes a role, or changes what is given of one. */
 export function writeRole(call: Call, fields: FieldValues<typeof roleFields>): Decision<KubernetesFact> {
   const found = roles.find(call.state, fields.name);
-  requireSameSpelling(found?.role, fields.name);
   const before = found?.role;
   const role: KubernetesRole = {
-    name: fields.name,
+    name: before?.name ?? fields.name,
     accountNames: fields.bound_service_account_names ?? before?.accountNames ?? [],
     namespaces: fields.bound_service_account_namespaces ?? before?.namespaces ?? [],
     namespaceSelector: fields.bound_service_account_namespace_selector ?? before?.namespaceSelector ?? '',

@@ -11,12 +11,10 @@ export interface FoundRole<R> {
 }
 
 export interface Roles<R> {
-  /** Whatever the case of the name: for logins and renewals. */
+  /** Ignores the case of the name. */
   readonly find: (state: ReadableState, name: string) => FoundRole<R> | undefined;
   readonly at: (state: ReadableState, key: string) => FoundRole<R> | undefined;
-  /** By the name in a path, which must be spelled as the role's own (see `requireSameSpelling`). */
-  readonly findSpelled: (state: ReadableState, name: string) => FoundRole<R> | undefined;
-  /** The same; throws `not-found` without a word, as Vault answers reads. */
+  /** Like `find`, but throws `not-found` without a word, as Vault answers reads. */
   readonly require: (state: ReadableState, name: string) => FoundRole<R>;
 }
 
@@ -28,16 +26,11 @@ export function rolesOf<R extends object & { readonly name: string }>(codec: Cod
     return value === undefined ? undefined : { role: decode(value), unchanged };
   };
   const find: Roles<R>['find'] = (state, name) => at(state, roleKey(name));
-  const findSpelled: Roles<R>['findSpelled'] = (state, name) => {
-    const found = find(state, name);
-    return found?.role.name === name ? found : undefined;
-  };
   return {
     at,
     find,
-    findSpelled,
     require: (state, name) => {
-      const found = findSpelled(state, name);
+      const found = find(state, name);
       if (found === undefined) throw new LockstepError('not-found', '');
       return found;
     },

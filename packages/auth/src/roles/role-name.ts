@@ -29,12 +29,3 @@ export const rolePrefix = 'role/';
 export function roleKey(name: string): string {
   return `${rolePrefix}${name.toLowerCase()}`;
 }
-
-/**
- * A role is written and read by the very name that it has got, since a policy may deny that path and not another spelling of it. Refuses
- * a write that comes with another; logins, which name their role in a field, may spell it as they like.
- */
-export function requireSameSpelling(role: { readonly name: string } | undefined, given: string): void {
-  if (role !== undefined && role.name !== given)
-    throw fieldError('name', `"${given}" is taken by the role "${role.name}": names must differ by more than case`);
-}
