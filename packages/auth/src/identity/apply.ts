@@ -19,7 +19,7 @@ import {
 } from './keys.ts';
 import { oidcConfig, oidcKey, oidcRole } from './oidc/records.ts';
 
-export function apply(state: WritableState, fact: IdentityFact, at: AppliedAt): undefined {
+export function apply(state: WritableState, fact: IdentityFact, at: Pick<AppliedAt, 'factVersion'>): undefined {
   switch (fact.type) {
     case 'entityStored':
       storeEntity(state, fact);
@@ -100,7 +100,11 @@ function storeAlias(state: WritableState, stored: Alias): undefined {
 }
 
 /** Adds aliases to the case-insensitive index. An older alias is added when it or its entity is next written. */
-function indexAliases(state: WritableState, ids: readonly string[], { factVersion }: AppliedAt): undefined {
+function indexAliases(
+  state: WritableState,
+  ids: readonly string[],
+  { factVersion }: Pick<AppliedAt, 'factVersion'>,
+): undefined {
   if (factVersion < 4) return;
   for (const id of ids) {
     const stored = read(state, aliasKey(id), alias);

@@ -4,6 +4,7 @@ import { type Identity, identityOf } from '@lockstep/auth/identity/read-identity
 import { isWithin } from '@lockstep/contract/cidr';
 import type { MountId, TimeMs } from '@lockstep/contract/ids';
 import type { Secret } from '@lockstep/contract/secret';
+import type { ReadableState } from '@lockstep/contract/state';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import type { Acl } from '@lockstep/policy/acl';
 import type { HostExpect } from '../apply/transaction.ts';
@@ -104,8 +105,12 @@ function identityOfToken(host: Host, { entityId }: Pick<Token, 'entityId'>): Kno
 }
 
 /** Reads an entity with its current groups. Returns undefined if the entity does not exist. */
-export function readIdentity(host: Host, entityId: string): Identity | undefined {
-  return identityOf(host.state(host.mounts.identity), entityId, (accessor) =>
+export function readIdentity(
+  host: Host,
+  entityId: string,
+  state: Pick<ReadableState, 'get'> = host.state(host.mounts.identity),
+): Identity | undefined {
+  return identityOf(state, entityId, (accessor) =>
     readMountTable(host.state(host.mounts.system)).mounts.some(
       (mount) => mount.accessor === accessor && !mount.isClosing,
     ),

@@ -3,6 +3,7 @@ import { isTokenAlive } from '@lockstep/auth/token/lookup';
 import { tokenFacts } from '@lockstep/auth/token/facts';
 import { identityFacts } from '@lockstep/auth/identity/facts';
 import { logInEntity } from '@lockstep/auth/identity/log-in-entity';
+import { previewFacts } from '@lockstep/auth/identity/preview-facts';
 import { isBatch } from '@lockstep/auth/token/batch-token';
 import { withIdentity } from '@lockstep/auth/token/replies';
 import { issueLogin, type LoginToken } from '@lockstep/auth/token/issue-login';
@@ -20,6 +21,7 @@ import type { FactRecord, HostExpect } from '../apply/transaction.ts';
 import { outsideCallsRefused } from '../apply/outside-calls.ts';
 import type { DoorRequest } from '../doors/door.ts';
 import type { Admitted } from './admit.ts';
+import { policiesOfIdentity, readIdentity } from './gate.ts';
 import type { Host } from './host.ts';
 
 /** What the host records for a decision that logs somebody in or leases something, and what it adds to the reply. */
@@ -67,7 +69,7 @@ export function grantsOf(
     login:
       token === undefined || entity === undefined
         ? undefined
-        : { ...token, auth: withIdentity(token.auth, host.tokens.identityPolicies(token.auth.entityId ?? '')) },
+        : { ...token, auth: withIdentity(token.auth, entity.policies) },
   };
 }
 
@@ -80,13 +82,21 @@ export function entityOf(
   host: Host,
   { call, mount }: { readonly call: Call; readonly mount: { readonly view: MountView } },
   login: Pick<LoginGrant, 'alias' | 'groups'>,
-): { readonly entityId: string; readonly facts: readonly FactRecord[]; readonly expects: readonly HostExpect[] } {
+): {
+  readonly entityId: string;
+  /** The identity policies after the login's membership changes. */
+  readonly policies: readonly string[];
+  readonly facts: readonly FactRecord[];
+  readonly expects: readonly HostExpect[];
+} {
   const state = rememberReads(host.state(host.mounts.identity));
   const { accessor: mountAccessor } = mount.view;
   const { entityId, facts, keys } = logInEntity({ state, mountAccessor, login, now: call.now, random: call.random });
   const { factVersion } = host;
+  const preview = previewFacts(host.state(host.mounts.identity), facts, factVersion);
   return {
     entityId,
+    policies: policiesOfIdentity(readIdentity(host, entityId, preview)),
     facts: facts.map((fact) => ({ mount: host.mounts.identity, factVersion, fact: identityFacts.encode(fact) })),
     expects: keys.map((key) => ({ kind: 'unchanged', mount: host.mounts.identity, key, version: state.version(key) })),
   };
