@@ -158,6 +158,12 @@ test.each([
   expect([response.status, response.body['data'] ?? null]).toEqual([status, null]);
 });
 
+test('rounds a wrap TTL below one second up instead of returning plaintext', async () => {
+  await write('kv/wrapped', { a: 1 });
+  const { body } = await node.call('GET', 'kv/wrapped', { headers: { 'x-vault-wrap-ttl': '500ms' } });
+  expect(body).toMatchObject({ data: null, wrap_info: { ttl: 1 } });
+});
+
 test.each([
   ['disallowed_policies', 'Admin', 400],
   ['disallowed_policies_glob', 'AD*', 400],

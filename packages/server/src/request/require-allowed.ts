@@ -52,7 +52,7 @@ function givenBy({ data, wrapTtl }: DoorRequest, { canWrap = true }: NeededRight
   const seconds = parseDuration('X-Vault-Wrap-TTL', wrapTtl ?? 0);
   return {
     parameters: data,
-    // A TTL below one second turns wrapping off.
+    // A TTL below one second satisfies no wrapping constraint.
     wrapSeconds: canWrap && seconds > 0 ? seconds : undefined,
   };
 }

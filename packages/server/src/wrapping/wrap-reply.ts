@@ -16,7 +16,9 @@ import type { Host } from '../request/host.ts';
 export function wrapSecondsOf(request: Pick<DoorRequest, 'wrapTtl'>): number | undefined {
   if (request.wrapTtl === undefined || request.wrapTtl === '') return undefined;
   const seconds = parseDuration('X-Vault-Wrap-TTL', request.wrapTtl);
-  return seconds === 0 ? undefined : Math.min(seconds, defaultTtlSeconds);
+  // Only an exact zero turns wrapping off. Rounding a fraction of a second down would return the plaintext.
+  if (seconds === 0) return /[1-9]/.test(request.wrapTtl) ? 1 : undefined;
+  return Math.min(seconds, defaultTtlSeconds);
 }
 
 /**
