@@ -8,7 +8,7 @@ import { version } from '../../node/version.ts';
 import type { Host } from '../host.ts';
 import { mountsOf } from '../resolve-mount.ts';
 import { nodePaths } from './node-paths.ts';
-import { type DescribedMount, openApiOf } from './openapi.ts';
+import { type DescribedMount, openApiOf, serializeOpenApi } from './openapi.ts';
 import { helpOnMount, helpOnPath } from './path-help.ts';
 import { unserved } from './unserved.ts';
 
@@ -37,7 +37,8 @@ export function describeRoutes(host: Host): readonly Route<never>[] {
               'invalid-input',
               'generic_mount_paths is not served: paths are those of the mounts',
             );
-          return { reply: plain(openApiOf(await seenBy(host, call), version)) };
+          const body = await serializeOpenApi(await seenBy(host, call), version);
+          return { reply: { raw: { contentType: 'application/json', body } } };
         },
       }),
     ),

@@ -3,6 +3,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { nodeRoute } from '../../node/node-routes.ts';
 import { openRealNode, type RealNode } from '../../node/real-node.fixture.ts';
 import { nodePaths } from './node-paths.ts';
+import { serializeOpenApi } from './openapi.ts';
 
 let node: RealNode;
 let token: string;
@@ -99,4 +100,18 @@ describe('help', () => {
   ])('%s, asked by "%s", is refused with %i', async (path, asker, status) => {
     expect((await node.call('GET', path, asker === undefined ? {} : { token: asker })).status).toBe(status);
   });
+});
+
+it('describes more mounts than one step of the work budget allows', { timeout: withinMs }, async () => {
+  for (let index = 0; index < 30; index++) await node.call('POST', `sys/mounts/ca${index}`, { body: { type: 'pki' } });
+  const paths = Object.keys(await pathsFor());
+  expect(paths.filter((path) => /^\/ca\d+\/issue\/\{role\}$/.test(path))).toHaveLength(30);
+  expect(paths).toEqual(paths.toSorted());
+});
+
+it('rejects an OpenAPI document above 16 MiB', async () => {
+  const routes = nodePaths.engine.routes.slice(0, 1).map((route) => ({ ...route, summary: 'x'.repeat(2 ** 19) }));
+  const engine = { ...nodePaths.engine, routes };
+  const mounts = Array.from({ length: 17 }, (_, index) => ({ path: `m${index}/`, engine }));
+  await expect(serializeOpenApi(mounts, '1')).rejects.toThrow('exceeds 16 MiB');
 });

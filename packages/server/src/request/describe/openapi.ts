@@ -1,8 +1,9 @@
 import type { Engine, Operation, Route } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
 import { isListing } from '@lockstep/contract/operation';
 import type { FieldSpec, FieldType } from '@lockstep/contract/fields';
 import { isJsonObject, type JsonObject } from '@lockstep/contract/json';
-import { chargeWork } from '@lockstep/contract/work-budget';
+import { chargeWork, mapYielding } from '@lockstep/contract/work-budget';
 
 export interface DescribedMount {
   /** With its slash at the end. */
@@ -30,6 +31,32 @@ const schemas: { readonly [type in FieldType]: JsonObject } = {
   bytes: { type: 'string', format: 'byte' },
   body: { type: 'object' },
 };
+
+/** Bounds the memory of one response. */
+const documentBytesMax = 16 * 1024 * 1024;
+
+/**
+ * Serializes the document of `openApiOf` as JSON, and yields to the event loop between mounts.
+ *
+ * @throws {LockstepError} `invalid-input` if the paths exceed 16 MiB.
+ */
+export async function serializeOpenApi(mounts: readonly DescribedMount[], version: string): Promise<Buffer> {
+  const sorted = [...Map.groupBy(mounts, ({ path }) => path)].toSorted(([a], [b]) => (a < b ? -1 : 1));
+  let bytes = 0;
+  const chunks = await mapYielding(sorted, ([, group]) => {
+    const members = JSON.stringify(openApiOf(group, version)['paths']).slice(1, -1);
+    const chunk = Buffer.from(bytes > 0 && members !== '' ? `,${members}` : members);
+    bytes += chunk.length;
+    if (bytes > documentBytesMax)
+      throw new LockstepError(
+        'invalid-input',
+        'the OpenAPI document exceeds 16 MiB; use a token that can access fewer mounts',
+      );
+    return chunk;
+  });
+  const header = JSON.stringify({ ...openApiOf([], version), paths: undefined }).slice(0, -1);
+  return Buffer.concat([Buffer.from(`${header},"paths":{`), ...chunks, Buffer.from('}}')]);
+}
 
 /** All routes of these mounts as an OpenAPI 3.0 document, with Vault's extensions; generators of clients read it. */
 export function openApiOf(mounts: readonly DescribedMount[], version: string): JsonObject {
