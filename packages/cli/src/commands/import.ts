@@ -49,7 +49,7 @@ export function importCommand(terminal: Terminal, exitWith: (code: number) => vo
     .option('--from <url>', 'the old Vault (VAULT_ADDR)')
     .option('--from-ca-cert <file>', 'the authority that signed its certificate (VAULT_CACERT)')
     .option('--from-token-file <file>', 'its token, - for stdin (VAULT_TOKEN)')
-    .option('--mount <path>', 'this mount alone, such as secret or auth/approle')
+    .option('--mount <path>', 'this mount alone, such as secret or auth/approle', singleMount)
     .option('--forward', 'copy nothing; have the old Vault answer for its mounts, through this cluster')
     .option('--switch', 'with --mount, one that is forwarded: answer for it here from then on')
     .option('--accept-loss <names...>', 'switch without these restrictions: paths or field names from the report')
@@ -76,6 +76,11 @@ export function importCommand(terminal: Terminal, exitWith: (code: number) => vo
       if (!report.isWhole) exitWith(exitRemote);
     });
   return command('import', 'move in from another server', []).addCommand(vault);
+}
+
+function singleMount(path: string, previous: string | undefined): string {
+  if (previous !== undefined) throw localFailure('--mount may be given only once');
+  return path;
 }
 
 async function carryOut(move: Move, options: ImportOptions, terminal: Terminal): Promise<void> {

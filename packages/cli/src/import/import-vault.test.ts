@@ -262,6 +262,7 @@ test(
 );
 
 test.each([
+  { args: ['--mount', 'a', '--mount', 'b'], says: /--mount may be given only once/ },
   { args: ['--parallel', '0'], says: /--parallel must be from 1 to/ },
   { args: ['--from', 'not an address'], says: /address must be like/ },
   { args: ['--secrets', '/nowhere'], says: /cannot read \/nowhere/ },
