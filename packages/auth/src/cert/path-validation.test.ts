@@ -85,6 +85,14 @@ it.for<readonly [string, readonly string[], string]>([
   expect(await logIn(generateChain(extensions))).toContain(message);
 });
 
+it.for([
+  [8, 'no refusal'],
+  [9, 'invalid certificate'],
+] as const)('a chain with %i intermediates results in: %s', async ([length, message], context) => {
+  if (!hasOpenssl) context.skip('openssl is not installed');
+  expect(await logIn(generateChain([ca(), ...Array.from({ length }, () => ca()), web]))).toContain(message);
+});
+
 function generateChain(chain: readonly string[], leafOptions?: string): readonly string[] {
   return chain.map((extensions, index) => {
     const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
