@@ -18,10 +18,11 @@ export function policiesByRole(
 ): readonly string[] {
   const { role } = asked;
   const named = asked.policies.map((name) => policyName('policies', name));
-  const wanted = named.length > 0 ? named : role.allowedPolicies.length > 0 ? role.allowedPolicies : parent.policies;
-  const policies = new Set(asked.wantsDefault ? [...wanted, 'default'] : wanted);
-  if (policies.has('root')) throw new LockstepError('invalid-input', 'a role cannot make root tokens');
   const bounded = role.allowedPolicies.length + role.allowedGlobs.length > 0;
+  const wanted = named.length > 0 ? named : bounded ? role.allowedPolicies : parent.policies;
+  const addsDefault = asked.wantsDefault && !role.disallowedPolicies.includes('default');
+  const policies = new Set(addsDefault ? [...wanted, 'default'] : wanted);
+  if (policies.has('root')) throw new LockstepError('invalid-input', 'a role cannot make root tokens');
   const isAllowed = (name: string): boolean =>
     name === 'default' ||
     role.allowedPolicies.includes(name) ||

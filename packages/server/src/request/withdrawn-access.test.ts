@@ -137,6 +137,18 @@ describe('renewal', () => {
     expect((await renew(auth)).lease_duration).toBeLessThanOrEqual(300);
   });
 
+  // OpenBao 2.7 grants the same policies.
+  test.each([
+    [{ disallowed_policies: 'default' }, ['a'], ['a']],
+    [{ allowed_policies_glob: 'a*' }, [], ['default']],
+  ])('succeeds for a token of the role %j that requested %j', async (role, policies, granted) => {
+    const name = randomUUID();
+    await write(`auth/token/roles/${name}`, role);
+    const auth = await write(`auth/token/create/${name}`, { policies });
+    expect(auth).toMatchObject({ policies: granted });
+    expect((await node.call('POST', 'auth/token/renew', { body: { token: auth.client_token } })).status).toBe(200);
+  });
+
   test('checks the Kubernetes service account and namespace, and skips the check only during an outage', async () => {
     const api = await startApiServer(() => Date.now());
     onTestFinished(() => api.close());
