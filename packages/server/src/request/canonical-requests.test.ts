@@ -68,6 +68,15 @@ describe('path parameters', () => {
     expect(await isDenied('GET', `${folder}/${requested}`)).toBe(!isAllowed);
   });
 
+  // OpenBao 2.7 gives the opposite results (docs/policies.md).
+  test.each([
+    ['MyApp', true],
+    ['myapp', false],
+  ])('a grant on the role %s allows MyApp: %s', async (granted, isAllowed) => {
+    await setRules({ [`auth/approle/role/${granted}`]: { capabilities: all } });
+    expect(await isDenied('GET', 'auth/approle/role/MyApp')).toBe(!isAllowed);
+  });
+
   test('secret paths stay case-sensitive', async () => {
     await setRules({ 'kv/*': { capabilities: all }, 'kv/admin': { capabilities: ['read'] } });
     expect(await isDenied('POST', 'kv/ADMIN', { a: 1 })).toBe(false);
