@@ -78,6 +78,8 @@ const many = (prefix: string): string => Array.from({ length: 600 }, (_, index) 
 it.for<readonly [string, readonly string[], string]>([
   ['a wildcard that covers an excluded name', [exclude('DNS:pay.shop.test'), san('DNS:*.shop.test')], 'invalid certificate'],
   ['an excluded name with a trailing dot', [exclude('DNS:shop.test'), san('DNS:web.shop.test.')], 'invalid certificate'],
+  ['a mailbox below an excluded host', [exclude('email:shop.test'), san('email:ann@pay.shop.test')], 'invalid certificate'],
+  ['a URI below an excluded host', [exclude('URI:shop.test'), san('URI:spiffe://pay.shop.test/web')], 'invalid certificate'],
   ['a leaf without the policy that the anchor requires', [explicitPolicy, web], 'invalid certificate'],
   ['too many name comparisons', [ca(`nameConstraints=${many('excluded;DNS:a')}`), san(many('DNS:b'))], 'too complex'],
 ])('rejects %s', async ([, extensions, message], context) => {

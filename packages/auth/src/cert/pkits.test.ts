@@ -17,6 +17,8 @@ const folder = (process.env['PATH'] ?? '')
 const needsCrlCoverage = /^Invalid(?!BasicSelfIssued).*(CRL|cRL|distributionPoint|onlyContains|onlySomeReasons)/;
 const invalid = /^Invalid|^DifferentPoliciesTest(4|5|7|8|9|12)EE/;
 const unsupported = /^ValidDSA/;
+/** Valid in RFC 5280, but OpenBao rejects subdomains of an excluded email or URI host. */
+const belowExcludedHost = /^Valid(RFC822nameConstraintsTest25|URInameConstraintsTest36)EE/;
 const needsCrls = /Revoked|LongSerial|BasicSelfIssued/;
 const crlFiles = /^(GoodCACRL|LongSerial|BasicSelfIssued)/;
 
@@ -47,7 +49,8 @@ it('certificate login gives the results that PKITS specifies', async (context) =
     await mount.request('write', 'certs/pkits', { certificate: anchor });
     for (const [index, { der }] of needsCrls.test(leaf.name) ? crls.entries() : [])
       await mount.request('write', `crls/${index}`, { crl: pem('X509 CRL', der) });
-    const expected = invalid.test(leaf.name) || unsupported.test(leaf.name) ? 'invalid-input' : 'no refusal: undefined';
+    const isRejected = [invalid, unsupported, belowExcludedHost].some((names) => names.test(leaf.name));
+    const expected = isRejected ? 'invalid-input' : 'no refusal: undefined';
     const outcome = await refusal(mount.logIn('login', {}));
     if (!outcome.startsWith(expected)) wrong.push(`${leaf.name}: ${outcome}`);
   }

@@ -35,8 +35,12 @@ export function satisfiesConstraints(name: GeneralName, subtrees: Subtrees): boo
   const excluded = subtrees.excluded.filter(({ form }) => form === name.form);
   if (permitted.length + excluded.length === 0) return true;
   const isWithin = createMatcher(name);
-  if (isWithin === undefined || excluded.some(({ value }) => isWithin(value) || wildcardCovers(name, value)))
-    return false;
+  if (isWithin === undefined) return false;
+  // RFC 5280 excludes only the host itself. Go, and therefore Vault, excludes its subdomains too.
+  const excludesSubdomains = name.form === forms.email || name.form === forms.uri;
+  const isExcludedBy = (base: string): boolean =>
+    isWithin(base) || (excludesSubdomains && isWithin(`.${base}`)) || wildcardCovers(name, base);
+  if (excluded.some(({ value }) => isExcludedBy(value))) return false;
   return permitted.length === 0 || permitted.some(({ value }) => isWithin(value));
 }
 
