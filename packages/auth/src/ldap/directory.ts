@@ -86,7 +86,7 @@ export async function isPasswordOf(directory: Directory, dn: string, password: s
     return true;
   } catch (error) {
     if (error instanceof ResultCodeError && !noAnswerCodes.has(error.code)) return false;
-    throw error;
+    throw redactError(error, [password]);
   }
 }
 
