@@ -218,7 +218,7 @@ export interface Call {
   readonly keep: <T extends Kept>(name: string, make: () => T) => T;
   /** Returns a policy from `sys/policies/password`. Throws `not-found` if it doesn't exist. */
   readonly passwordPolicy: (name: string) => PasswordPolicy;
-  /** The node's Kubernetes environment variables (`KUBERNETES_SERVICE_HOST` and `_PORT`, `LOCKSTEP_POD_FILES` and `_TOKEN_HOSTS`). */
+  /** The node's Kubernetes settings: `KUBERNETES_SERVICE_HOST` and `_PORT`, `LOCKSTEP_POD_FILES`, and `pod_token_hosts` (comma-separated). */
   readonly environment: { readonly [name: string]: string | undefined };
   /** Database plugins from the node's configuration and the catalog. Returns the same array until they change. */
   readonly databasePlugins: () => readonly PluginFile[];

@@ -84,7 +84,7 @@ export async function writeConfig(
 }
 
 const podTokenWithheld =
-  "this node does not send its pod's token to kubernetes_host, so each client's token must review itself; set token_reviewer_jwt, or list the host in the node's LOCKSTEP_POD_TOKEN_HOSTS";
+  "this node does not send its pod's token to kubernetes_host, so each client's token must review itself; set token_reviewer_jwt, or list the host in the node's pod_token_hosts";
 
 export function readConfig(call: Call): Decision<KubernetesFact> {
   const stored = call.state.get(configKey);

@@ -15,7 +15,7 @@ afterAll(() => rmSync(folder, { recursive: true }));
 const environment = {
   KUBERNETES_SERVICE_HOST: '127.0.0.1',
   LOCKSTEP_POD_FILES: folder,
-  LOCKSTEP_POD_TOKEN_HOSTS: 'http://127.0.0.3, https://127.0.0.4:6443/',
+  pod_token_hosts: 'http://127.0.0.3, https://127.0.0.4:6443/',
 };
 const jwt = `${Buffer.from('{"alg":"RS256"}').toString('base64url')}.e30.AA`;
 
@@ -48,6 +48,6 @@ it.each([
     const { warnings = [] } = await mount.request('write', 'config', config);
     await expect(mount.logIn('login', { role: 'web', jwt })).rejects.toThrow('status 500');
     expect(requests).toMatchObject([{ ca, headers: { authorization: `Bearer ${token}` } }]);
-    expect(warnings.join().includes('LOCKSTEP_POD_TOKEN_HOSTS')).toBe(token === jwt);
+    expect(warnings.join().includes('pod_token_hosts')).toBe(token === jwt);
   }
 });

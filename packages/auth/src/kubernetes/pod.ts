@@ -21,7 +21,7 @@ const inClusterUrls: readonly string[] = [
 
 /**
  * Completes a mount's configuration from this node's pod. The pod's token belongs to the node, not to the mount's administrator. It goes only to
- * the pod's own API server, verified with the pod's own CA, and to the HTTPS URLs in `LOCKSTEP_POD_TOKEN_HOSTS`.
+ * the pod's own API server, verified with the pod's own CA, and to the HTTPS URLs in `pod_token_hosts`.
  */
 export async function resolveConnection(
   environment: Call['environment'],
@@ -36,8 +36,7 @@ export async function resolveConnection(
   const connection = { url, ca, token: undefined, isPodTokenWithheld: false };
   if (config.reviewerToken !== '') return { ...connection, token: config.reviewerToken };
   if (podToken === undefined || url === undefined) return connection;
-  if (isListed(url, environment['LOCKSTEP_POD_TOKEN_HOSTS']?.split(',') ?? []))
-    return { ...connection, token: podToken };
+  if (isListed(url, environment['pod_token_hosts']?.split(',') ?? [])) return { ...connection, token: podToken };
   if (podCa !== undefined && isListed(url, [ownUrl ?? '', ...inClusterUrls]))
     return { ...connection, ca: podCa, token: podToken };
   return { ...connection, isPodTokenWithheld: true };

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
+import { readStart } from './config.ts';
 import { ConfigReader } from './config-reader.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-config-'));
@@ -20,4 +21,23 @@ test.each([
   writeFileSync(file, text);
   expect(() => new ConfigReader(file)).toThrow(says);
   expect(() => new ConfigReader(file)).not.toThrow(/canary/);
+});
+
+test('pod_token_hosts is a list of HTTPS URLs', () => {
+  const listener = { address: '127.0.0.1:1' };
+  const base = {
+    node: { name: 'a' },
+    data_dir: 'data',
+    seal: { type: 'shamir' },
+    audit: [{ type: 'file', path: 'audit.log' }],
+    http: listener,
+    grpc: listener,
+    peer: listener,
+  };
+  const read = (pod_token_hosts: unknown) =>
+    readStart({ file: join(directory, 'node.json'), content: { ...base, pod_token_hosts } }).config;
+  expect(read(['https://127.0.0.2', 'https://127.0.0.3:6443']).environment).toMatchObject({
+    pod_token_hosts: 'https://127.0.0.2,https://127.0.0.3:6443',
+  });
+  expect(() => read(['http://127.0.0.2'])).toThrow('pod_token_hosts[0] must be an HTTPS URL');
 });

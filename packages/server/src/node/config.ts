@@ -112,13 +112,8 @@ export type StartConfig =
   | { readonly kind: 'configured'; readonly config: NodeConfig }
   | { readonly kind: 'kept'; readonly config: KeptNodeConfig };
 
-/** Kubernetes sets the first two. The others name the folder of the pod's token, and further hosts that may receive it. */
-const podVariables: readonly string[] = [
-  'KUBERNETES_SERVICE_HOST',
-  'KUBERNETES_SERVICE_PORT',
-  'LOCKSTEP_POD_FILES',
-  'LOCKSTEP_POD_TOKEN_HOSTS',
-];
+/** Kubernetes sets the first two. The last names the folder of the pod's token. */
+const podVariables: readonly string[] = ['KUBERNETES_SERVICE_HOST', 'KUBERNETES_SERVICE_PORT', 'LOCKSTEP_POD_FILES'];
 
 const commonKeys = [
   'node',
@@ -134,6 +129,7 @@ const commonKeys = [
   'database_plugins',
   'ui',
   'plugin_directory',
+  'pod_token_hosts',
   'traces',
   'dev',
 ];
@@ -196,11 +192,21 @@ function readCommon(read: ConfigReader, root: Root): Common {
         : read.match(root['metrics_token_sha256'], 'metrics_token_sha256', /^[0-9a-f]{64}$/, '64 hexadecimal digits'),
     hasConsole: root['ui'] === undefined ? true : read.boolean(root['ui'], 'ui'),
     isDev,
-    environment: Object.fromEntries(podVariables.map((name) => [name, process.env[name]])),
+    environment: readPodEnvironment(read, root),
     traces: readTraces(read, root['traces'], process.env),
     databasePlugins: read.plugins(root['database_plugins'] ?? [], 'database_plugins'),
     pluginDirectory:
       root['plugin_directory'] === undefined ? undefined : read.path(root['plugin_directory'], 'plugin_directory'),
+  };
+}
+
+function readPodEnvironment(read: ConfigReader, root: Root): NodeConfig['environment'] {
+  const hosts = read
+    .list(root['pod_token_hosts'] ?? [], 'pod_token_hosts')
+    .map((host, at) => read.match(host, `pod_token_hosts[${at}]`, /^https:\/\/[^\s,]+$/, 'an HTTPS URL'));
+  return {
+    ...Object.fromEntries(podVariables.map((name) => [name, process.env[name]])),
+    pod_token_hosts: hosts.join(','),
   };
 }
 
