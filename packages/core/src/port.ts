@@ -128,8 +128,8 @@ export interface EntryEncoder {
  * lies on its disk.
  */
 export interface MemberSealer {
-  /** For that place only: `open` is given the same again. */
-  readonly seal: (place: Uint8Array, words: Uint8Array) => Uint8Array;
+  /** For that place only: `open` is given the same again. With the `first` key version, a member that has missed key rotations can open it. */
+  readonly seal: (place: Uint8Array, words: Uint8Array, keyVersion?: 'first') => Uint8Array;
   /** Undefined for what no holder of the cluster's keys has sealed for that place. */
   readonly open: (place: Uint8Array, sealed: Uint8Array) => Uint8Array | undefined;
   /** Computes a MAC that is the same on every unsealed member, including one that has missed key rotations. */

@@ -36,7 +36,9 @@ export class MemberSealer {
     return hmac.update(JSON.stringify(this.#clusterId)).update(message).digest();
   }
 
-  seal(place: Uint8Array, words: Uint8Array): Uint8Array {
+  /** Every member has the `first` key version. It is never rotated, so use it only for messages without secret content. */
+  seal(place: Uint8Array, words: Uint8Array, keyVersion?: 'first'): Uint8Array {
+    if (keyVersion === 'first') return this.#records.startBatch(1).seal(place, words);
     const batch = this.#currentBatch();
     batch.sealed++;
     return batch.sealer.seal(place, words);

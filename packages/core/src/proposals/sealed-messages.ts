@@ -74,7 +74,8 @@ export class SealedMessages {
     const { id: from, machine } = this.#options;
     const sequence = ++this.#sequence;
     const place = this.#place({ from, to, sequence }, toRun);
-    const sealed = place && machine.memberSealer()?.seal(place, new Uint8Array(0));
+    // A follower accepts a key rotation only from a proven leader, so the proof must not need the new key.
+    const sealed = place && machine.memberSealer()?.seal(place, new Uint8Array(0), 'first');
     return sealed === undefined ? [] : [{ kind: 'sealed', from, sequence, about: 'greeting', id: 0, sealed }];
   }
 

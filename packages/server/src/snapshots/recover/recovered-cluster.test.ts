@@ -1,6 +1,7 @@
 import { existsSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { type RealPostgresql, startPostgresql } from '@lockstep/engine-database/test-servers/postgresql.fixture';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { readConfig } from '../../node/config.ts';
 import { type AdminAnswer, adminCall } from '../../dev/admin-call.ts';
@@ -25,6 +26,7 @@ let nodes: readonly Node[];
 let rootToken: string;
 let share: string;
 let oldCredentials: Credentials;
+let database: RealPostgresql;
 
 interface Node extends DevNodeFiles {
   readonly process: NodeProcess;
@@ -32,6 +34,7 @@ interface Node extends DevNodeFiles {
 }
 
 beforeAll(async () => {
+  database = await startPostgresql();
   cluster = await openClusterFiles({ directory, nodes: 3, basePort: anyBasePort(), plainHttp: false });
   nodes = cluster.nodes.map((files) => {
     const config: object = JSON.parse(readFileSync(files.configFile, 'utf8'));
@@ -56,6 +59,7 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await Promise.all(nodes.map((node) => node.process.kill()));
+  await database.stop();
   rmSync(directory, { recursive: true, force: true });
 }, readyWithinMs);
 
@@ -108,6 +112,36 @@ const recover = (options: Partial<RecoverOptions> = {}): Promise<RecoveredNode> 
     ...options,
   });
 
+async function leaseDatabaseUser(): Promise<void> {
+  await call(survivor(), 'POST', 'sys/mounts/database', { type: 'database' });
+  await call(survivor(), 'POST', 'database/config/main', {
+    plugin_name: 'postgresql-database-plugin',
+    connection_url: `${database.connectionUrl}?sslmode=disable`,
+    allowed_roles: '*',
+    ...database.admin,
+  });
+  const role = {
+    db_name: 'main',
+    default_ttl: '5s',
+    creation_statements: [`CREATE ROLE "{{name}}" LOGIN PASSWORD '{{password}}'`],
+  };
+  await call(survivor(), 'POST', 'database/roles/app', role);
+  expect((await call(survivor(), 'GET', 'database/creds/app')).status).toBe(200);
+}
+
+test('an unsealed node that missed a key rotation catches up', { timeout: readyWithinMs }, async () => {
+  await at(2).process.kill();
+  await until(async () => (await call(survivor(), 'POST', 'sys/rotate')).status === 204);
+  await Promise.all([survivor().process.stop(), at(1).process.kill()]);
+  // The lagging node is unsealed before it has a leader. After a restart, the leader encrypts with the new key.
+  for (const node of [at(2), survivor()]) {
+    node.process.start();
+    await until(() => unsealed(node));
+  }
+  await until(async () => (await call(at(2), 'GET', 'secret/data/kept')).status === 200);
+  expect((await call(at(2), 'POST', 'secret/data/rotated', { data: { word: 'plugh' } })).status).toBe(200);
+});
+
 test('nothing is recovered while the node runs', async () => {
   await expect(recover()).rejects.toMatchObject({
     code: 'failed-precondition',
@@ -116,6 +150,7 @@ test('nothing is recovered while the node runs', async () => {
 });
 
 test('of the last node of three, what would be is told, and changes nothing', { timeout: readyWithinMs }, async () => {
+  await leaseDatabaseUser();
   await Promise.all(nodes.map((node) => node.process.kill()));
   rmSync(at(1).data, { recursive: true });
   renameSync(at(2).data, `${at(2).data}.away`);
@@ -180,10 +215,19 @@ test('a recovered node starts alone, is unsealed as ever, has all that it had, a
   });
 });
 
-test('a recovered cluster changes no external system until an operator resumes it', async () => {
+test('a recovered cluster changes no external system until an operator resumes it', {
+  timeout: readyWithinMs,
+}, async () => {
+  const users = () => database.query(`SELECT 1 FROM pg_roles WHERE rolname LIKE 'v-%'`);
+  const dryRun = () => call(survivor(), 'POST', 'sys/leases/resume', { dry_run: true });
+  await until(async () => (await dryRun()).text.includes('database/creds/app'));
+  await call(survivor(), 'POST', 'sys/leases/revoke-prefix/database', { sync: true });
+  expect((await call(survivor(), 'GET', 'database/creds/app')).text).toContain('resume');
+  expect(await users()).toHaveLength(1);
   const resume = async (): Promise<unknown> => (await call(survivor(), 'POST', 'sys/leases/resume', {})).body['data'];
   expect(await resume()).toMatchObject({ was_waiting: true });
   expect(await resume()).toMatchObject({ was_waiting: false });
+  await until(async () => (await users()).length === 0);
 });
 
 test('a recovered node has nobody to fetch a state from: it refuses to start without one, and keeps what is left', {
