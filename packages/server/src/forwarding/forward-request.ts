@@ -77,9 +77,9 @@ export async function forwardRequest(
 }
 
 async function send(host: Host, request: DoorRequest, to: Destination): Promise<Reply> {
-  const { vault, token } = to;
-  const usesOldToken = to.as === 'caller' && token === request.token && !isLogin(request, to);
-  if (usesOldToken) await host.forwarding.bindings.enforce(vault, request);
+  const { vault } = to;
+  const usesOldToken = to.as === 'caller' && to.token === request.token && !isLogin(request, to);
+  const token = usesOldToken ? await host.forwarding.bindings.enforce(vault, request) : to.token;
   try {
     return replyOf(await askVault(vault, targetOf(request), outsideRequest(request, token), request.signal));
   } catch (fault) {

@@ -172,7 +172,10 @@ test(
 test(
   'an old Vault that hangs holds up nobody else; a write without an answer may have been done',
   async () => {
-    answer = (path, respond) => (path.endsWith('seal-status') ? respond(200, sealStatus) : undefined);
+    answer = (path, respond, token) => {
+      if (path.endsWith('seal-status')) respond(200, sealStatus);
+      else if (path.endsWith('lookup-self') && token === 'hvs.old') respond(200, '{"data":{}}');
+    };
     await node.call('PUT', 'sys/forwarding', { body: { address: strangeAddress, timeout: '1s' } });
     await forward('slow');
     let answered = 0;

@@ -27,5 +27,5 @@ export const heldAskEveryMs = 50;
 /** Before an answer is given up, unless the operator says otherwise. */
 export const forwardTimeoutSeconds = 30;
 export const forwardTimeoutSecondsMax = 90;
-/** Lifetime of a cached CIDR binding. A binding never changes, but the forwarding token's right to read it may. */
+/** Lifetime of a cached CIDR binding. A binding never changes, but a custom token id can be issued again. */
 export const bindingCacheMs = 60_000;

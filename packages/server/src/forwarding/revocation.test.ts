@@ -116,15 +116,37 @@ test('an old token is denied if one of its policies exists only in the old Vault
   expect(await probe(await issue('old', ['admin', 'nonexistent']))).toBe(200);
 });
 
-test("an old token that is bound to the node's network is not forwarded from another address", async (context) => {
-  context.skip(process.platform !== 'linux', 'needs a second loopback address');
-  await call('local', 'PUT', 'sys/forwarding/mounts/secret');
-  const { token } = await issue('old', ['admin'], { token_bound_cidrs: '127.0.0.1/32' });
-  for (const [localAddress, status] of Object.entries({ '127.0.0.1': 200, '127.0.0.2': 403 })) {
-    const options = { localAddress, agent: false, headers: { 'x-vault-token': token } };
-    const [response] = await once(get(`${node.files.http}/v1/secret/config`, options), 'response');
-    expect(response.resume().statusCode).toBe(status);
-  }
+test.for(['admin', 'default', undefined])(
+  'bound_cidrs apply if the forwarding token has the policy %s',
+  async (policy, context) => {
+    context.skip(process.platform !== 'linux', 'needs a second loopback address');
+    await forwardWith(policy === undefined ? '' : (await issue('old', [policy])).token);
+    await call('local', 'PUT', 'sys/forwarding/mounts/secret');
+    await call('old', 'PUT', 'sys/policies/acl/kv', { policy: 'path "secret/*" { capabilities = ["read"] }' });
+    for (const token_no_default_policy of [false, true]) {
+      const { token } = await issue('old', ['kv'], {
+        allowed_policies: 'kv',
+        token_bound_cidrs: '127.0.0.1/32',
+        token_no_default_policy,
+      });
+      const isReadable = policy === 'admin' || !token_no_default_policy;
+      for (const [localAddress, status] of Object.entries({ '127.0.0.2': 403, '127.0.0.1': isReadable ? 200 : 403 })) {
+        const options = { localAddress, agent: false, headers: { 'x-vault-token': token } };
+        const [response] = await once(get(`${node.files.http}/v1/secret/config`, options), 'response');
+        expect(response.resume().statusCode, localAddress).toBe(status);
+      }
+    }
+  },
+);
+
+test.each([
+  ['PUT', 'sys/wrapping/unwrap'],
+  ['GET', 'cubbyhole/response'],
+])('%s %s unwraps an old token without a forwarding token', async (method, path) => {
+  await forwardWith('');
+  const wrap = { token: (await issue('old')).token, headers: { 'X-Vault-Wrap-TTL': '1m' }, body: { word: 'plugh' } };
+  const { token } = (await node.call('PUT', 'sys/wrapping/wrap', wrap)).body['wrap_info'] as { token: string };
+  expect((await node.call(method, path, { token })).text).toContain('plugh');
 });
 
 test.each(['revoke-self', 'revoke', 'revoke-orphan'])(
