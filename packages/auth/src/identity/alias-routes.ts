@@ -6,9 +6,10 @@ import { aliasField } from '@lockstep/contract/canonical';
 import { requireMetadata } from './checked-values.ts';
 import { drawUuid } from './draw-uuid.ts';
 import type { Alias, IdentityFact } from './facts.ts';
-import { aliasKey, aliasLookupKeys, aliasPrefix, groupKey, knownAsKey } from './keys.ts';
+import { aliasKey, aliasLookupKeys, aliasPrefix, groupKey, knownAsKey, membershipsKey } from './keys.ts';
 import { nameLengthMax } from './limits.ts';
 import { listRecords } from './list-records.ts';
+import { groupChanges } from './log-in-entity.ts';
 import { aliasKnownAs, readAlias, readEntity, readGroup } from './read-identity.ts';
 import { aliasReply } from './replies.ts';
 
@@ -76,15 +77,17 @@ function writeAlias(call: Call, given: Given, isOfGroup: boolean): Decision<Iden
   };
 }
 
+interface MembershipChanges {
+  readonly facts: readonly IdentityFact[];
+  readonly expects: readonly Expect[];
+}
+
 /**
- * Ends the memberships that a changed or deleted group alias granted, and removes an alias that `after` replaces.
+ * Ends the memberships that a changed or deleted alias granted, and removes an alias that `after` replaces.
  * Advancing the epoch takes one fact for any number of members. Record these facts before the alias's own.
  */
-function resetGroups(
-  call: Call,
-  before: Alias | undefined,
-  after: Alias | undefined,
-): { readonly facts: readonly IdentityFact[]; readonly expects: readonly Expect[] } {
+function resetGroups(call: Call, before: Alias | undefined, after: Alias | undefined): MembershipChanges {
+  if (before?.isOfGroup === false) return leaveExternalGroups(call, before, after);
   const ids = [...new Set([before, after].flatMap((alias) => (alias?.isOfGroup === true ? [alias.ownerId] : [])))];
   const hasSameName = before !== undefined && after !== undefined && knownAsKey(before) === knownAsKey(after);
   const facts: IdentityFact[] = [];
@@ -96,6 +99,16 @@ function resetGroups(
     if (isTarget && !keepsAlias && group.aliasId !== '') facts.push({ type: 'aliasRemoved', id: group.aliasId });
   }
   return { facts, expects: ids.map((id) => unchanged(call.state, groupKey(id))) };
+}
+
+/** An entity that loses its alias on a mount leaves that mount's groups, because no later login could remove it. */
+function leaveExternalGroups(call: Call, before: Alias, after: Alias | undefined): MembershipChanges {
+  const { ownerId: entityId, mountAccessor } = before;
+  if (after?.ownerId === entityId && after.mountAccessor === mountAccessor) return { facts: [], expects: [] };
+  return {
+    facts: groupChanges(call.state, { entityId, mountAccessor, groups: [] }),
+    expects: [aliasKey(before.id), membershipsKey(entityId)].map((key) => unchanged(call.state, key)),
+  };
 }
 
 function deleteAlias(call: Call, alias: Alias | undefined): Decision<IdentityFact> {

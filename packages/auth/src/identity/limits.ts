@@ -8,8 +8,10 @@ export const metadataValueLengthMax = 512;
 export const nameLengthMax = 512;
 /** Policies of one entity or group. */
 export const policiesMax = 64;
-/** Groups that one member is in itself, and that a request may come to through others: each is read with each request. */
+/** Direct memberships of one member. */
 export const groupsOfMemberMax = 128;
+/** Direct and inherited groups of one entity. Every request reads them all. */
+export const effectiveGroupsMax = 512;
 /** Members that one request adds or removes. */
 export const membersAtOnceMax = 1_000;
 /** Mounts that know one entity. */

@@ -72,11 +72,13 @@ export function groupChanges(
 ): readonly IdentityFact[] {
   const { mountAccessor, entityId } = of;
   const named = [...new Set(of.groups)]
-    .slice(0, groupsOfMemberMax)
     .flatMap((name) => aliasKnownAs(state, { mountAccessor, name, isOfGroup: true }) ?? [])
     // Earlier versions left replaced aliases in the state.
     .filter(({ id, ownerId }) => readGroup(state, ownerId)?.aliasId === id)
     .map(({ ownerId }) => ownerId);
+  // Dropping the excess could drop a deny rule.
+  if (named.length > groupsOfMemberMax)
+    throw new LockstepError('failed-precondition', `a login may match at most ${groupsOfMemberMax} group aliases`);
   const present = directGroups(state, entityId).filter((group) => group.isExternal);
   const ofMount = present.filter(({ aliasId }) => readAlias(state, aliasId)?.mountAccessor === mountAccessor);
   const added = named.filter((id) => !present.some((group) => group.id === id));

@@ -11,7 +11,7 @@ import {
   membershipsKey,
   membersPrefix,
 } from './keys.ts';
-import { groupsOfMemberMax } from './limits.ts';
+import { effectiveGroupsMax } from './limits.ts';
 
 type Points = Pick<ReadableState, 'get'>;
 
@@ -58,10 +58,11 @@ export function groupNamed(state: Points, name: string): Group | undefined {
   return id === undefined ? undefined : readGroup(state, id);
 }
 
-/** The groups that a member is in itself; one that is gone is left out. */
-export function directGroups(state: Points, memberId: string): readonly Group[] {
+/** The groups that a member is in itself; one that is gone is left out. Does not read the groups in `known`. */
+export function directGroups(state: Points, memberId: string, known?: ReadonlyMap<string, Group>): readonly Group[] {
   const groupIds = read(state, membershipsKey(memberId), decodeMemberships)?.groupIds ?? [];
   return groupIds
+    .filter((id) => known?.has(id) !== true)
     .map((id) => readGroup(state, id))
     .filter((found) => found !== undefined)
     .filter((found) => isCurrentMember(state, found, memberId));
@@ -79,7 +80,7 @@ export function isCurrentMember(state: Points, of: Group, memberId: string): boo
 export interface Identity {
   readonly entity: Entity;
   readonly aliases: readonly Alias[];
-  /** Those that the entity is in itself first, then those that it is in through others. */
+  /** Those that the entity is in itself first, then those that it is in through others. Incomplete if longer than `effectiveGroupsMax`. */
   readonly groups: readonly Group[];
   /** Every key that this was read from, but for the aliases' own: what relies on it expects them unchanged. */
   readonly keys: readonly string[];
@@ -106,8 +107,8 @@ export function identityOf(
   const groups = new Map<string, Group>();
   const waiting = [entityId];
   for (let member = waiting.shift(); member !== undefined; member = waiting.shift()) {
-    for (const one of directGroups(noted, member)) {
-      if (groups.has(one.id) || groups.size >= groupsOfMemberMax) continue;
+    if (groups.size > effectiveGroupsMax) break;
+    for (const one of directGroups(noted, member, groups)) {
       const isFromLogin = one.isExternal && member === entityId;
       if (isFromLogin && !isMountEnabled(readAlias(noted, one.aliasId)?.mountAccessor ?? '')) continue;
       groups.set(one.id, one);

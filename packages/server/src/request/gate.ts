@@ -1,7 +1,9 @@
 import { isBatch, openBatchToken } from '@lockstep/auth/token/batch-token';
 import { authenticate, lineageOf, mayBeUsedUp, type Token } from '@lockstep/auth/token/lookup';
+import { effectiveGroupsMax } from '@lockstep/auth/identity/limits';
 import { type Identity, identityOf } from '@lockstep/auth/identity/read-identity';
 import { isWithin } from '@lockstep/contract/cidr';
+import { LockstepError } from '@lockstep/contract/errors';
 import type { MountId, TimeMs } from '@lockstep/contract/ids';
 import type { Secret } from '@lockstep/contract/secret';
 import type { ReadableState } from '@lockstep/contract/state';
@@ -100,6 +102,9 @@ function identityOfToken(host: Host, { entityId }: Pick<Token, 'entityId'>): Kno
   const state = host.state(host.mounts.identity);
   const identity = readIdentity(host, entityId);
   if (identity === undefined || identity.entity.isDisabled) return 'nobody';
+  // A group that was not read could have a deny rule.
+  if (identity.groups.length > effectiveGroupsMax)
+    throw new LockstepError('denied', `permission denied: the entity is in more than ${effectiveGroupsMax} groups`);
   const versionOf = (key: string): number => state.version(key);
   return { identity, versions: identity.keys.map(versionOf), aliasVersions: identity.aliasKeys.map(versionOf) };
 }

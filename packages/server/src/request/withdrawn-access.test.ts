@@ -1,5 +1,6 @@
 import { generateKeyPairSync, randomUUID, sign } from 'node:crypto';
 import { startApiServer } from '@lockstep/auth/kubernetes/api-server.fixture';
+import { startDirectory } from '@lockstep/auth/ldap/slapd.fixture';
 import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
 import type { JsonObject } from '@lockstep/contract/json';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
@@ -107,6 +108,22 @@ describe('renewal', () => {
     await write(path, { ...settings, token_policies: '{{.sub}}' });
     expect(await renewalStatuses(auth)).toEqual([400]);
   });
+
+  test('by LDAP fails after the user or a group loses a policy', async ({ skip }) => {
+    const directory = (await startDirectory()) ?? skip('slapd is not installed');
+    onTestFinished(() => directory.stop());
+    const people = { userdn: 'ou=people,dc=example,dc=com', userattr: 'uid' };
+    await write('sys/auth/ldap', { type: 'ldap' });
+    await write('auth/ldap/config', { url: directory.url, ...directory.admin, ...people });
+    await write('auth/ldap/users/ann', { policies: 'a', groups: 'staff' });
+    await write('auth/ldap/groups/staff', { policies: 'b' });
+    for (const path of ['groups/staff', 'users/ann']) {
+      const auth = await write('auth/ldap/login/ann', { password: 'ann-password' });
+      expect(await renewalStatuses(auth)).toEqual([200]);
+      await write(`auth/ldap/${path}`, { policies: '' });
+      expect(await renewalStatuses(auth)).toEqual([400]);
+    }
+  }, 60_000);
 
   test('keeps the explicit maximum TTL that the token was issued with', async () => {
     const { path, login, body } = await createRole('approle', { token_explicit_max_ttl: 600 });
@@ -242,6 +259,16 @@ describe('membership of an external group', () => {
     expect(await logIn('other')).toMatchObject({ policies: ['default'] });
   });
 
+  test.each(['deleted', 'moved'])("ends when the entity's alias is %s", async (change) => {
+    const { alias, auth } = await createMember();
+    const { id } = await write('identity/entity-alias', { name: 'ann', mount_accessor: alias.mount_accessor });
+    expect(await hasAccess(auth)).toBe(true);
+    const path = `identity/entity-alias/id/${id}`;
+    if (change === 'deleted') await succeed('DELETE', path);
+    else await write(path, { canonical_id: (await write('identity/entity')).id });
+    expect(await hasAccess(auth)).toBe(false);
+  });
+
   test('survives rewriting the same alias and group', async () => {
     const { alias, aliasPath, logIn, auth } = await createMember();
     await write(aliasPath, { name: 'new' });
@@ -268,6 +295,46 @@ describe('membership of an external group', () => {
     await renew(without);
     await renew(member);
     expect(await hasAccess(member)).toBe(false);
+  });
+});
+
+describe("other groups do not displace a group's deny rule", () => {
+  beforeAll(async () => {
+    await write('sys/policies/acl/banned', { policy: 'path "sys/mounts" { capabilities = ["deny"] }' });
+  });
+  const names = (length: number) => Array.from({ length }, (_, at) => String(at));
+
+  async function createMount() {
+    const mount = randomUUID();
+    const mount_accessor = await enableJwt(mount);
+    await write(`auth/${mount}/role/web`, { ...jwtRole, token_policies: 'ops' });
+    const logIn = (groups: readonly string[]) => write(`auth/${mount}/login`, { role: 'web', jwt: signJwt(groups) });
+    return { mount_accessor, logIn };
+  }
+
+  test('among the names that a login reports', async () => {
+    const { mount_accessor, logIn } = await createMount();
+    const addGroup = async (name: string, policies: string) => {
+      const { id } = await write('identity/group', { type: 'external', policies });
+      await write('identity/group-alias', { name, mount_accessor, canonical_id: id });
+    };
+    await addGroup('banned', 'banned');
+    const { client_token: token } = await logIn([...names(128), 'banned']);
+    expect(await statusOf('GET', 'sys/mounts', { token })).toBe(403);
+    await Promise.all(names(128).map((name) => addGroup(name, '')));
+    await expect(logIn([...names(128), 'banned'])).rejects.toThrow('at most 128 group aliases');
+  });
+
+  test('among inherited groups', async () => {
+    const { client_token: token, entity_id } = await (await createMount()).logIn([]);
+    const groups = await Promise.all(names(128).map(() => write('identity/group', { member_entity_ids: entity_id })));
+    expect(await statusOf('GET', 'sys/mounts', { token })).toBe(200);
+    await write('identity/group', { policies: 'banned', member_group_ids: groups.map(({ id }) => id) });
+    expect(await statusOf('GET', 'sys/mounts', { token })).toBe(403);
+    expect(await statusOf('GET', 'auth/token/lookup-self', { token })).toBe(200);
+    for (const _round of names(3))
+      await Promise.all(groups.map(({ id }) => write('identity/group', { member_group_ids: id })));
+    expect((await node.call('GET', 'auth/token/lookup-self', { token })).text).toContain('more than 512 groups');
   });
 });
 
