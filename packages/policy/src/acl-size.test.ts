@@ -16,6 +16,13 @@ test("limits the combined size of a token's policies, except with root", () => {
   expect(readPolicies(state, [...names, 'more', 'root'])).toMatchObject([{ name: 'root' }]);
 });
 
+test('counts the names of missing policies toward that size', () => {
+  const names = Array.from({ length: 10_000 }, (_, at) => `p${at}`);
+  const state = { get: () => undefined };
+  expect(readPolicies(state, names.slice(0, 1_000))).toEqual([]);
+  expect(() => readPolicies(state, names)).toThrow(tooLarge);
+});
+
 test('counts expanded templates toward that size', () => {
   const acl = aclOf([compilePolicy('path "{{identity.entity.name}}" { policy = "deny" }'.repeat(500))]);
   const expand = (name: string): unknown =>

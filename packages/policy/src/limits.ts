@@ -20,3 +20,5 @@ export const aclSizeMax: number = 1024 * 1024;
 export const ruleSize = 32;
 export const wildcardSegmentSize = 8;
 export const listedValueSize = 8;
+/** The size of a policy that does not exist, in addition to its name. Every request looks it up. */
+export const missingPolicySize = 128;

@@ -9,6 +9,7 @@ import {
 import { type CompiledPolicy, compilePolicy, rootPolicy } from './compile.ts';
 import type { NamedPolicy } from './explain.ts';
 import { policyKey } from './keys.ts';
+import { missingPolicySize } from './limits.ts';
 import { requireAclSize } from './acl-size.ts';
 
 const compileBytes = memoise((bytes) => compilePolicy(Buffer.from(bytes).toString('utf8')));
@@ -38,10 +39,9 @@ export function readPolicies(state: Pick<ReadableState, 'get'>, names: readonly 
   let size = 0;
   for (const name of names) {
     const policy = readPolicy(state, name);
-    if (policy === undefined) continue;
-    size += policy.size;
+    size += policy?.size ?? missingPolicySize + name.length;
     requireAclSize(size);
-    policies.push({ name, policy });
+    if (policy !== undefined) policies.push({ name, policy });
   }
   return policies;
 }

@@ -69,7 +69,7 @@ export class AclCache {
     )
       return known.acl;
     const acl = aclOf(sources);
-    this.#reserve(acl.size);
+    this.#reserve(acl.size + key.length);
     this.#compiled.set(key, { sources, acl });
     return acl;
   }
