@@ -137,11 +137,13 @@ describe('an API server', () => {
     await configure({}, own);
     const jwt = await own.accounts.token('shop/web');
     own.hang();
-    const waiting = Array.from({ length: reviewsAtOnceMax }, () => refusal(logIn(jwt)));
-    expect(await refusal(logIn(jwt))).toContain('unavailable: too many logins wait');
+    // Logins read the pod's files first, so any of them may be the last to arrive.
+    const waiting = Array.from({ length: reviewsAtOnceMax + 1 }, () => refusal(logIn(jwt)));
+    expect(await Promise.race(waiting)).toContain('unavailable: too many logins wait');
     expect((await mount.request('read', 'role/web')).data).toBeDefined();
     await own.close();
-    expect(new Set(await Promise.all(waiting))).toEqual(new Set(['unavailable: no answer']));
+    const errors = await Promise.all(waiting);
+    expect(errors.filter((error) => error === 'unavailable: no answer')).toHaveLength(reviewsAtOnceMax);
   });
 
   it('tells the labels of namespaces, for roles that select by them', async () => {
