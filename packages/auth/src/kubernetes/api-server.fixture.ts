@@ -11,6 +11,8 @@ export interface ApiServer extends TlsServer {
   readonly accounts: ServiceAccounts;
   /** From now on requests wait until the server is closed. */
   readonly hang: () => void;
+  /** Paths that even the reviewer may not read. */
+  readonly forbidden: Set<string>;
   /** Paths that were asked, in order. */
   readonly asked: readonly string[];
 }
@@ -20,6 +22,7 @@ export async function startApiServer(nowMs: () => number): Promise<ApiServer> {
   const accounts = new ServiceAccounts(nowMs);
   await accounts.rotateKeys();
   const asked: string[] = [];
+  const forbidden = new Set<string>();
   let isHanging = false;
   const server = await listenTls(async (request, response) => {
     const { url = '', headers } = request;
@@ -30,7 +33,8 @@ export async function startApiServer(nowMs: () => number): Promise<ApiServer> {
     const uid = accounts.uidOf(url.replace(/^\/api\/v1\/namespaces\/([^/]+)\/serviceaccounts/, '$1'));
     if (caller === undefined) sendJson(response, 401, { kind: 'Status', reason: 'Unauthorized' });
     else if (url === '/openid/v1/jwks') sendJson(response, 200, { keys: [await accounts.publicKey()] });
-    else if (caller !== reviewer) sendJson(response, 403, { kind: 'Status', reason: 'Forbidden' });
+    else if (caller !== reviewer || forbidden.has(url))
+      sendJson(response, 403, { kind: 'Status', reason: 'Forbidden' });
     else if (url === '/apis/authentication.k8s.io/v1/tokenreviews')
       sendJson(response, 201, await accounts.review(JSON.parse(await bodyOf(request)).spec));
     else if (uid !== '') sendJson(response, 200, { kind: 'ServiceAccount', metadata: { uid } });
@@ -41,6 +45,7 @@ export async function startApiServer(nowMs: () => number): Promise<ApiServer> {
     ...server,
     accounts,
     asked,
+    forbidden,
     hang: () => {
       isHanging = true;
     },

@@ -90,6 +90,9 @@ async function labelsOf(call: Call, { url, ca, ownToken }: Cluster, namespace: s
     headers: { authorization: `Bearer ${ownToken}` },
     timeoutMs: answerMsMax,
   });
+  // Not `unavailable`, which a renewal tolerates.
+  if (answer.status === 403)
+    throw new LockstepError('denied', "cannot read the namespace's labels; allow the reviewer to get namespaces");
   const told: unknown = answer.ok ? await answer.json().catch(() => undefined) : undefined;
   if (!isObject(told) || !isObject(told['metadata']))
     throw new LockstepError(

@@ -192,6 +192,8 @@ describe('renewal', () => {
     expect(await renewalStatuses(web)).toEqual([403]);
     await selectTeam('other');
     expect(await renewalStatuses(db)).toEqual([403]);
+    api.forbidden.add('/api/v1/namespaces/shop');
+    expect(await renewalStatuses(db)).toEqual([403]);
     await selectTeam('sales');
     await reviewAs('shop/db');
     expect(await renewalStatuses(web)).toEqual([403]);
