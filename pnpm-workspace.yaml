@@ -2,6 +2,7 @@ packages:
   - packages/*
   - protos
   - benchmarks
+  - test
 catalog:
   '@grpc/grpc-js': 1.14.7
   '@grpc/proto-loader': 0.8.1

@@ -40,7 +40,7 @@ interface Manifest {
   readonly optionalDependencies?: { readonly [name: string]: string };
 }
 function manifestOf(member: string): Manifest {
-  const folder = ['protos', 'benchmarks'].includes(member) ? member : join('packages', member);
+  const folder = ['protos', 'benchmarks', 'test'].includes(member) ? member : join('packages', member);
   return JSON.parse(readFileSync(join(root, folder, 'package.json'), 'utf8'));
 }
 const withManifest = members.filter((member) => member !== 'scripts');
@@ -68,7 +68,7 @@ function mayImport(from: string, to: string): boolean {
 
 describe('the table of layers', () => {
   it('has every package, and only packages that exist', () => {
-    const found = new Set(filesWith(['package.json'], ['packages', 'protos', 'benchmarks']).map(memberOf));
+    const found = new Set(filesWith(['package.json'], ['packages', 'protos', 'benchmarks', 'test']).map(memberOf));
     expect([...found, 'scripts'].sort()).toEqual(members.toSorted());
   });
 

@@ -79,6 +79,7 @@ export const layers: { readonly [member: string]: readonly string[] } = {
     'server',
     'simulator',
   ],
+  test: ['server'],
   scripts: ['auth', 'benchmarks', 'client', 'contract', 'database-plugin', 'engine-database', 'protos', 'server'],
 };
 

@@ -68,7 +68,7 @@ function wantedStamp() {
 
 function membersWithDependencies() {
   const folders = readdirSync(join(root, 'packages')).map((name) => join(root, 'packages', name));
-  return [...folders, join(root, 'benchmarks')].filter((at) => {
+  return [...folders, join(root, 'benchmarks'), join(root, 'test')].filter((at) => {
     if (!existsSync(join(at, 'package.json'))) return false;
     return JSON.parse(readFileSync(join(at, 'package.json'), 'utf8')).dependencies !== undefined;
   });

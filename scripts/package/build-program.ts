@@ -45,7 +45,7 @@ export function buildProgram(folder: string, isMinimal: boolean): void {
 }
 
 function installDependencies(workspace: string, isMinimal: boolean): void {
-  const manifests = globSync(['package.json', 'pnpm-*.yaml', '{packages/*,protos,benchmarks}/package.json'], {
+  const manifests = globSync(['package.json', 'pnpm-*.yaml', '{packages/*,protos,benchmarks,test}/package.json'], {
     cwd: root,
   });
   for (const file of manifests) cpSync(join(root, file), join(workspace, file));
