@@ -1,5 +1,5 @@
 import { isObject } from '@lockstep/contract/fields';
-import { openRealNode, type RealNode } from '@lockstep/server/node/real-node.fixture';
+import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { root } from './source-tree.ts';

@@ -1,8 +1,8 @@
 import { client, startProvider, type TestProvider } from '@lockstep/auth/jwt/provider.fixture';
 import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
-import { openClusterFiles } from '@lockstep/server/dev/cluster-files';
-import { anyBasePort } from '@lockstep/server/dev/free-ports';
-import { RealNode } from '@lockstep/server/node/real-node.fixture';
+import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
+import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
+import { RealNode } from '@lockstep/test/support/real-node.fixture';
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -2,9 +2,9 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { DevCluster } from '@lockstep/server/dev/dev-cluster';
-import { enableDatabase, startDevPostgresql } from '@lockstep/server/dev/dev-postgresql';
-import { anyBasePort } from '@lockstep/server/dev/free-ports';
+import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+import { enableDatabase, startDevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
+import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
 import type { Browser, Page } from 'playwright-core';
 import { root } from './source-tree.ts';
 import { chromiumPath, logIn, openBrowser, visit } from './console/browser.ts';

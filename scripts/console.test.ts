@@ -1,9 +1,9 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { DevCluster, type DevNode } from '@lockstep/server/dev/dev-cluster';
-import { type DevPostgresql, enableDatabase, startDevPostgresql } from '@lockstep/server/dev/dev-postgresql';
-import { anyBasePort } from '@lockstep/server/dev/free-ports';
+import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import { type DevPostgresql, enableDatabase, startDevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
+import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
 import type { Browser, BrowserContext, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { chromiumPath, logIn, openBrowser, type Visit, visit } from './console/browser.ts';

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { TrialAuthority } from '@lockstep/auth/cert/trial-authority.fixture';
-import { openRealNode } from '@lockstep/server/node/real-node.fixture';
+import { openRealNode } from '@lockstep/test/support/real-node.fixture';
 import { expect, test } from 'vitest';
 import { aroundCommands, commandsOf } from './page-commands.ts';
 import { root } from './source-tree.ts';

@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { openRealNode, type RealNode } from '@lockstep/server/node/real-node.fixture';
+import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { aroundCommands, commandsOf } from './page-commands.ts';
 import { root } from './source-tree.ts';

@@ -8,7 +8,7 @@ import { client, startProvider } from '@lockstep/auth/jwt/provider.fixture';
 import { startDirectory } from '@lockstep/auth/ldap/slapd.fixture';
 import { startApiServer } from '@lockstep/auth/kubernetes/api-server.fixture';
 import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
-import { openRealNode, type RealNode } from '@lockstep/server/node/real-node.fixture';
+import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { aroundCommands, commandsOf } from './page-commands.ts';
 import { root } from './source-tree.ts';

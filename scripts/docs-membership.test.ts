@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { readStart } from '@lockstep/server/node/config';
-import { type KeptNode, KeptNodes } from '@lockstep/server/members/kept-nodes.fixture';
+import { type KeptNode, KeptNodes } from '@lockstep/test/support/kept-nodes.fixture';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { aroundCommands, commandsOf } from './page-commands.ts';
 import { pageMachines } from './page-machines.ts';

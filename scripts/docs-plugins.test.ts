@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { type Ledger, startLedger } from '@lockstep/database-plugin/example/ledger-server.fixture';
-import { openRealNode, type RealNode } from '@lockstep/server/node/real-node.fixture';
+import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { aroundCommands, commandsOf } from './page-commands.ts';
 import { root } from './source-tree.ts';

@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { openVaultSealedNode, type VaultSealedNode } from '@lockstep/server/seals/vault-sealed-node.fixture';
+import { openVaultSealedNode, type VaultSealedNode } from '@lockstep/test/support/vault-sealed-node.fixture';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { aroundCommands, commandsOf } from './page-commands.ts';
 import { root } from './source-tree.ts';

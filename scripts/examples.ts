@@ -5,7 +5,7 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { role, setUpPki } from '@lockstep/benchmarks/pki-cluster';
-import { DevCluster } from '@lockstep/server/dev/dev-cluster';
+import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { root } from './source-tree.ts';
 
 /** Making a virtual environment and fetching gRPC for it, once; after that a second or two. */

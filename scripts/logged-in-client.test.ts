@@ -1,7 +1,7 @@
 import { openHttpClient } from '@lockstep/client/http-client';
 import type { Client, Outcome } from '@lockstep/client/client';
 import { loggedIn } from '@lockstep/client/logged-in';
-import { openRealNode, type RealNode, until } from '@lockstep/server/node/real-node.fixture';
+import { openRealNode, type RealNode, until } from '@lockstep/test/support/real-node.fixture';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 
 // A service that logs in by itself goes on when its token ends, or is taken away.

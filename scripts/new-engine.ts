@@ -51,12 +51,12 @@ export function newEngineInsertions(name: string): readonly Insertion[] {
     },
     { path: 'scripts/layers.ts', before: "    'engine-kv',", text: `    'engine-${name}',\n` },
     {
-      path: 'packages/server/src/recorded/recorded.test.ts',
+      path: 'test/integration/recordings/recorded.test.ts',
       before: "import { kvFacts } from '@lockstep/engine-kv/facts';",
       text: `import { ${name}Facts } from '@lockstep/engine-${name}/facts';\n`,
     },
     {
-      path: 'packages/server/src/recorded/recorded.test.ts',
+      path: 'test/integration/recordings/recorded.test.ts',
       before: '    kv: kvFacts,',
       text: `    ${name}: ${name}Facts,\n`,
     },

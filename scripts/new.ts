@@ -37,7 +37,7 @@ function main([what, name = '']: readonly string[]): number {
 It works already:
   npm test -- packages/engine-${name}
   npm start                     then: scripts/lockstep secrets enable ${name}
-Once its facts are settled, and for all tests to pass: tell them in packages/server/src/recorded/story.fixture.ts, then npm run record. Its
+Once its facts are settled, and for all tests to pass: tell them in test/integration/recordings/story.fixture.ts, then npm run record. Its
 routes go into docs/api.md by npx vitest run scripts/api-page.test.ts --update, its line into ARCHITECTURE.md's code map.`);
   return 0;
 }

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
-import type { KeptNode } from '@lockstep/server/members/kept-nodes.fixture';
+import type { KeptNode } from '@lockstep/test/support/kept-nodes.fixture';
 
 /** Where a page's `systemctl` is asked instead: /start, /stop or /restart, and the name of a machine. */
 export interface PageMachines {

@@ -35,7 +35,7 @@ const writers: { readonly [folder: string]: readonly string[] } = {
   'facts/common': ['packages/contract/src/token-terms.ts'],
   'facts/cubbyhole': ['packages/engine-system/src/cubbyhole/facts.ts'],
   'facts/database': ['packages/engine-database/src/facts.ts'],
-  'facts/host': ['packages/server/src/apply/host-facts.ts', 'packages/server/src/events/kept-events.ts'],
+  'facts/host': ['packages/server/src/apply/host-facts.ts', 'packages/server/src/apply/kept-events.ts'],
   'facts/jwt': ['packages/auth/src/jwt/facts.ts'],
   'facts/forwarding': [
     'packages/engine-system/src/forwarding/facts.ts',
@@ -67,7 +67,7 @@ const writers: { readonly [folder: string]: readonly string[] } = {
   'facts/totp': ['packages/engine-totp/src/facts.ts'],
   'facts/transit': ['packages/engine-transit/src/facts.ts'],
   'facts/token': ['packages/auth/src/token/facts.ts', 'packages/auth/src/token/token-record.ts'],
-  'facts/webhook': ['packages/server/src/events/webhooks/facts.ts'],
+  'facts/webhook': ['packages/server/src/apply/webhooks/facts.ts'],
   log: [
     'packages/seal/src/sealed-entry.ts',
     'packages/seal/src/seal-configuration.ts',
@@ -75,11 +75,11 @@ const writers: { readonly [folder: string]: readonly string[] } = {
     'packages/server/src/apply/transaction.ts',
     'packages/server/src/apply/control-entry.ts',
     'packages/server/src/apply/last-rollback.ts',
-    'packages/server/src/snapshots/recover/recoveries.ts',
-    'packages/server/src/request/idempotency.ts',
-    'packages/server/src/state/state-records.ts',
-    'packages/server/src/state/snapshot-file.ts',
-    'packages/server/src/snapshots/saved/saved-file.ts',
+    'packages/server/src/apply/recoveries.ts',
+    'packages/server/src/apply/idempotency.ts',
+    'packages/storage/src/state-records.ts',
+    'packages/storage/src/snapshot-file.ts',
+    'packages/storage/src/snapshot-archive/saved-file.ts',
   ],
 };
 

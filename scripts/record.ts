@@ -1,8 +1,8 @@
 // What `npm run record [-- NAME]` does: records a log and a snapshot as this version writes them, for later versions to replay.
 import { existsSync, mkdirSync, readdirSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import { record } from '@lockstep/server/recorded/record.fixture';
-import { recordingsFolder } from '@lockstep/server/recorded/recording.fixture';
+import { record } from '@lockstep/test/integration/recordings/record.fixture';
+import { recordingsFolder } from '@lockstep/test/support/recording.fixture';
 import { root } from './source-tree.ts';
 
 process.exitCode = await main(process.argv[2]);

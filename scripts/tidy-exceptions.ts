@@ -13,17 +13,17 @@ export const tidyExceptions: readonly TidyException[] = [
   },
   {
     rule: 'environment',
-    path: 'packages/server/src/dev/node-process.ts',
+    path: 'packages/dev-cluster/src/node-process.ts',
     because: 'a node process inherits the environment of the command that starts it',
   },
   {
     rule: 'environment',
-    path: 'packages/server/src/dev/free-ports.ts',
+    path: 'packages/dev-cluster/src/free-ports.ts',
     because: 'test workers are told their number by the environment',
   },
   {
     rule: 'module-state',
-    path: 'packages/server/src/dev/free-ports.ts',
+    path: 'packages/dev-cluster/src/free-ports.ts',
     because: 'ports belong to the whole process: two calls must not return the same',
   },
   {
@@ -33,7 +33,7 @@ export const tidyExceptions: readonly TidyException[] = [
   },
   {
     rule: 'clock-and-chance',
-    path: 'packages/server/src/dev/cluster-files.ts',
+    path: 'packages/dev-cluster/src/cluster-files.ts',
     because: 'makes certificates for a real cluster now',
   },
   {
@@ -68,7 +68,7 @@ export const tidyExceptions: readonly TidyException[] = [
   },
   {
     rule: 'inheritance',
-    path: 'packages/server/src/doors/http/list-verb.ts',
+    path: 'packages/server/src/listeners/http/list-verb.ts',
     because: 'a stream of Node is made by extending Duplex',
   },
 ];

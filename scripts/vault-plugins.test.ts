@@ -9,7 +9,7 @@ import { Secret } from '@lockstep/contract/secret';
 import { conformanceChecks } from '@lockstep/database-plugin/conformance';
 import { openPlugin, type PluginKind } from '@lockstep/database-plugin/open-plugin';
 import { type RealRedis, startRedis } from '@lockstep/engine-database/test-servers/redis.fixture';
-import { openRealNode, type RealNode } from '@lockstep/server/node/real-node.fixture';
+import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { aroundCommands, commandsOf } from './page-commands.ts';
 import { root } from './source-tree.ts';

@@ -1,4 +1,4 @@
-import type { DevCluster } from '@lockstep/server/dev/dev-cluster';
+import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { cpuSeconds, threadSeconds } from './cpu-time.ts';
 import type { LoadResult } from './load.ts';
 import { nodeMetrics } from './node-metrics.ts';

@@ -1,5 +1,5 @@
-import { adminCall } from '@lockstep/server/dev/admin-call';
-import type { DevCluster, DevNode } from '@lockstep/server/dev/dev-cluster';
+import { adminCall } from '@lockstep/dev-cluster/admin-call';
+import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
 
 /** A node's metrics without labels, by name, as it tells them now. */
 export async function nodeMetrics(cluster: DevCluster, node: DevNode): Promise<ReadonlyMap<string, number>> {

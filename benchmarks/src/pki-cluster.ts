@@ -1,7 +1,7 @@
 import { type Client, type ClientOptions } from '@lockstep/client/client';
 import { openClient } from '@lockstep/client/grpc-client';
 import { openHttpClient } from '@lockstep/client/http-client';
-import type { DevCluster, DevNode } from '@lockstep/server/dev/dev-cluster';
+import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
 
 export type Door = 'grpc' | 'http';
 export const doors: readonly Door[] = ['grpc', 'http'];

@@ -1,4 +1,4 @@
-import type { DevCluster } from '@lockstep/server/dev/dev-cluster';
+import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 
 type Body = { readonly [name: string]: unknown };
 

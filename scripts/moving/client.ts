@@ -1,5 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
-import { adminCall } from '@lockstep/server/dev/admin-call';
+import { adminCall } from '@lockstep/dev-cluster/admin-call';
 
 /** Between rounds, so that the client leaves processor time for the import. */
 const pauseMs = 100;

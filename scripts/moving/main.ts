@@ -7,10 +7,10 @@ import { globalAgent } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { adminCall } from '@lockstep/server/dev/admin-call';
-import { DevCluster } from '@lockstep/server/dev/dev-cluster';
-import { anyBasePort } from '@lockstep/server/dev/free-ports';
-import { type OldVault, openOldVault } from '@lockstep/server/forwarding/old-vault.fixture';
+import { adminCall } from '@lockstep/dev-cluster/admin-call';
+import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
+import { type OldVault, openOldVault } from '@lockstep/test/support/old-vault.fixture';
 import { root } from '../source-tree.ts';
 import { at, Client } from './client.ts';
 

@@ -4,7 +4,7 @@
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { anyBasePort, pickPorts } from '@lockstep/server/dev/free-ports';
+import { anyBasePort, pickPorts } from '@lockstep/dev-cluster/free-ports';
 import { parse, parseAllDocuments } from 'yaml';
 
 interface Container {

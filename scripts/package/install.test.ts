@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { startLedger } from '@lockstep/database-plugin/example/ledger-server.fixture';
-import { KeptNodes } from '@lockstep/server/members/kept-nodes.fixture';
+import { KeptNodes } from '@lockstep/test/support/kept-nodes.fixture';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { commandsOf } from '../page-commands.ts';
 import { root } from '../source-tree.ts';

@@ -1,5 +1,5 @@
 import { parseArgs } from 'node:util';
-import { anyBasePort } from '@lockstep/server/dev/free-ports';
+import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
 import { runAccountChaos } from './run-account-chaos.ts';
 
 const usage = `usage: npm run chaos -- database [--kills N] [--seed N] [--keep]

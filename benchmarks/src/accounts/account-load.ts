@@ -1,6 +1,6 @@
 import type { Client, Outcome } from '@lockstep/client/client';
 import { type LoggedInClient, loggedIn, type Login } from '@lockstep/client/logged-in';
-import type { DevCluster } from '@lockstep/server/dev/dev-cluster';
+import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { pause, pick } from '../chaos/wait.ts';
 import { clientAt, doors } from '../pki-cluster.ts';
 import type { OutsideDatabase } from './outside-database.ts';

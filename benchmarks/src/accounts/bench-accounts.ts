@@ -1,5 +1,5 @@
-import { DevCluster } from '@lockstep/server/dev/dev-cluster';
-import { startDevPostgresql } from '@lockstep/server/dev/dev-postgresql';
+import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+import { startDevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
 import { OtherLoad } from '../busy-cores.ts';
 import { cpuSeconds } from '../cpu-time.ts';
 import { rounded } from '../histogram.ts';

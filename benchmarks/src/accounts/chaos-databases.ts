@@ -3,7 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
 import type { Database } from '@lockstep/database-plugin/database';
 import { type RealDatabase, realDatabases } from '@lockstep/engine-database/test-servers/real-databases.fixture';
-import type { DevCluster } from '@lockstep/server/dev/dev-cluster';
+import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import type { OutsideDatabase } from './outside-database.ts';
 
 /** A real server that accounts are made on while nodes and servers die. */

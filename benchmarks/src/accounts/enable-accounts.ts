@@ -1,6 +1,6 @@
 import type { Login } from '@lockstep/client/logged-in';
-import type { DevCluster } from '@lockstep/server/dev/dev-cluster';
-import { type DevPostgresql, enableDatabase } from '@lockstep/server/dev/dev-postgresql';
+import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+import { type DevPostgresql, enableDatabase } from '@lockstep/dev-cluster/dev-postgresql';
 import pg from 'pg';
 
 export const table = 'orders';

@@ -1,4 +1,4 @@
-import type { DevPostgresql } from '@lockstep/server/dev/dev-postgresql';
+import type { DevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
 import pg from 'pg';
 import { refusalOf } from './log-in.ts';
 

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync, statSync } from 'node:fs';
-import { adminCall } from '@lockstep/server/dev/admin-call';
-import type { DevCluster, DevNode } from '@lockstep/server/dev/dev-cluster';
+import { adminCall } from '@lockstep/dev-cluster/admin-call';
+import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import { exitDiskFailed } from '@lockstep/server/node/exit-codes';
 import { type FaultFile, soundFaultFile, writeFaultFile } from './fault-file.ts';
 import { readyWithinMs, restartAfterMs } from './limits.ts';

@@ -1,4 +1,4 @@
-import type { DevCluster } from '@lockstep/server/dev/dev-cluster';
+import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { missingFrom } from '../demo/read-back.ts';
 import { clientOf } from '../pki-cluster.ts';
 import { openPatientClients } from './patient-clients.ts';

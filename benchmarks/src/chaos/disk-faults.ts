@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import type { DevNode } from '@lockstep/server/dev/dev-cluster';
+import type { DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import { exitDiskFailed } from '@lockstep/server/node/exit-codes';
 import type { Arena } from './arena.ts';
 import type { Fault, Injected } from './fault.ts';

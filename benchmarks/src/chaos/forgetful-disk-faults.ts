@@ -1,6 +1,6 @@
 import { cpSync, existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import type { DevNode } from '@lockstep/server/dev/dev-cluster';
+import type { DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import type { Arena } from './arena.ts';
 import type { Fault, Injected } from './fault.ts';
 import { exitOfRefusal } from './damage-faults.ts';

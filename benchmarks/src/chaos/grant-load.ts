@@ -1,5 +1,5 @@
 import type { Client } from '@lockstep/client/client';
-import type { DevCluster } from '@lockstep/server/dev/dev-cluster';
+import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { changes, makeGrant, prepareGrants } from '../grants/grant.ts';
 import { type Answer, tryUse, type Use } from '../grants/use.ts';
 import { singleDeadlineMs } from './limits.ts';

@@ -1,4 +1,4 @@
-import type { DevCluster, DevNode } from '@lockstep/server/dev/dev-cluster';
+import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import { pause, pick } from './wait.ts';
 
 /** A kill in so many hits the leader; the others any node. */

@@ -1,6 +1,6 @@
 // npm run chaos: real processes under load and faults, held to everything that they said.
 import { parseArgs } from 'node:util';
-import { anyBasePort } from '@lockstep/server/dev/free-ports';
+import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
 import { accountChaosCommand } from '../accounts/account-chaos-command.ts';
 import { loginChaosCommand } from '../logins/login-chaos-command.ts';
 import { runChaos } from './run-chaos.ts';

@@ -1,5 +1,5 @@
-import type { AdminAnswer } from '@lockstep/server/dev/admin-call';
-import type { DevNode } from '@lockstep/server/dev/dev-cluster';
+import type { AdminAnswer } from '@lockstep/dev-cluster/admin-call';
+import type { DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import type { Arena } from './arena.ts';
 import type { Fault, Injected } from './fault.ts';
 import { comesTrue, pause, pick } from './wait.ts';

@@ -1,7 +1,7 @@
 import type { Client } from '@lockstep/client/client';
 import { openClient } from '@lockstep/client/grpc-client';
 import { openHttpClient } from '@lockstep/client/http-client';
-import type { DevCluster } from '@lockstep/server/dev/dev-cluster';
+import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { patientDeadlineMs } from './limits.ts';
 
 /** Clients of all nodes, one for each door. */

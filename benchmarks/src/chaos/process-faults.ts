@@ -1,4 +1,4 @@
-import type { DevNode } from '@lockstep/server/dev/dev-cluster';
+import type { DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import type { Arena } from './arena.ts';
 import type { Fault, Injected } from './fault.ts';
 import { isStopped } from './process-state.ts';

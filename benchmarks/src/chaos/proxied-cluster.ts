@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { type ClusterFiles, openClusterFiles } from '@lockstep/server/dev/cluster-files';
-import { DevCluster } from '@lockstep/server/dev/dev-cluster';
+import { type ClusterFiles, openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
+import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { atEnd } from '../at-end.ts';
 import { soundFaultFile, writeFaultFile } from './fault-file.ts';
 import { PeerNetwork, type Place } from './peer-network.ts';

@@ -1,5 +1,5 @@
 import type { Client } from '@lockstep/client/client';
-import type { DevCluster } from '@lockstep/server/dev/dev-cluster';
+import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { clientOf } from '../pki-cluster.ts';
 import { recoveredWithinMs, singleDeadlineMs } from './limits.ts';
 import { comesTrue } from './wait.ts';

@@ -1,5 +1,5 @@
 import type { Client } from '@lockstep/client/client';
-import type { DevCluster } from '@lockstep/server/dev/dev-cluster';
+import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { clientOf, doors } from '../pki-cluster.ts';
 import { CertificateLoad } from './certificate-load.ts';
 import { GrantLoad } from './grant-load.ts';

@@ -1,5 +1,5 @@
-import type { DevCluster } from '@lockstep/server/dev/dev-cluster';
-import type { startDevPostgresql } from '@lockstep/server/dev/dev-postgresql';
+import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+import type { startDevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
 import { AccountLoad } from '../accounts/account-load.ts';
 import { checkAccounts } from '../accounts/check-accounts.ts';
 import { enableAccounts } from '../accounts/enable-accounts.ts';

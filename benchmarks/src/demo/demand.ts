@@ -1,5 +1,5 @@
 import type { Client } from '@lockstep/client/client';
-import type { DevCluster } from '@lockstep/server/dev/dev-cluster';
+import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import type { Histogram } from '../histogram.ts';
 import { clientAt, doors, role } from '../pki-cluster.ts';
 import type { Ledger } from './ledger.ts';

@@ -1,4 +1,4 @@
-import type { DevCluster, DevNode } from '@lockstep/server/dev/dev-cluster';
+import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import { nodeMetrics } from '../node-metrics.ts';
 import type { Ledger } from './ledger.ts';
 

@@ -1,5 +1,5 @@
 import type { Client } from '@lockstep/client/client';
-import type { DevCluster, DevNode } from '@lockstep/server/dev/dev-cluster';
+import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import { clientOf, type Door, doors } from '../pki-cluster.ts';
 
 /** Certificates in one page of a list: every one is read from the node's state, opened and parsed there, in about 20 ms for a page. */

@@ -1,5 +1,5 @@
-import { DevCluster } from '@lockstep/server/dev/dev-cluster';
-import { startDevPostgresql } from '@lockstep/server/dev/dev-postgresql';
+import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+import { startDevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
 import { Histogram } from '../histogram.ts';
 import { setUpPki } from '../pki-cluster.ts';
 import { seededRandom } from '../random.ts';

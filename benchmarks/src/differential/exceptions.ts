@@ -1,4 +1,4 @@
-import type { AdminAnswer } from '@lockstep/server/dev/admin-call';
+import type { AdminAnswer } from '@lockstep/dev-cluster/admin-call';
 import type { ApiRequest } from './scenario.ts';
 
 /** A request that Lockstep deliberately accepts although OpenBao rejects it. */

@@ -1,4 +1,4 @@
-import type { AdminAnswer } from '@lockstep/server/dev/admin-call';
+import type { AdminAnswer } from '@lockstep/dev-cluster/admin-call';
 import { readField } from './session.ts';
 
 /** Scenarios use TTLs of one hour, or of two hours and more, so elapsed time cannot move a TTL across this threshold. */

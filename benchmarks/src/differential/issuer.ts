@@ -1,7 +1,7 @@
 import { generateKeyPairSync, type KeyObject, sign } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer } from 'node:https';
-import { createAuthority } from '@lockstep/server/dev/node-certificates';
+import { createAuthority } from '@lockstep/dev-cluster/node-certificates';
 import type { Fields, IssuerState } from './scenario.ts';
 
 /** A loopback HTTPS server that publishes a JWK set at `/jwks` and acts as a Kubernetes API server with one service account. */

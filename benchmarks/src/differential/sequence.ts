@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import type { AdminAnswer } from '@lockstep/server/dev/admin-call';
+import type { AdminAnswer } from '@lockstep/dev-cluster/admin-call';
 import { findException } from './exceptions.ts';
 import { isSuccess, listGrants } from './grants.ts';
 import { probes } from './probes.ts';

@@ -1,7 +1,7 @@
 import { Agent } from 'node:http';
-import { DevCluster } from '@lockstep/server/dev/dev-cluster';
-import { anyBasePort } from '@lockstep/server/dev/free-ports';
-import { openOldVault } from '@lockstep/server/forwarding/old-vault.fixture';
+import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
+import { openOldVault } from '@lockstep/test/support/old-vault.fixture';
 import { atEnd } from '../at-end.ts';
 import { temporaryFolder } from '../temporary-folder.ts';
 import { type Issuer, startIssuer } from './issuer.ts';

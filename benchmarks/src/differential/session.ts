@@ -1,6 +1,6 @@
 import type { Agent } from 'node:http';
 import { isObject } from '@lockstep/contract/fields';
-import { type AdminAnswer, adminCall } from '@lockstep/server/dev/admin-call';
+import { type AdminAnswer, adminCall } from '@lockstep/dev-cluster/admin-call';
 import type { ApiRequest } from './scenario.ts';
 
 export interface Server {

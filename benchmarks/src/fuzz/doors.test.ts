@@ -1,7 +1,7 @@
 import { createSecureContext } from 'node:tls';
-import { openGrpcDoor } from '@lockstep/server/doors/grpc/grpc-door';
-import { openHttpDoor } from '@lockstep/server/doors/http/http-door';
-import { testCertificate } from '@lockstep/server/doors/test-certificate';
+import { openGrpcDoor } from '@lockstep/server/listeners/grpc/grpc-door';
+import { openHttpDoor } from '@lockstep/server/listeners/http/http-door';
+import { testCertificate } from '@lockstep/server/listeners/test-certificate.fixture';
 import { expect, test } from 'vitest';
 import { Draw } from './draw.ts';
 import { http2Exchange } from './http2-exchange.ts';

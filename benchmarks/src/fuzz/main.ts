@@ -1,6 +1,6 @@
 // npm run fuzz: no request may crash a node or block its event loop.
 import { parseArgs } from 'node:util';
-import { anyBasePort } from '@lockstep/server/dev/free-ports';
+import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
 import { Choices, UsageError } from '../choices.ts';
 import { runExpensive } from './run-expensive.ts';
 import { type FuzzOutcome, runFuzz } from './run-fuzz.ts';

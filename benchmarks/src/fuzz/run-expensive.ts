@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { Agent } from 'node:http';
 import { isObject } from '@lockstep/contract/fields';
-import { type AdminAnswer, adminCall } from '@lockstep/server/dev/admin-call';
-import { DevCluster, type DevNode } from '@lockstep/server/dev/dev-cluster';
+import { type AdminAnswer, adminCall } from '@lockstep/dev-cluster/admin-call';
+import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import { temporaryFolder } from '../temporary-folder.ts';
 import { Draw } from './draw.ts';
 import { largeRequest, mounts } from './routes.ts';

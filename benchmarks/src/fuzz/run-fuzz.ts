@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { DevCluster, type DevNode } from '@lockstep/server/dev/dev-cluster';
+import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import { temporaryFolder } from '../temporary-folder.ts';
 import { Draw } from './draw.ts';
 import { type Exchange, toldOf } from './exchange.ts';

@@ -1,6 +1,6 @@
 // Requests that are within every size limit but expensive, usually because two client-controlled sizes multiply.
 import { generateKeyPairSync, sign } from 'node:crypto';
-import type { AdminAnswer } from '@lockstep/server/dev/admin-call';
+import type { AdminAnswer } from '@lockstep/dev-cluster/admin-call';
 import { dsaPrivateKey, pgpDsaKey, rsaKeyPair } from './large-keys.ts';
 
 export type Body = { readonly [name: string]: unknown };

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { dirname, join } from 'node:path';
 import { connect as connectTls, createSecureContext, type SecureContext } from 'node:tls';
-import type { DevNode } from '@lockstep/server/dev/dev-cluster';
+import type { DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import type { Exchange, Port } from './exchange.ts';
 
 /** A member's key, as somebody has it who took the files of its node. */

@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Client } from '@lockstep/client/client';
-import { DevCluster } from '@lockstep/server/dev/dev-cluster';
+import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { must } from '../grants/root.ts';
 import { Histogram, rounded } from '../histogram.ts';
 import { machineReport } from '../machine.ts';

@@ -1,5 +1,5 @@
 import type { Client } from '@lockstep/client/client';
-import type { DevCluster } from '@lockstep/server/dev/dev-cluster';
+import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { comesTrue } from '../chaos/wait.ts';
 import { clientOf } from '../pki-cluster.ts';
 import { type Lifetime, lostForMs, type Span } from './lifetime.ts';

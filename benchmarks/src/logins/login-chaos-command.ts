@@ -1,5 +1,5 @@
 import { parseArgs } from 'node:util';
-import { anyBasePort } from '@lockstep/server/dev/free-ports';
+import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
 import { runLoginChaos } from './run-login-chaos.ts';
 
 const usage = `usage: npm run chaos -- services [--services N] [--per-second N] [--seed N] [--keep]

@@ -1,5 +1,5 @@
 import type { Client, JsonObject, Outcome } from '@lockstep/client/client';
-import type { DevCluster } from '@lockstep/server/dev/dev-cluster';
+import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { pause, pick } from '../chaos/wait.ts';
 import { clientAt, doors } from '../pki-cluster.ts';
 import { leaseRoles, type Prove, type Term, terms } from './enable-logins.ts';

@@ -1,4 +1,4 @@
-import { DevCluster } from '@lockstep/server/dev/dev-cluster';
+import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { killAtRandom } from '../chaos/kill-at-random.ts';
 import { clientAt } from '../pki-cluster.ts';
 import { seededRandom } from '../random.ts';

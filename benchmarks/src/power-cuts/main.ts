@@ -1,6 +1,6 @@
 // npm run power-cuts: every byte that was not synced is dropped, on the whole cluster at once; nothing acknowledged may be lost.
 import { parseArgs } from 'node:util';
-import { anyBasePort } from '@lockstep/server/dev/free-ports';
+import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
 import { writeReport } from '../write-report.ts';
 import { whyNoShim } from './compile-shim.ts';
 import { runPowerCuts } from './run-power-cuts.ts';

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { openClusterFiles } from '@lockstep/server/dev/cluster-files';
-import { DevCluster, type DevNode } from '@lockstep/server/dev/dev-cluster';
+import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
+import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import { checkLoads, loadRows } from '../chaos/check-loads.ts';
 import { recoveredWithinMs } from '../chaos/limits.ts';
 import { enableGrants } from '../chaos/grant-load.ts';

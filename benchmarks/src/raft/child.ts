@@ -1,6 +1,6 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { runtimeArguments, runtimeEnvironment } from '@lockstep/server/dev/runtime-options';
+import { runtimeArguments, runtimeEnvironment } from '@lockstep/dev-cluster/runtime-options';
 import type { Answered } from './answering.ts';
 import type { LoadSeen, Question, Usage } from './question.ts';
 

@@ -5,7 +5,7 @@ import { NodeId } from '@lockstep/contract/ids';
 import { pinOf } from '@lockstep/core/peers/peer-pin';
 import type { PeerAddress } from '@lockstep/core/peers/peers';
 import type { PeerTls } from '@lockstep/core/peers/pinned-credentials';
-import { createAuthority } from '@lockstep/server/dev/node-certificates';
+import { createAuthority } from '@lockstep/dev-cluster/node-certificates';
 import { pause } from '../chaos/wait.ts';
 import { Child } from './child.ts';
 import type { Usage } from './question.ts';

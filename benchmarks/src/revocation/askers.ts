@@ -1,4 +1,4 @@
-import type { DevCluster, DevNode } from '@lockstep/server/dev/dev-cluster';
+import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import { type Answer, tryUse, type Use } from '../grants/use.ts';
 import { clientOf, type Door, doors } from '../pki-cluster.ts';
 

@@ -1,4 +1,4 @@
-import type { DevNode } from '@lockstep/server/dev/dev-cluster';
+import type { DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import type { ProxiedCluster } from '../chaos/proxied-cluster.ts';
 import { isStopped, unreadBytes } from '../chaos/process-state.ts';
 

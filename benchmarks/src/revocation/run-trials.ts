@@ -1,4 +1,4 @@
-import type { DevNode } from '@lockstep/server/dev/dev-cluster';
+import type { DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import { type ProxiedCluster, startProxiedCluster } from '../chaos/proxied-cluster.ts';
 import { changes, makeGrant, prepareGrants } from '../grants/grant.ts';
 import type { Use } from '../grants/use.ts';

@@ -1,5 +1,5 @@
 import type { Client } from '@lockstep/client/client';
-import type { DevNode } from '@lockstep/server/dev/dev-cluster';
+import type { DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import type { ProxiedCluster } from '../chaos/proxied-cluster.ts';
 import { makeGrant } from '../grants/grant.ts';
 import type { Answer, Use } from '../grants/use.ts';

@@ -1,6 +1,6 @@
 // npm run strangers: a crowd without a token does all that strangers can do, and costs nobody else their place.
 import { parseArgs } from 'node:util';
-import { anyBasePort } from '@lockstep/server/dev/free-ports';
+import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
 import { Choices, UsageError } from '../choices.ts';
 import { runStrangers } from './run-strangers.ts';
 

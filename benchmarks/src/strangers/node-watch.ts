@@ -1,5 +1,5 @@
 import { readFileSync, statSync } from 'node:fs';
-import type { DevCluster, DevNode } from '@lockstep/server/dev/dev-cluster';
+import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import { cpuSeconds } from '../cpu-time.ts';
 import { nodeMetrics } from '../node-metrics.ts';
 

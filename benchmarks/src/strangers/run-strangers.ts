@@ -1,4 +1,4 @@
-import { DevCluster } from '@lockstep/server/dev/dev-cluster';
+import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { temporaryFolder } from '../temporary-folder.ts';
 import { Crowd } from './crowd-process.ts';
 import { lookAt, mostMegabytes } from './node-watch.ts';

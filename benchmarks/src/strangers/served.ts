@@ -1,6 +1,6 @@
 import { Agent } from 'node:https';
-import { adminCall } from '@lockstep/server/dev/admin-call';
-import type { DevCluster, DevNode } from '@lockstep/server/dev/dev-cluster';
+import { adminCall } from '@lockstep/dev-cluster/admin-call';
+import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
 
 /** One client's answers. */
 export interface Served {

@@ -1,4 +1,4 @@
-import type { DevNode } from '@lockstep/server/dev/dev-cluster';
+import type { DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import type { Look } from './node-watch.ts';
 import type { Served } from './served.ts';
 

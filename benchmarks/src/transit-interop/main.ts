@@ -1,6 +1,6 @@
 // `npm run transit-interop [-- BAO]`: what transit produces here must work in a real OpenBao, and the other way round.
 import { ok } from 'node:assert/strict';
-import { createAuthority } from '@lockstep/server/dev/node-certificates';
+import { createAuthority } from '@lockstep/dev-cluster/node-certificates';
 import { temporaryFolder } from '../temporary-folder.ts';
 import { Administrator } from '../vault/administrator.ts';
 import { findBao } from '../vault/find-bao.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
-import { DevCluster, type DevNode } from '@lockstep/server/dev/dev-cluster';
-import { anyBasePort } from '@lockstep/server/dev/free-ports';
+import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
 import { exitOutdated } from '@lockstep/server/node/exit-codes';
 import { useEngines } from './use-engines.ts';
 import { WriteLoad } from './write-load.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { isObject } from '@lockstep/contract/fields';
-import type { DevCluster, DevNode } from '@lockstep/server/dev/dev-cluster';
+import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
 
 type Fields = { readonly [name: string]: unknown };
 type Post = (path: string, body?: Fields) => Promise<Fields>;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { setTimeout as pause } from 'node:timers/promises';
 import { isObject } from '@lockstep/contract/fields';
-import type { DevCluster, DevNode } from '@lockstep/server/dev/dev-cluster';
+import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
 
 const writersPerNode = 2;
 /** Between the writes of one client. It leaves processor time for nodes that start. */

@@ -1,4 +1,4 @@
-import { createAuthority } from '@lockstep/server/dev/node-certificates';
+import { createAuthority } from '@lockstep/dev-cluster/node-certificates';
 import type { LoadResult } from '../load.ts';
 import { machineReport } from '../machine.ts';
 import { measureLoad } from '../measured-load.ts';

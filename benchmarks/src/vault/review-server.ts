@@ -1,6 +1,6 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import { createServer } from 'node:https';
-import { type Authority } from '@lockstep/server/dev/node-certificates';
+import { type Authority } from '@lockstep/dev-cluster/node-certificates';
 
 /** A Kubernetes API server as far as logins need it: it knows one pod, and reviews its token. */
 export interface ReviewServer {

@@ -1,4 +1,4 @@
-import type { DevCluster } from '@lockstep/server/dev/dev-cluster';
+import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import type { Target } from './target.ts';
 
 /** A target whose processes the benchmark has started. */

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { DevCluster } from '@lockstep/server/dev/dev-cluster';
+import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import type { RunningTarget } from './running-target.ts';
 
 export interface LockstepChoice {

@@ -1,5 +1,5 @@
 import { type ErrorCode, errorTable } from '@lockstep/contract/errors';
-import { type HttpDoor, openHttpDoor } from '@lockstep/server/doors/http/http-door';
+import { type HttpDoor, openHttpDoor } from '@lockstep/server/listeners/http/http-door';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { run } from './program.ts';
 

@@ -6,8 +6,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type ClusterFiles, type DevNodeFiles, openClusterFiles } from '@lockstep/server/dev/cluster-files';
-import { anyBasePort } from '@lockstep/server/dev/free-ports';
+import { type ClusterFiles, type DevNodeFiles, openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
+import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
 import { run } from './program.ts';
 
 // As an operator has it: three processes of `lockstep server`, sealed by shares, with the command line as the only tool. The tests

@@ -6,9 +6,9 @@ import { type ConfigSource, type NodeConfig, readStart } from './node/config.ts'
 import { OutdatedBuild } from './apply/outdated-build.ts';
 import { stopMsMax } from './limits.ts';
 import { exitDiskFailed, exitOutdated } from './node/exit-codes.ts';
-import { faultFields, type Log, openLog } from './node/log.ts';
-import { enterCluster } from './members/enter-cluster.ts';
-import { firstRootToken } from './members/gathering/first-root-token.ts';
+import { faultFields, type Log, openLog } from './telemetry/log.ts';
+import { enterCluster } from './node/bootstrap/enter-cluster.ts';
+import { firstRootToken } from './features/cluster/auto-join/first-root-token.ts';
 import { type OpenNode, openNode } from './node/open-node.ts';
 import { startFailure } from './node/start-failure.ts';
 import { exitHurried, onStopSignals } from './node/stop-signals.ts';

@@ -8,8 +8,8 @@ import { startApiServer } from '@lockstep/auth/kubernetes/api-server.fixture';
 import { startDirectory } from '@lockstep/auth/ldap/slapd.fixture';
 import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
 import { isObject } from '@lockstep/contract/fields';
-import { adminCall } from '@lockstep/server/dev/admin-call';
-import { startDevPostgresql } from '@lockstep/server/dev/dev-postgresql';
+import { adminCall } from '@lockstep/dev-cluster/admin-call';
+import { startDevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
 import type { Place, Server } from './servers.ts';
 
 type Fields = { readonly [name: string]: unknown };

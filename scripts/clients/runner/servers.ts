@@ -5,9 +5,9 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { certificate, privateKey } from '@lockstep/auth/signed-token/tls-server.fixture';
-import { adminCall } from '@lockstep/server/dev/admin-call';
-import { DevCluster } from '@lockstep/server/dev/dev-cluster';
-import { pickPorts } from '@lockstep/server/dev/free-ports';
+import { adminCall } from '@lockstep/dev-cluster/admin-call';
+import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+import { pickPorts } from '@lockstep/dev-cluster/free-ports';
 import { install, installed, openBao } from './install.ts';
 
 /** OpenBao's first election takes seconds, and much longer on a busy machine. */

@@ -3,7 +3,7 @@ import { crc32 } from 'node:zlib';
 import { LogIndex, TimeMs } from '@lockstep/contract/ids';
 import type { CommittedEntry, EntryEncoder, MemberSealer, StateMachine } from '@lockstep/core/port';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
-import { PendingWrites } from '@lockstep/server/request/pending-writes';
+import { PendingWrites } from '@lockstep/server/apply/pending-writes';
 import { emptyState, type KeptState, StateFiles } from './state-files.ts';
 
 const headBytes = 12;

@@ -26,7 +26,7 @@ export function foundCommand(terminal: Terminal): Command {
     .option('--dry-run', 'only check whether the cluster can be created')
     .action(async (_options: object, self: Command) => {
       const options: DiskOptions = self.optsWithGlobals();
-      const { foundCluster } = await import('@lockstep/server/members/found-cluster');
+      const { foundCluster } = await import('@lockstep/server/node/bootstrap/found-cluster');
       const founded = await here(() =>
         foundCluster(options.config, { nowMs: Date.now(), isDryRun: options.dryRun === true }),
       );

@@ -1,6 +1,6 @@
 import { hostname, userInfo } from 'node:os';
 import type { JsonObject } from '@lockstep/client/client';
-import type { RecoverAt, RecoveredNode } from '@lockstep/server/snapshots/recover/recover-node';
+import type { RecoverAt, RecoveredNode } from '@lockstep/server/node/recovery/recover-node';
 import type { Command } from 'commander';
 import { command } from '../command.ts';
 import { Failure, localFailure } from '../failure.ts';
@@ -49,7 +49,7 @@ async function recover(options: RecoverCommandOptions, isConfirmed: boolean): Pr
   const at = whereIn(options);
   // As the server's own start: LevelDB makes its files by the mask.
   process.umask(0o077);
-  const { recoverNode } = await import('@lockstep/server/snapshots/recover/recover-node');
+  const { recoverNode } = await import('@lockstep/server/node/recovery/recover-node');
   const place = 'configFile' in at ? `--config ${at.configFile}` : `--dir ${at.directory}`;
   const typed = ['lockstep cluster recover', place, ...surviving.map((node) => `--surviving ${node}`)];
   const by = `${userInfo().username}@${hostname()}`;

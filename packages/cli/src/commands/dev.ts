@@ -40,7 +40,7 @@ export function devCommand(terminal: Terminal): Command {
       if (options.nodes < 1 || options.nodes > nodesMax) throw localFailure(`nodes must be from 1 to ${nodesMax}`);
       if (options.basePort < 1 || options.basePort > 65_000) throw localFailure('base-port must be from 1 to 65000');
       const declared = options.file === undefined ? [] : readDeclared(options.file, terminal.environment);
-      const { runDev } = await import('@lockstep/server/dev/dev');
+      const { runDev } = await import('@lockstep/dev-cluster/dev');
       const { startFailure } = await import('@lockstep/server/node/start-failure');
       const running = runDev({
         nodes: options.nodes,

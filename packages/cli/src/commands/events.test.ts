@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { openRealNode, type RealNode, until } from '@lockstep/server/node/real-node.fixture';
+import { openRealNode, type RealNode, until } from '@lockstep/test/support/real-node.fixture';
 import { run } from '../program.ts';
 
 let node: RealNode;

@@ -14,8 +14,8 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
-import { openRealNode } from '@lockstep/server/node/real-node.fixture';
-import { s3Servers, startS3 } from '@lockstep/server/snapshots/kept/s3-server.fixture';
+import { openRealNode } from '@lockstep/test/support/real-node.fixture';
+import { s3Servers, startS3 } from '@lockstep/server/features/snapshots/stores/s3-server.fixture';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { run } from '../program.ts';
 

@@ -1,7 +1,7 @@
 import { createReadStream } from 'node:fs';
 import type { JsonObject } from '@lockstep/client/client';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { InspectedSnapshot } from '@lockstep/server/snapshots/saved/inspect-saved';
+import type { InspectedSnapshot } from '@lockstep/storage/snapshot-archive/inspect-saved';
 import type { Command } from 'commander';
 import type { Api } from '../api.ts';
 import { command, type Connect, type Session } from '../command.ts';
@@ -47,7 +47,7 @@ function save(connect: Connect): Command {
     .argument('<file>', 'the output file; must not exist yet')
     .action(async (file: string, _options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
-      const { writeWhole } = await import('@lockstep/server/snapshots/kept/folder-place');
+      const { writeWhole } = await import('@lockstep/server/features/snapshots/stores/folder-place');
       let saved: InspectedSnapshot | undefined;
       await told(async () => {
         await writeWhole(file, async (take) => {
@@ -83,8 +83,8 @@ function keep(connect: Connect, terminal: Terminal): Command {
   return withBucketOptions(made).action(async (at: string, options: KeepOptions, self: Command) => {
     if (options.last < 1) throw localFailure('last must be at least 1');
     const { api } = connect(self);
-    const { abandonedMs } = await import('@lockstep/server/snapshots/kept/limits');
-    const { markProven, nameAt, removeOld } = await import('@lockstep/server/snapshots/kept/retention');
+    const { abandonedMs } = await import('@lockstep/server/features/snapshots/stores/limits');
+    const { markProven, nameAt, removeOld } = await import('@lockstep/server/features/snapshots/stores/retention');
     const place = await openKept(terminal, at, options);
     const name = nameAt(new Date());
     await told(async () => {
@@ -114,7 +114,7 @@ function list(terminal: Terminal): Command {
   ]).argument('<place>', 'a folder, or s3://bucket/prefix');
   return withBucketOptions(made).action(async (at: string, options: BucketOptions, self: Command) => {
     const format = readFormat(self.optsWithGlobals<GlobalOptions>(), terminal);
-    const { keptIn } = await import('@lockstep/server/snapshots/kept/retention');
+    const { keptIn } = await import('@lockstep/server/features/snapshots/stores/retention');
     const place = await openKept(terminal, at, options);
     const kept = await told(async () => await keptIn(place));
     const rows = kept.map(({ name, bytes, isProven }): Row => [name, `${bytes} bytes${isProven ? ', proven' : ''}`]);
@@ -227,7 +227,7 @@ async function restoreWhole(
 
 /** Authenticates a snapshot with key shares from the terminal, and returns its SHA-256. The shares stay in this process. */
 async function verifyFile(terminal: Terminal, file: string): Promise<string> {
-  const { verifyWithShares } = await import('@lockstep/server/snapshots/saved/verify-with-shares');
+  const { verifyWithShares } = await import('@lockstep/storage/snapshot-archive/verify-with-shares');
   try {
     return await verifyWithShares(() => createReadStream(file), sharesFrom(terminal));
   } catch (error) {
@@ -288,7 +288,7 @@ async function leaderOf(api: Api): Promise<Api> {
 
 /** Refuses a file that is no whole snapshot. */
 async function describe(file: string, at: string): Promise<JsonObject> {
-  const { inspectSaved } = await import('@lockstep/server/snapshots/saved/inspect-saved');
+  const { inspectSaved } = await import('@lockstep/storage/snapshot-archive/inspect-saved');
   try {
     return rowsFor(await inspectSaved(file));
   } catch (fault) {

@@ -1,7 +1,7 @@
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { openRealNode } from '@lockstep/server/node/real-node.fixture';
+import { openRealNode } from '@lockstep/test/support/real-node.fixture';
 import { expect, test } from 'vitest';
 import { run } from '../program.ts';
 import { clusterFindings, type ClusterState } from './cluster.ts';

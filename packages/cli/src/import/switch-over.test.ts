@@ -1,8 +1,8 @@
 import { parseAddress } from '@lockstep/client/addresses';
 import type { JsonObject } from '@lockstep/client/client';
 import { openHttpNode } from '@lockstep/client/http-exchange';
-import { type OldVault, openOldVault } from '@lockstep/server/forwarding/old-vault.fixture';
-import { openRealNode, type RealNode } from '@lockstep/server/node/real-node.fixture';
+import { type OldVault, openOldVault } from '@lockstep/test/support/old-vault.fixture';
+import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
 import { moveIdentity } from './identity.ts';
 import { moveMounts } from './mounts.ts';

@@ -121,10 +121,10 @@ interface ThrowAway {
 }
 
 async function openThrowAway(folder: string, opener: Opener): Promise<ThrowAway> {
-  const { foundCluster } = await import('@lockstep/server/members/found-cluster');
-  const { enterCluster } = await import('@lockstep/server/members/enter-cluster');
+  const { foundCluster } = await import('@lockstep/server/node/bootstrap/found-cluster');
+  const { enterCluster } = await import('@lockstep/server/node/bootstrap/enter-cluster');
   const { readStart } = await import('@lockstep/server/node/config');
-  const { openLog } = await import('@lockstep/server/node/log');
+  const { openLog } = await import('@lockstep/server/telemetry/log');
   const { openNode } = await import('@lockstep/server/node/open-node');
   const given = opener.by === 'seals' ? readSeals(opener.configFile) : { seal: { type: 'shamir' } };
   const { config, address } = await throwAwayConfig(folder, given);
@@ -183,7 +183,7 @@ async function throwAwayConfig(
   folder: string,
   given: JsonObject,
 ): Promise<{ readonly config: JsonObject; readonly address: string }> {
-  const { anyBasePort, pickPorts } = await import('@lockstep/server/dev/free-ports');
+  const { anyBasePort, pickPorts } = await import('@lockstep/dev-cluster/free-ports');
   const [ports] = await pickPorts(1, anyBasePort());
   const at = (port: number | undefined): JsonObject => ({ address: `127.0.0.1:${port}` });
   mkdirSync(join(folder, 'audit'));

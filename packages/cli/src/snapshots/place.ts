@@ -2,8 +2,8 @@ import { once } from 'node:events';
 import { basename, join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { Place, Take } from '@lockstep/server/snapshots/kept/place';
-import type { InspectedSnapshot } from '@lockstep/server/snapshots/saved/inspect-saved';
+import type { Place, Take } from '@lockstep/server/features/snapshots/stores/place';
+import type { InspectedSnapshot } from '@lockstep/storage/snapshot-archive/inspect-saved';
 import type { Command } from 'commander';
 import type { Api } from '../api.ts';
 import { exitLocal, exitRemote, Failure, localFailure } from '../failure.ts';
@@ -28,7 +28,7 @@ export function withBucketOptions(made: Command): Command {
 
 /** A folder, or `s3://bucket/prefix`. */
 export async function openKept(terminal: Terminal, at: string, options: BucketOptions): Promise<Place> {
-  const { openPlace } = await import('@lockstep/server/snapshots/kept/place');
+  const { openPlace } = await import('@lockstep/server/features/snapshots/stores/place');
   const { environment: env } = terminal;
   return await told(async () => {
     return await openPlace(at, {
@@ -44,7 +44,7 @@ export async function withFile<T>(
   of: { readonly terminal: Terminal; readonly at: string; readonly options: BucketOptions },
   use: (file: string) => Promise<T>,
 ): Promise<T> {
-  const { isInBucket } = await import('@lockstep/server/snapshots/kept/place');
+  const { isInBucket } = await import('@lockstep/server/features/snapshots/stores/place');
   if (!isInBucket(of.at)) return await use(of.at);
   const name = basename(of.at);
   const place = await openKept(of.terminal, of.at.slice(0, -name.length - 1), of.options);
@@ -52,7 +52,7 @@ export async function withFile<T>(
 }
 
 export async function withCopy<T>(place: Place, name: string, use: (file: string) => Promise<T>): Promise<T> {
-  const { writeWhole } = await import('@lockstep/server/snapshots/kept/folder-place');
+  const { writeWhole } = await import('@lockstep/server/features/snapshots/stores/folder-place');
   return await withTemporaryFolder('lockstep-snapshot-', async (folder) => {
     const file = join(folder, name);
     await told(() => writeWhole(file, (take) => place.read(name, take)));
@@ -62,7 +62,7 @@ export async function withCopy<T>(place: Place, name: string, use: (file: string
 
 /** Takes a snapshot from a node, and checks every byte on its way: one that is cut or changed throws before it is whole anywhere. */
 export async function takeChecked(api: Api, take: Take): Promise<InspectedSnapshot> {
-  const { inspectStream } = await import('@lockstep/server/snapshots/saved/inspect-saved');
+  const { inspectStream } = await import('@lockstep/storage/snapshot-archive/inspect-saved');
   const copy = new PassThrough();
   const inspected = inspectStream(copy).catch((fault: unknown) => {
     throw fault instanceof LockstepError

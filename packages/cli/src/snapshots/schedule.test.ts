@@ -1,8 +1,8 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { openRealNode, type RealNode } from '@lockstep/server/node/real-node.fixture';
-import { s3Servers, startS3 } from '@lockstep/server/snapshots/kept/s3-server.fixture';
+import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
+import { s3Servers, startS3 } from '@lockstep/server/features/snapshots/stores/s3-server.fixture';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { run } from '../program.ts';
 

@@ -3,10 +3,10 @@ import { mountOf } from '@lockstep/engine-system/mount-table';
 import { disabledKey } from '@lockstep/engine-system/keys';
 import { dueDeferred, type HostFact } from './host-facts.ts';
 import { outsideCallsKey } from './outside-calls.ts';
-import { deferredKey, setWake, wakesAt } from './wakes.ts';
-import { forgetOutcome } from '../request/idempotency.ts';
-import { hostMount, rootMounts } from '../request/mounts.ts';
-import type { EntryWriter } from '../state/state-db.ts';
+import { deferredKey, setWake, wakesAt } from '@lockstep/storage/wakes';
+import { forgetOutcome } from './idempotency.ts';
+import { hostMount, rootMounts } from '@lockstep/storage/mounts';
+import type { EntryWriter } from '@lockstep/storage/state-db';
 
 /** Folds one of the host's own facts into the state. It alone reaches into other mounts, and only into those that are disabled. */
 export function applyHostFact(writer: EntryWriter, fact: HostFact): undefined {

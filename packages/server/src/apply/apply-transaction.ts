@@ -7,11 +7,11 @@ import { readFactVersion } from '@lockstep/engine-system/fact-version';
 import { applyHostFact } from './apply-host-fact.ts';
 import { holds } from './expectations.ts';
 import { type Happened, hostFacts } from './host-facts.ts';
-import { rememberOutcome } from '../request/idempotency.ts';
-import { settled } from '../events/kept-events.ts';
-import { hostMount, rootMounts } from '../request/mounts.ts';
+import { rememberOutcome } from './idempotency.ts';
+import { settled } from './kept-events.ts';
+import { hostMount, rootMounts } from '@lockstep/storage/mounts';
 import { OutdatedBuild } from './outdated-build.ts';
-import type { EntryWriter } from '../state/state-db.ts';
+import type { EntryWriter } from '@lockstep/storage/state-db';
 import type { HostExpect, Transaction } from './transaction.ts';
 
 export type FactResult = JsonObject | undefined;

@@ -1,7 +1,7 @@
 import { isTokenAlive } from '@lockstep/auth/token/lookup';
 import { readCounter } from '@lockstep/contract/counter';
 import type { MountId } from '@lockstep/contract/ids';
-import { rootMounts } from '../request/mounts.ts';
+import { rootMounts } from '@lockstep/storage/mounts';
 import type { HostExpect } from './transaction.ts';
 
 /** The state of all mounts, by points. */

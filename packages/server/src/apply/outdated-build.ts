@@ -1,5 +1,5 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { version } from '../node/version.ts';
+import { version } from '../version.ts';
 
 /**
  * What was decided is not known to this build. Were it skipped, or refused, this node's state would be another than that of newer nodes:

@@ -1,7 +1,7 @@
 import type { ReadableState } from '@lockstep/contract/state';
 import { versionLedFact } from '@lockstep/engine-system/version-history';
-import { version } from '../node/version.ts';
-import { rootMounts } from '../request/mounts.ts';
+import { version } from '../version.ts';
+import { rootMounts } from '@lockstep/storage/mounts';
 import type { FactRecord } from './transaction.ts';
 
 /** That this build leads, where the system's state doesn't know it yet. */

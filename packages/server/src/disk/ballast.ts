@@ -3,7 +3,7 @@ import { open, rename, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DiskSpace } from '@lockstep/core/disk/free-space';
 import { syncDirectory } from '@lockstep/core/log/sync-directory';
-import type { Log } from '../node/log.ts';
+import type { Log } from '../telemetry/log.ts';
 import { ballastChunkBytes, ballastRoom } from './limits.ts';
 
 export const ballastName = 'ballast';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { NodeId } from '@lockstep/contract/ids';
 import type { DiskSpace } from '@lockstep/core/disk/free-space';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { openLog } from '../node/log.ts';
+import { openLog } from '../telemetry/log.ts';
 import { Ballast, ballastName } from './ballast.ts';
 import { FootprintFile, footprintsName } from './footprint-file.ts';
 import { ballastRoom, footprintsBytesMax } from './limits.ts';

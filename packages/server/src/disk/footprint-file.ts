@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { isObject } from '@lockstep/contract/fields';
 import { NodeId } from '@lockstep/contract/ids';
 import type { Footprint, PeerMemory } from '@lockstep/core/members/member-reports';
-import { faultFields, type Log } from '../node/log.ts';
+import { faultFields, type Log } from '../telemetry/log.ts';
 import { footprintsBytesMax, footprintsEveryMs } from './limits.ts';
 
 export const footprintsName = 'FOOTPRINTS';

@@ -2,7 +2,7 @@ import { statfs } from 'node:fs/promises';
 import { FreeSpace } from '@lockstep/core/disk/free-space';
 import type { NodeOptions } from '@lockstep/core/node-options';
 import type { DiskConfig } from '../node/config.ts';
-import type { Log } from '../node/log.ts';
+import type { Log } from '../telemetry/log.ts';
 import { Ballast } from './ballast.ts';
 import { FootprintFile } from './footprint-file.ts';
 import { readQuarantine, writeQuarantine } from './quarantine-file.ts';

@@ -4,13 +4,13 @@ import type { PluginFile } from '@lockstep/contract/plugin-file';
 import type { Secret } from '@lockstep/contract/secret';
 import type { NodeId } from '@lockstep/contract/ids';
 import type { ConfiguredSeal } from '@lockstep/seal/seal-kind';
-import { type AuditBounds, type AuditDeviceConfig, readAuditBounds, readAuditDevices } from '../audit/audit-config.ts';
+import { type AuditBounds, type AuditDeviceConfig, readAuditBounds, readAuditDevices } from '../features/audit/audit-config.ts';
 import { ConfigReader } from './config-reader.ts';
-import type { Gathering } from '../members/gathering/gathering.ts';
-import { readGathering } from '../members/gathering/read-gathering.ts';
-import { readSeals } from '../seals/seal-config.ts';
-import type { TracesConfig } from '../tracing/traces.ts';
-import { readTraces } from '../tracing/traces-config.ts';
+import type { Gathering } from '../features/cluster/auto-join/gathering.ts';
+import { readGathering } from '../features/cluster/auto-join/read-gathering.ts';
+import { readSeals } from '../features/seals/seal-config.ts';
+import type { TracesConfig } from '../telemetry/tracing/traces.ts';
+import { readTraces } from '../telemetry/tracing/traces-config.ts';
 
 export interface Listener {
   readonly host: string;

@@ -2,7 +2,7 @@ import { statfs } from 'node:fs/promises';
 import { cpus, freemem, hostname, machine, platform, release, totalmem, uptime } from 'node:os';
 import type { JsonObject } from '@lockstep/contract/json';
 import { defaultTtlSeconds } from '@lockstep/engine-system/limits';
-import type { DoorReply, DoorRequest } from '../doors/door.ts';
+import type { DoorReply, DoorRequest } from '../request/door.ts';
 import type { Listener } from './config.ts';
 import { clusterName, type NodeContext, requireCapability } from './node-context.ts';
 

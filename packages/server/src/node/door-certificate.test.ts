@@ -1,10 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import { pem } from '@lockstep/x509/pem';
 import { expect, test } from 'vitest';
-import { testCertificate } from '../doors/test-certificate.ts';
-import { newNodeKey, selfSignedCertificate } from '../members/authority.ts';
+import { testCertificate } from '../listeners/test-certificate.fixture.ts';
+import { newNodeKey, selfSignedCertificate } from '../features/cluster/authority.ts';
 import { tellOfDates, whyUnusable } from './door-certificate.ts';
-import { openLog } from './log.ts';
+import { openLog } from '../telemetry/log.ts';
 
 const nowMs = Date.UTC(2026, 11, 1);
 const random = (size: number): Buffer => randomBytes(size);

@@ -1,6 +1,6 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import type { NodeConfig } from './config.ts';
-import type { Log } from './log.ts';
+import type { Log } from '../telemetry/log.ts';
 
 interface DoorTls {
   readonly certPem: string;

@@ -12,7 +12,7 @@ import type { SealChoice } from '@lockstep/seal/root-key';
 import { type SealConfiguration, shamirKind } from '@lockstep/seal/seal-configuration';
 import { encodeControlEntry, foundingPlace } from '../apply/control-entry.ts';
 import { versionLed } from '../apply/version-led.ts';
-import { rootMounts } from '../request/mounts.ts';
+import { rootMounts } from '@lockstep/storage/mounts';
 import { encodeTransaction } from '../apply/transaction.ts';
 
 export interface FoundedCluster {

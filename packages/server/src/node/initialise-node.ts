@@ -5,9 +5,9 @@ import type { SealChoice } from '@lockstep/seal/root-key';
 import { type FoundedCluster, foundCluster, type InitReaders, initReply } from './initialise-cluster.ts';
 import type { Secret } from '@lockstep/contract/secret';
 import { initialiseAgainMs, requestDeadlineMs } from '../limits.ts';
-import { pause } from '../members/pause.ts';
+import { pause } from '../features/cluster/pause.ts';
 import type { NodeContext } from './node-context.ts';
-import { commitControl } from '../seals/commit-control.ts';
+import { commitControl } from '../features/seals/commit-control.ts';
 
 /**
  * As `sys/init`, for a cluster that begins by itself: with the root token given, and without shares. Does nothing where it is initialized.

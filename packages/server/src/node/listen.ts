@@ -1,12 +1,12 @@
 import { builtFolder } from '@lockstep/console/built';
-import { type GrpcDoor, openGrpcDoor } from '../doors/grpc/grpc-door.ts';
-import { consolePages } from '../doors/http/console-pages.ts';
-import { type HttpDoor, openHttpDoor } from '../doors/http/http-door.ts';
+import { type GrpcDoor, openGrpcDoor } from '../listeners/grpc/grpc-door.ts';
+import { consolePages } from '../listeners/http/console-pages.ts';
+import { type HttpDoor, openHttpDoor } from '../listeners/http/http-door.ts';
 import { drainingWaitMs, stoppingWaitMs } from '../limits.ts';
-import { joinContextOf } from '../members/open-members.ts';
+import { joinContextOf } from './open-members.ts';
 import type { Listener } from './config.ts';
 import { tellOfDates } from './door-certificate.ts';
-import { faultFields } from './log.ts';
+import { faultFields } from '../telemetry/log.ts';
 import { nodeCallers, nodeHandle, nodeRefused } from './node.ts';
 import type { NodeContext } from './node-context.ts';
 

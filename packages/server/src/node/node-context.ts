@@ -3,24 +3,24 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { LogIndex, TimeMs } from '@lockstep/contract/ids';
 import type { ConsensusNode } from '@lockstep/core/node';
 import { quarantinedError } from '../disk/disk-errors.ts';
-import type { Subscriptions } from '../events/subscriptions.ts';
-import { isOutside, outsideError } from '../members/outside.ts';
+import type { Subscriptions } from '../features/events/subscriptions.ts';
+import { isOutside, outsideError } from '../features/cluster/outside.ts';
 import { askerOf } from '../request/gate.ts';
-import { damagedState } from '../state/state-damage.ts';
+import { damagedState } from '@lockstep/storage/state-damage';
 import { requireAllowed } from '../request/require-allowed.ts';
 import { chargeFailure, spendUse } from '../request/token-uses.ts';
 import type { NodeConfig } from './config.ts';
-import type { DoorRequest } from '../doors/door.ts';
+import type { DoorRequest } from '../request/door.ts';
 import type { Host } from '../request/host.ts';
-import type { Log } from './log.ts';
-import type { Metrics } from '../metrics/metrics.ts';
-import type { Restorer } from '../snapshots/restore/restore-snapshot.ts';
-import type { SnapshotSaver } from '../snapshots/saved/save-snapshot.ts';
-import type { PendingWrites } from '../request/pending-writes.ts';
-import type { SealKeeper } from './seal-keeper.ts';
-import type { SelfUnsealer } from '../seals/self-unsealer.ts';
-import type { Traces } from '../tracing/traces.ts';
-import { deadlineOf } from '../request/wait.ts';
+import type { Log } from '../telemetry/log.ts';
+import type { Metrics } from '../telemetry/metrics/metrics.ts';
+import type { Restorer } from '../features/snapshots/restore/restore-snapshot.ts';
+import type { SnapshotSaver } from '../features/snapshots/save-snapshot.ts';
+import type { PendingWrites } from '../apply/pending-writes.ts';
+import type { SealKeeper } from '../apply/seal-keeper.ts';
+import type { SelfUnsealer } from '../features/seals/self-unsealer.ts';
+import type { Traces } from '../telemetry/tracing/traces.ts';
+import { deadlineOf } from '../apply/wait.ts';
 
 /** What a node is made of, once it is open. */
 export interface NodeContext {

@@ -1,18 +1,18 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { integerField, parseBoolean, parseFields, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import type { DoorReply, DoorRequest } from '../doors/door.ts';
-import { subscribeRoute } from '../events/subscribe-route.ts';
-import { isOutside } from '../members/outside.ts';
-import { metricsJson } from '../metrics/metrics-json.ts';
+import type { DoorReply, DoorRequest } from '../request/door.ts';
+import { subscribeRoute } from '../features/events/subscribe-route.ts';
+import { isOutside } from '../features/cluster/outside.ts';
+import { metricsJson } from '../telemetry/metrics/metrics-json.ts';
 import { hostInfo, sanitizedConfig } from './diagnostic-routes.ts';
 import { clusterName, type NodeContext, requireCapability } from './node-context.ts';
-import { ceremonyRoutes } from '../seals/ceremony-routes.ts';
-import { rotationRoutes } from '../seals/rotation-routes.ts';
-import { initialise, seal, sealStatus, stepDown, unseal } from '../seals/seal-routes.ts';
-import { sealsRoute } from '../seals/seals-routes.ts';
-import { restore, restoreByForce, save } from '../snapshots/snapshot-routes.ts';
-import { apiLevel, version } from './version.ts';
+import { ceremonyRoutes } from '../features/seals/ceremony-routes.ts';
+import { rotationRoutes } from '../features/seals/rotation-routes.ts';
+import { initialise, seal, sealStatus, stepDown, unseal } from './seal-routes.ts';
+import { sealsRoute } from '../features/seals/seals-routes.ts';
+import { restore, restoreByForce, save } from '../features/snapshots/snapshot-routes.ts';
+import { apiLevel, version } from '../version.ts';
 
 type NodeRoute = (node: NodeContext, request: DoorRequest) => DoorReply | Promise<DoorReply>;
 

@@ -1,15 +1,15 @@
 import type { Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { DoorReply, DoorRequest, OnRefused, RefusedRequest } from '../doors/door.ts';
-import type { Callers } from '../doors/visitors.ts';
+import type { DoorReply, DoorRequest, OnRefused, RefusedRequest } from '../request/door.ts';
+import type { Callers } from '../listeners/visitors.ts';
 import { requestDeadlineMs, requestsUnderWayMax } from '../limits.ts';
 import { type NodeContext, requireState } from './node-context.ts';
 import { nodeRoute } from './node-routes.ts';
 import { takeFromQuotas } from '../request/asked-role.ts';
 import { tokenPresented } from '../request/gate.ts';
 import { handleRequest } from '../request/request.ts';
-import type { RequestTrace } from '../tracing/request-trace.ts';
-import { wrapSecondsOf } from '../wrapping/wrap-reply.ts';
+import type { RequestTrace } from '../telemetry/tracing/request-trace.ts';
+import { wrapSecondsOf } from '../features/wrapping/wrap-reply.ts';
 
 /** The one function behind both doors. */
 export function nodeHandle(node: NodeContext): (request: DoorRequest) => Promise<DoorReply> {

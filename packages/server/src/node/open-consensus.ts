@@ -8,14 +8,14 @@ import type { PeerEvents } from '@lockstep/core/peers/peers';
 import type { PullSnapshot } from '@lockstep/core/peers/snapshot-transfer';
 import { membersOf } from '@lockstep/core/raft/membership';
 import type { NodeConfig } from './config.ts';
-import type { DataDirectory } from './data-directory.ts';
-import { version } from './version.ts';
+import type { DataDirectory } from '../disk/data-directory.ts';
+import { version } from '../version.ts';
 import type { NodeDisk } from '../disk/node-disk.ts';
-import type { Log, LogFields } from './log.ts';
+import type { Log, LogFields } from '../telemetry/log.ts';
 import type { Machine } from '../apply/machine.ts';
-import type { Metrics } from '../metrics/metrics.ts';
-import { otherMembers, snapshotSource } from '../snapshots/open-snapshots.ts';
-import type { Restores } from '../snapshots/restore/restores.ts';
+import type { Metrics } from '../telemetry/metrics/metrics.ts';
+import { otherMembers, snapshotSource } from '../features/snapshots/open-snapshots.ts';
+import type { Restores } from '../features/snapshots/restore/restores.ts';
 
 interface ConsensusParts {
   readonly config: NodeConfig;

@@ -1,5 +1,5 @@
 import type { ConsensusNode } from '@lockstep/core/node';
-import type { Log } from './log.ts';
+import type { Log } from '../telemetry/log.ts';
 
 /** A transfer takes one round trip and one election. It gets no answer when all nodes stop at once. */
 const waitMsMax = 1_000;

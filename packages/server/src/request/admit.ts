@@ -8,7 +8,7 @@ import type { TimeMs } from '@lockstep/contract/ids';
 import type { RouteLookup } from '@lockstep/contract/route-table';
 import { mountsKey } from '@lockstep/engine-system/keys';
 import { pathChecks, type PolicyPath } from '@lockstep/policy/policy-path';
-import type { DoorRequest } from '../doors/door.ts';
+import type { DoorRequest } from './door.ts';
 import { templateIdentity } from './caller-acl.ts';
 import { isNodePath } from './describe/node-paths.ts';
 import { type Asker, askerOf } from './gate.ts';
@@ -16,7 +16,7 @@ import type { Host } from './host.ts';
 import { requireAllowed } from './require-allowed.ts';
 import { type ResolvedMount, resolveMount } from './resolve-mount.ts';
 import type { HostExpect } from '../apply/transaction.ts';
-import { noWrappingToken } from '../wrapping/no-wrapping-token.ts';
+import { noWrappingToken } from './no-wrapping-token.ts';
 import { canonicalize } from './canonicalize.ts';
 
 /** A request that may go ahead: who asks, for which route, with which checked fields, and what that relied on. */

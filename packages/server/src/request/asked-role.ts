@@ -2,7 +2,7 @@ import { findByRoleId } from '@lockstep/auth/approle/find-role';
 import { saltKey } from '@lockstep/auth/approle/keys';
 import { mountAt } from '@lockstep/engine-system/mount-table';
 import { defaultRoleOf } from '@lockstep/auth/jwt/config';
-import type { DoorRequest } from '../doors/door.ts';
+import type { DoorRequest } from './door.ts';
 import type { Host } from './host.ts';
 
 /** Counts a request towards the quota that is about it, or refuses it with `rate-limited`. */

@@ -15,8 +15,8 @@ import type { Reply } from '@lockstep/contract/engine';
 import { errorTable, LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { ShownHeader } from '@lockstep/engine-system/audit/facts';
-import type { DoorReply, DoorRequest, RefusedRequest } from '../doors/door.ts';
-import type { SealKeeper } from '../node/seal-keeper.ts';
+import type { DoorReply, DoorRequest, RefusedRequest } from './door.ts';
+import type { SealKeeper } from '../apply/seal-keeper.ts';
 import { type Denial, Denials } from './denials.ts';
 
 /** What an audit line says of a request besides the request: who asked, and which mount it reached. */

@@ -3,8 +3,8 @@ import type { Fields } from '@lockstep/contract/fields';
 import { isListing } from '@lockstep/contract/operation';
 import type { RouteMatch } from '@lockstep/contract/route-table';
 import type { PolicyPath } from '@lockstep/policy/policy-path';
-import type { DoorRequest } from '../doors/door.ts';
-import { pathBytesMax, segmentsMax } from '../doors/limits.ts';
+import type { DoorRequest } from './door.ts';
+import { pathBytesMax, segmentsMax } from '../listeners/limits.ts';
 import type { Host } from './host.ts';
 import { resolveMount } from './resolve-mount.ts';
 

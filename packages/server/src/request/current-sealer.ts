@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { KeyUse } from '@lockstep/seal/keyring';
 import { RecordSealer } from '@lockstep/seal/record-sealer';
-import type { SealKeeper } from '../node/seal-keeper.ts';
+import type { SealKeeper } from '../apply/seal-keeper.ts';
 
 /** Seals what callers carry with them, and only this cluster can read: by the keyring in force, whichever that is. */
 export class CurrentSealer {

@@ -1,7 +1,7 @@
 import type { Capability } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { bool, message, repeatedText, text, uint } from '@lockstep/contract/wire';
-import type { SealKeeper } from '../node/seal-keeper.ts';
+import type { SealKeeper } from '../apply/seal-keeper.ts';
 import { CurrentSealer } from './current-sealer.ts';
 
 /** Who was refused what, for lack of which rights. */

@@ -10,8 +10,8 @@ import type { ReadableState } from '@lockstep/contract/state';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import type { Acl } from '@lockstep/policy/acl';
 import type { HostExpect } from '../apply/transaction.ts';
-import type { DoorRequest } from '../doors/door.ts';
-import { oldIdentity, type OldToken } from '../forwarding/old-identity.ts';
+import type { DoorRequest } from './door.ts';
+import { oldIdentity, type OldToken } from './old-identity.ts';
 import { type KnownIdentity, policyKeysOf } from './caller-acl.ts';
 import type { Host } from './host.ts';
 

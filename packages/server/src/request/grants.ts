@@ -19,7 +19,7 @@ import { readQuotas } from '@lockstep/engine-system/quotas/read-quotas';
 import { type Lease, leaseFacts } from '@lockstep/engine-system/leases/facts';
 import type { FactRecord, HostExpect } from '../apply/transaction.ts';
 import { outsideCallsRefused } from '../apply/outside-calls.ts';
-import type { DoorRequest } from '../doors/door.ts';
+import type { DoorRequest } from './door.ts';
 import type { Admitted } from './admit.ts';
 import { policiesOfIdentity, readIdentity } from './gate.ts';
 import type { Host } from './host.ts';

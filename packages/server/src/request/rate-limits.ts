@@ -4,7 +4,7 @@ import { networkOf } from '@lockstep/core/peers/bounded-connections';
 import type { Quota } from '@lockstep/engine-system/facts';
 import { quotaFor, readExemptPaths } from '@lockstep/engine-system/quotas/read-quotas';
 import { countedAddressesMax } from '../limits.ts';
-import type { DoorRequest } from '../doors/door.ts';
+import type { DoorRequest } from './door.ts';
 
 type RateQuota = Pick<Quota, 'name' | 'milliRate' | 'intervalSeconds' | 'blockSeconds'>;
 

@@ -6,22 +6,22 @@ import { withWorkBudget } from '@lockstep/contract/work-budget';
 import type { Lease } from '@lockstep/engine-system/leases/facts';
 import { type Admitted, admit } from './admit.ts';
 import type { FactResult } from '../apply/apply-transaction.ts';
-import type { DoorReply, DoorRequest } from '../doors/door.ts';
-import { forwardRequest } from '../forwarding/forward-request.ts';
+import type { DoorReply, DoorRequest } from './door.ts';
+import { forwardRequest } from '../features/forwarding/forward-request.ts';
 import { gaveCredentials, grantsOf, requireReplaceable, supersededFacts, withGrants } from './grants.ts';
 import type { Host } from './host.ts';
-import { type RememberedOutcome, recallOutcome, rememberedKey } from './idempotency.ts';
+import { type RememberedOutcome, recallOutcome, rememberedKey } from '../apply/idempotency.ts';
 import { decisionAttemptsMax, rememberedReplyBytesMax, repeaterLeavesMs } from '../limits.ts';
-import { hostMount } from './mounts.ts';
-import type { Recorded } from './pending-writes.ts';
-import { happenedFacts } from '../events/happened-facts.ts';
+import { hostMount } from '@lockstep/storage/mounts';
+import type { Recorded } from '../apply/pending-writes.ts';
+import { happenedFacts } from '../apply/happened-facts.ts';
 import { takeFromQuotas } from './asked-role.ts';
 import { runEffects } from './run-effects.ts';
 import { tell } from './tell.ts';
 import { chargeFailure, type RequestProgress } from './token-uses.ts';
 import { encodeTransaction, type FactRecord, type HostExpect, type Remembered } from '../apply/transaction.ts';
-import type { RequestTrace } from '../tracing/request-trace.ts';
-import { deadlineOf } from './wait.ts';
+import type { RequestTrace } from '../telemetry/tracing/request-trace.ts';
+import { deadlineOf } from '../apply/wait.ts';
 
 /**
  * Handles a request that needs the state: readIndex → token → policy → audit → handle → record → audit → reply. Never

@@ -6,7 +6,7 @@ import { withWorkBudgetSync } from '@lockstep/contract/work-budget';
 import type { Acl } from '@lockstep/policy/acl';
 import { brokenDemand, type Given } from '@lockstep/policy/demands';
 import { pathChecks } from '@lockstep/policy/policy-path';
-import type { DoorRequest } from '../doors/door.ts';
+import type { DoorRequest } from './door.ts';
 import type { Host } from './host.ts';
 import { type CanonicalTarget, literalTarget } from './canonicalize.ts';
 

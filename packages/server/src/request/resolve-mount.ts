@@ -24,10 +24,10 @@ import { applyToken } from '@lockstep/auth/token/engine';
 import { identity } from '@lockstep/auth/identity/engine';
 import * as engines from '../engines.ts';
 import { OutdatedBuild } from '../apply/outdated-build.ts';
-import { webhookEngine } from '../events/webhooks/routes.ts';
-import { untilGone } from '../leases/until-gone.ts';
+import { webhookEngine } from '../features/events/webhooks/routes.ts';
+import { untilGone } from '../features/leases/until-gone.ts';
 import type { Host } from './host.ts';
-import { hostMount, rootMounts } from './mounts.ts';
+import { hostMount, rootMounts } from '@lockstep/storage/mounts';
 
 /** Where a request's path leads. */
 export interface ResolvedMount {

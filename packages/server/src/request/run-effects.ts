@@ -3,7 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { TimeMs } from '@lockstep/contract/ids';
 import type { Lease } from '@lockstep/engine-system/leases/facts';
 import { effectStepsMax } from '../limits.ts';
-import { happenedFacts } from '../events/happened-facts.ts';
+import { happenedFacts } from '../apply/happened-facts.ts';
 import type { Host } from './host.ts';
 import { type Asked, requireAlive } from './tell.ts';
 

@@ -3,7 +3,7 @@ import { isWithin } from '@lockstep/contract/cidr';
 import { errorTable, LockstepError } from '@lockstep/contract/errors';
 import type { TimeMs } from '@lockstep/contract/ids';
 import { encodeTransaction, type HostExpect } from '../apply/transaction.ts';
-import type { DoorRequest } from '../doors/door.ts';
+import type { DoorRequest } from './door.ts';
 import { tokenPresented } from './gate.ts';
 import type { Host } from './host.ts';
 import { resolveMount } from './resolve-mount.ts';

@@ -4,7 +4,7 @@ import { booleanField, listField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { RouteTable } from '@lockstep/contract/route-table';
 import { filterYielding } from '@lockstep/contract/work-budget';
-import { version } from '../../node/version.ts';
+import { version } from '../../version.ts';
 import type { Host } from '../host.ts';
 import { mountsOf } from '../resolve-mount.ts';
 import { nodePaths } from './node-paths.ts';

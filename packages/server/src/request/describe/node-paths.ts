@@ -7,7 +7,7 @@ import {
   rotationFields,
   shareFields,
   unsealFields,
-} from '../../seals/seal-fields.ts';
+} from './seal-fields.ts';
 import type { DescribedMount } from './openapi.ts';
 
 const route = routesOf<Uint8Array>();

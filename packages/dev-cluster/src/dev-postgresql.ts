@@ -1,0 +1,89 @@
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { fileURLToPath } from 'node:url';
+import { isObject } from '@lockstep/contract/fields';
+import type { DevCluster, DevNode } from './dev-cluster.ts';
+import { pickPorts } from './free-ports.ts';
+import { runtimeArguments } from './runtime-options.ts';
+
+/** Only a checkout has it: what is installed for production brings no database. */
+const program = join(fileURLToPath(new URL('../../../scripts/', import.meta.url)), 'postgresql.ts');
+const startWithinMs = 60_000;
+
+export interface DevPostgresql {
+  readonly port: number;
+  /** A superuser's. */
+  readonly login: { readonly username: string; readonly password: string };
+  readonly pid: number | undefined;
+  readonly stop: () => Promise<void>;
+}
+
+/** Starts a PostgreSQL that is gone with all its data when it stops, or says why there is none. */
+export async function startDevPostgresql(basePort: number): Promise<DevPostgresql | { readonly missing: string }> {
+  if (!existsSync(program)) return { missing: 'it comes with a checkout only' };
+  const [ports] = await pickPorts(1, basePort);
+  const child = spawn(process.execPath, [...runtimeArguments, program, String(ports?.http)], {
+    stdio: ['pipe', 'pipe', 'ignore'],
+  });
+  const said = await firstLine(child);
+  const { port, username, password, error } = said;
+  if (typeof port === 'number' && typeof username === 'string' && typeof password === 'string')
+    return { port, login: { username, password }, pid: child.pid, stop: () => stop(child) };
+  await stop(child);
+  return { missing: typeof error === 'string' ? error : 'it did not start' };
+}
+
+async function firstLine(child: ChildProcess): Promise<{ readonly [name: string]: unknown }> {
+  if (child.stdout === null) return {};
+  const lines = createInterface(child.stdout);
+  const late = AbortSignal.timeout(startWithinMs);
+  try {
+    const [line] = await Promise.race([once(lines, 'line', { signal: late }), once(lines, 'close', { signal: late })]);
+    const parsed: unknown = JSON.parse(String(line));
+    return isObject(parsed) ? parsed : {};
+  } catch {
+    return {};
+  }
+}
+
+async function stop(child: ChildProcess): Promise<void> {
+  if (child.exitCode !== null || child.signalCode !== null) return;
+  const gone = once(child, 'exit');
+  child.stdin?.end();
+  await gone;
+}
+
+/** Mounts `database/` with the role `app`, whose accounts may read and write what is in the schema `public`. */
+export async function enableDatabase(cluster: DevCluster, database: DevPostgresql): Promise<void> {
+  const node = await cluster.waitForLeader();
+  const mounts = await cluster.call(node, 'GET', 'sys/mounts');
+  if (!('database/' in mounts.body)) await written(cluster, node, 'sys/mounts/database', { type: 'database' });
+  await written(cluster, node, 'database/config/postgresql', {
+    plugin_name: 'postgresql-database-plugin',
+    connection_url: `postgresql://{{username}}:{{password}}@127.0.0.1:${database.port}/postgres`,
+    ...database.login,
+    allowed_roles: 'app',
+  });
+  await written(cluster, node, 'database/roles/app', {
+    db_name: 'postgresql',
+    creation_statements: [
+      `CREATE ROLE "{{name}}" LOGIN PASSWORD '{{password}}' VALID UNTIL '{{expiration}}'`,
+      `GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO "{{name}}"`,
+    ],
+    default_ttl: '1h',
+    max_ttl: '24h',
+  });
+}
+
+async function written(
+  cluster: DevCluster,
+  node: DevNode,
+  path: string,
+  body: { readonly [name: string]: unknown },
+): Promise<void> {
+  const answer = await cluster.call(node, 'POST', path, body);
+  if (answer.status >= 300) throw new Error(`${path} failed with ${answer.status}: ${answer.text}`);
+}

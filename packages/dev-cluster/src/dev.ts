@@ -1,0 +1,165 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { DevCluster, type DevNode } from './dev-cluster.ts';
+import { type DevPostgresql, enableDatabase, startDevPostgresql } from './dev-postgresql.ts';
+import { exitHurried, onStopSignals } from '@lockstep/server/node/stop-signals';
+
+export interface DevOptions {
+  readonly nodes: number;
+  /** Kept and used again; without it a temporary folder that is removed at the end. */
+  readonly directory: string | undefined;
+  readonly basePort: number;
+  /** Plain HTTP on loopback instead of TLS. */
+  readonly plainHttp: boolean;
+  /** Start a PostgreSQL too, and configure `database/` for it. */
+  readonly hasPostgresql: boolean;
+  /** Where to write the addresses for programs. */
+  readonly jsonFile: string | undefined;
+  /** Done when all nodes are unsealed, before the cluster is said to run. */
+  readonly setUp?: (cluster: DevAccess) => Promise<void>;
+}
+
+/** How a new cluster is reached. */
+export interface DevAccess {
+  readonly address: string;
+  readonly caFile: string;
+  readonly token: string;
+}
+
+/** Runs a cluster in the foreground until SIGINT or SIGTERM, and prints how to reach it. */
+export async function runDev(options: DevOptions): Promise<void> {
+  const directory = resolve(options.directory ?? mkdtempSync(join(tmpdir(), 'lockstep-dev-')));
+  let isStopping = false;
+  const clear = (): void => {
+    // In a hurry, nodes may still write there.
+    if (options.directory === undefined) rmSync(directory, { recursive: true, force: true, maxRetries: 5 });
+  };
+  const stopAsked = new Promise<void>((resolved) => {
+    onStopSignals({
+      stop: () => {
+        isStopping = true;
+        resolved();
+      },
+      // The nodes end with this process, whose end of their input they see.
+      hurry: () => {
+        clear();
+        process.exit(exitHurried);
+      },
+    });
+  });
+  const report = (line: string): void => void process.stderr.write(`lockstep dev: ${line}\n`);
+  // Beside the nodes' start, which takes longer.
+  const starting = options.hasPostgresql ? startDevPostgresql(options.basePort + 200) : undefined;
+  try {
+    const cluster = await DevCluster.start(
+      { directory, nodes: options.nodes, basePort: options.basePort, plainHttp: options.plainHttp },
+      { report },
+    );
+    const postgresql = await configured(cluster, { starting, report });
+    for (const node of cluster.nodes) {
+      node.process.onUnexpectedExit(
+        (code, signal) =>
+          isStopping ||
+          process.stderr.write(`lockstep dev: ${node.name} ended (${signal ?? code}); its log is ${node.logFile}\n`),
+      );
+    }
+    const [{ http: address }] = cluster.nodes as readonly [DevNode];
+    await options.setUp?.({ address, caFile: cluster.files.caFile, token: cluster.rootToken });
+    if (options.jsonFile !== undefined)
+      writeFileSync(options.jsonFile, `${JSON.stringify(summary(cluster), null, 2)}\n`, { mode: 0o600 });
+    process.stdout.write(greeting(cluster, postgresql));
+    await stopAsked;
+    process.stderr.write('lockstep dev: stopping\n');
+    await cluster.stop();
+  } finally {
+    const postgresql = await starting;
+    if (postgresql !== undefined && 'port' in postgresql) await postgresql.stop();
+    clear();
+  }
+}
+
+/** Nobody needs a database to try the rest: where there is none, one line says why. */
+async function configured(
+  cluster: DevCluster,
+  of: { readonly starting: ReturnType<typeof startDevPostgresql> | undefined; readonly report: (line: string) => void },
+): Promise<DevPostgresql | undefined> {
+  const postgresql = await of.starting;
+  if (postgresql === undefined) return undefined;
+  if ('port' in postgresql) {
+    await enableDatabase(cluster, postgresql);
+    return postgresql;
+  }
+  of.report(`no PostgreSQL to try database/ with: ${postgresql.missing}`);
+  return undefined;
+}
+
+/** What `--json` writes. */
+function summary(cluster: DevCluster): object {
+  const nodes = cluster.nodes.map((node) => ({
+    id: node.name,
+    http: node.http,
+    grpc: node.grpc,
+    peer: node.peer,
+    pid: node.process.pid,
+  }));
+  return {
+    nodes,
+    ca_file: cluster.files.caFile,
+    root_token: cluster.rootToken,
+    metrics_token: cluster.files.metricsToken,
+  };
+}
+
+function greeting(cluster: DevCluster, postgresql: DevPostgresql | undefined): string {
+  const rows = cluster.nodes.map(
+    (node) => `  ${node.name}  HTTP ${node.http}  gRPC ${node.grpc}  pid ${node.process.pid ?? '-'}`,
+  );
+  return `
+Lockstep is running: ${cluster.nodes.length} nodes on loopback, for development only (the seal's key lies beside the data).
+
+${rows.join('\n')}
+
+  Console     ${cluster.nodes[0]?.http}/ui/, where the root token logs in
+  CA file     ${cluster.files.caFile}
+  Root token  ${cluster.rootToken}
+  Data        ${cluster.files.directory}${postgresql === undefined ? '' : `\n  PostgreSQL  127.0.0.1:${postgresql.port}, behind database/`}
+
+For \`bao\`, \`vault\` and \`scripts/lockstep\` in another terminal:
+
+  export ${settingsFor(cluster)}
+
+Try, in this checkout:
+
+${commandsToCopy(cluster, postgresql !== undefined)
+  .map((command) => `  ${command}\n`)
+  .join('\n')}
+Ctrl-C stops it all.
+`;
+}
+
+/** What clients read from their environment, for a POSIX shell, whatever is in the paths. */
+function settingsFor({ nodes: [first], files, rootToken }: DevCluster, address = first?.http ?? ''): string {
+  const authority = first?.http.startsWith('http:') === true ? '' : `VAULT_CACERT=${shellWord(files.caFile)} `;
+  return `VAULT_ADDR=${address} ${authority}VAULT_TOKEN=${rootToken}`;
+}
+
+function commandsToCopy(cluster: DevCluster, hasDatabase: boolean): readonly string[] {
+  const { nodes, files, rootToken } = cluster;
+  const [first] = nodes;
+  if (first === undefined) return [];
+  const isPlain = first.http.startsWith('http:');
+  const caFile = shellWord(files.caFile);
+  const settings = (address: string): string => settingsFor(cluster, address);
+  return [
+    `curl ${isPlain ? '' : `--cacert ${caFile} `}-H "X-Vault-Token: ${rootToken}" -d '{"data":{"hello":"world"}}' ${first.http}/v1/secret/data/greeting`,
+    `${settings(first.http)} scripts/lockstep kv get secret/greeting`,
+    `${settings(isPlain ? `http://${first.grpc}` : first.grpc)} scripts/grpc read secret/data/greeting`,
+    ...(hasDatabase ? [`${settings(first.http)} scripts/lockstep read database/creds/app`] : []),
+  ];
+}
+
+/** As one word, whatever is in it (POSIX.1-2017, Shell Command Language 2.2.2). */
+function shellWord(text: string): string {
+  return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+}

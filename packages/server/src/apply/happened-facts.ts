@@ -1,0 +1,28 @@
+import type { MountView } from '@lockstep/contract/engine';
+import type { Happening } from '@lockstep/contract/happening';
+import { hostFacts, type NamedText } from './host-facts.ts';
+import type { FactRecord } from './transaction.ts';
+import { hostMount } from '@lockstep/storage/mounts';
+
+/** What subscribers are told of a decision on that mount: to be recorded right after its own facts. */
+export function happenedFacts(
+  { path: mountPath, accessor }: Pick<MountView, 'path' | 'accessor'>,
+  events: readonly Happening[] | undefined,
+  factVersion: number,
+): readonly FactRecord[] {
+  if (events === undefined || events.length === 0 || factVersion < 3) return [];
+  const told = events.map(({ type, path, dataPath = path, metadata, fromResult }) => ({
+    type,
+    mountPath,
+    accessor,
+    path,
+    dataPath: dataPath === path ? '' : dataPath,
+    metadata: named(metadata),
+    fromResult: named(fromResult),
+  }));
+  return [{ mount: hostMount, factVersion, fact: hostFacts.encode({ type: 'happened', events: told }) }];
+}
+
+function named(texts: Happening['metadata']): readonly NamedText[] {
+  return Object.entries(texts ?? {}).map(([name, text]) => ({ name, text }));
+}

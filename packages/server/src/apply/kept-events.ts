@@ -1,0 +1,156 @@
+import { LockstepError } from '@lockstep/contract/errors';
+import type { JsonObject } from '@lockstep/contract/json';
+import { memoise, type ReadableState, type WritableState } from '@lockstep/contract/state';
+import { type MessageCodec, message, repeatedEmbed, uint } from '@lockstep/contract/wire';
+import { event, type Happened } from './host-facts.ts';
+import { keptBytesMax } from '../features/events/limits.ts';
+
+/** The events of one log entry, in their order. */
+export interface EventBlock {
+  readonly index: number;
+  readonly timeMs: number;
+  readonly events: readonly Happened[];
+}
+
+/** Which blocks are kept: from number `first` to the one before `next`. */
+export interface EventBlocks {
+  readonly first: number;
+  readonly next: number;
+  readonly bytes: number;
+  /** The last event that is kept no more: its entry, and how many that entry had. */
+  readonly droppedIndex: number;
+  readonly droppedCount: number;
+  /** Blocks before this one came with a restored snapshot. Their indexes may be another cluster's, so they are never served. */
+  readonly own: number;
+  /** The time of the restore that `own` refers to, or 0. */
+  readonly restoredMs: number;
+}
+
+/** The last restore from a snapshot. Zeros if there was none. */
+export interface LastRestore {
+  readonly restoredIndex: number;
+  readonly restoredMs: number;
+}
+
+/** After the `count`th event of the entry at `index`. */
+export interface EventPosition {
+  readonly index: number;
+  readonly count: number;
+}
+
+export const eventBlock: MessageCodec<EventBlock> = message({
+  index: uint(1),
+  timeMs: uint(2),
+  events: repeatedEmbed(3, event),
+});
+
+export const eventBlocks: MessageCodec<EventBlocks> = message({
+  first: uint(1),
+  next: uint(2),
+  bytes: uint(3),
+  droppedIndex: uint(4),
+  droppedCount: uint(5),
+  own: uint(6),
+  restoredMs: uint(7),
+});
+
+const blocksKey = 'blocks';
+const blockKey = (number: number): string => `block/${String(number).padStart(15, '0')}`;
+const noBlocks: EventBlocks = { first: 0, next: 0, bytes: 0, droppedIndex: 0, droppedCount: 0, own: 0, restoredMs: 0 };
+const parseBlocks = memoise((bytes) => eventBlocks.decode(bytes));
+const parseBlock = memoise((bytes) => eventBlock.decode(bytes));
+
+type PointState = Pick<ReadableState, 'get'>;
+
+/** Apply's part, once for each entry that has events: one value more, and the oldest go where there are too many. */
+export function keepEvents(
+  state: Pick<WritableState, 'get' | 'put' | 'delete'>,
+  entry: EventBlock,
+  restore: LastRestore,
+  bytesMax: number = keptBytesMax,
+): void {
+  if (entry.events.length === 0) return;
+  const before = readBlocks(state, restore);
+  const bytes = eventBlock.encode(entry);
+  state.put(blockKey(before.next), bytes);
+  let kept: EventBlocks = {
+    ...before,
+    next: before.next + 1,
+    bytes: before.bytes + bytes.length,
+  };
+  while (kept.bytes > bytesMax && kept.first < before.next) kept = dropFirst(state, kept);
+  state.put(blocksKey, eventBlocks.encode(kept));
+}
+
+function dropFirst(state: Pick<WritableState, 'get' | 'delete'>, kept: EventBlocks): EventBlocks {
+  const key = blockKey(kept.first);
+  const stored = state.get(key);
+  if (stored === undefined) throw new Error(`the block of events ${kept.first} is gone`);
+  state.delete(key);
+  const rest = { ...kept, first: kept.first + 1, bytes: kept.bytes - stored.length };
+  if (kept.first < kept.own) return rest;
+  const { index, events } = eventBlock.decode(stored);
+  return { ...rest, droppedIndex: index, droppedCount: events.length };
+}
+
+/** What apply alone knew takes its place among the rest. */
+export function settled(happened: Happened, result: JsonObject | undefined): Happened {
+  if (happened.fromResult.length === 0) return happened;
+  const told = happened.fromResult.map(({ name, text }) => {
+    const value = result?.[text];
+    return { name, text: typeof value === 'string' ? value : JSON.stringify(value ?? '') };
+  });
+  return { ...happened, metadata: [...happened.metadata, ...told], fromResult: [] };
+}
+
+/** The history of events starts anew at a restore. */
+export function readBlocks(state: PointState, { restoredIndex, restoredMs }: LastRestore): EventBlocks {
+  const stored = state.get(blocksKey);
+  const kept = stored === undefined ? noBlocks : parseBlocks(stored);
+  if (kept.restoredMs === restoredMs) return kept;
+  return { ...kept, own: kept.next, droppedIndex: restoredIndex, droppedCount: 0, restoredMs };
+}
+
+/** The earliest position after which all events are stored. */
+export function oldestPosition(state: PointState, restore: LastRestore): EventPosition {
+  const { droppedIndex, droppedCount } = readBlocks(state, restore);
+  return { index: droppedIndex, count: droppedCount };
+}
+
+export function isBefore(one: EventPosition, other: EventPosition): boolean {
+  return one.index < other.index || (one.index === other.index && one.count < other.count);
+}
+
+function requireBlock(state: PointState, number: number): EventBlock {
+  const stored = state.get(blockKey(number));
+  if (stored === undefined) throw new Error(`the block of events ${number} is gone`);
+  return parseBlock(stored);
+}
+
+/** The next block that has events after the position; undefined where there is none yet. Throws `failed-precondition` where some are gone. */
+export function blockAfter(state: PointState, position: EventPosition, restore: LastRestore): EventBlock | undefined {
+  const kept = readBlocks(state, restore);
+  requireKept(kept, position);
+  let [low, high] = [Math.max(kept.first, kept.own), kept.next];
+  // Most subscribers are up to date, or one block behind.
+  if (high > low && isBehind(requireBlock(state, high - 1), position)) return undefined;
+  if (high - 1 > low && isBehind(requireBlock(state, high - 2), position)) low = high - 1;
+  while (low < high) {
+    const middle = Math.floor((low + high) / 2);
+    if (isBehind(requireBlock(state, middle), position)) low = middle + 1;
+    else high = middle;
+  }
+  return low === kept.next ? undefined : requireBlock(state, low);
+}
+
+function isBehind({ index, events }: EventBlock, position: EventPosition): boolean {
+  return index < position.index || (index === position.index && events.length <= position.count);
+}
+
+function requireKept({ droppedIndex, droppedCount }: EventBlocks, { index, count }: EventPosition): void {
+  if (!isBefore({ index, count }, { index: droppedIndex, count: droppedCount })) return;
+  throw new LockstepError(
+    'failed-precondition',
+    `events after ${index}-${count} are no longer stored: resume after ${droppedIndex}-${droppedCount}`,
+  );
+}

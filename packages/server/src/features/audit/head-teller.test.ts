@@ -1,0 +1,50 @@
+import { MountId } from '@lockstep/contract/ids';
+import { auditFacts } from '@lockstep/engine-system/audit/facts';
+import { expect, test } from 'vitest';
+import { decodeTransaction } from '../../apply/transaction.ts';
+import { rootMounts } from '@lockstep/storage/mounts';
+import type { Recorded } from '../../apply/pending-writes.ts';
+import { HeadTeller } from './head-teller.ts';
+
+test('new lines are told once, what was not recorded is told again, and without new lines nothing is', async () => {
+  const head = { device: 'file', run: 'r', hash: 'h', timeMs: 1 };
+  let sequence = 3;
+  const outcomes: Recorded['kind'][] = ['unknown', 'applied', 'applied'];
+  const told: number[] = [];
+  let tick: (() => void) | undefined;
+  const next = async (): Promise<void> => {
+    const run = tick;
+    tick = undefined;
+    run?.();
+    while (tick === undefined) await new Promise((resolve) => setImmediate(resolve));
+  };
+  const teller = new HeadTeller({
+    devices: { heads: () => [{ ...head, sequence }], sync: () => Promise.resolve() },
+    host: {
+      mounts: rootMounts,
+      factVersion: 1,
+      restoredIndex: 0,
+      record: (transaction) => {
+        const [record] = decodeTransaction(transaction).facts;
+        expect(record?.mount).toBe(MountId('audit'));
+        const fact = auditFacts.decode(record?.fact ?? new Uint8Array());
+        if (fact.type === 'headsTold') told.push(fact.heads[0]?.sequence ?? 0);
+        return Promise.resolve({ kind: outcomes.shift(), reason: '', results: [] } as Recorded);
+      },
+    },
+    node: 1,
+    isReady: () => true,
+    setTimer: (_, run) => {
+      tick = run;
+      return () => undefined;
+    },
+    onFault: (error) => {
+      throw error;
+    },
+  });
+  for (let n = 0; n < 4; n++) await next();
+  expect(told).toEqual([3, 3]);
+  sequence = 5;
+  await teller.close();
+  expect(told).toEqual([3, 3, 5]);
+});

@@ -1,0 +1,21 @@
+import { expect, test } from 'vitest';
+import { auditSearchesMax } from '../../limits.ts';
+import { SearchTurns } from './search-turns.ts';
+
+test('searches go one after the other, also past one that fails, and one too many is refused', async () => {
+  const turns = new SearchTurns();
+  const log: string[] = [];
+  const search = async (name: number): Promise<number> => {
+    log.push(`${name} begins`);
+    await Promise.resolve();
+    log.push(`${name} ends`);
+    if (name === 0) throw new Error('unreadable');
+    return name;
+  };
+  const asked = Array.from({ length: auditSearchesMax }, (_, name) => turns.take(() => search(name)));
+  await expect(turns.take(() => search(99))).rejects.toMatchObject({ code: 'rate-limited' });
+  const settled = await Promise.allSettled(asked);
+  expect(settled.map(({ status }) => status)).toEqual(['rejected', ...settled.slice(1).map(() => 'fulfilled')]);
+  expect(log).toEqual(settled.flatMap((_, name) => [`${name} begins`, `${name} ends`]));
+  await expect(turns.take(() => search(5))).resolves.toBe(5);
+});

@@ -1,0 +1,63 @@
+import { tokenFacts } from '@lockstep/auth/token/facts';
+import { loginPrefix } from '@lockstep/auth/token/keys';
+import { tokenAt } from '@lockstep/auth/token/lookup';
+import type { MountRecord, SystemFact } from '@lockstep/engine-system/facts';
+import { systemFacts } from '@lockstep/engine-system/facts';
+import { leasePrefix } from '@lockstep/engine-system/leases/keys';
+import { leaseIds, readLease } from '@lockstep/engine-system/leases/read-leases';
+import { readMountTable } from '@lockstep/engine-system/mount-table';
+import { sweepKeysMax } from '../../limits.ts';
+import type { Host } from '../../request/host.ts';
+import { ending, type Swept } from './sweep-dependents.ts';
+
+type Step = Swept & { readonly next: string };
+
+/**
+ * The next of what a moved mount gave out under its former path ends: logins first, then leases. After the last, its move is done. `after` is
+ * where the walk is: a key of either index.
+ */
+export async function movedMount(host: Host, after: string): Promise<Step> {
+  const moved = readMountTable(host.state(host.mounts.system)).all.find((mount) => mount.isMoving);
+  if (moved === undefined) return { facts: [], keys: 0, next: '' };
+  return after.startsWith(leasePrefix)
+    ? await formerLeases(host, moved, after)
+    : await formerLogins(host, moved, after);
+}
+
+async function formerLogins(host: Host, moved: MountRecord, after: string): Promise<Step> {
+  const tokens = host.state(host.mounts.token);
+  const prefix = loginPrefix(moved.id);
+  const from = after.startsWith(prefix) ? `${after}\0` : prefix;
+  const keys = await tokens.keys({ prefix, from, limit: sweepKeysMax });
+  const ids = keys
+    .map((key) => key.slice(prefix.length))
+    .filter((id) => tokenAt(tokens, id)?.path.startsWith(moved.movedFrom) === true);
+  const { factVersion } = host;
+  return {
+    facts: ids.map((id) => ({
+      mount: host.mounts.token,
+      factVersion,
+      fact: tokenFacts.encode({ type: 'tokenRevoked', id, releasesChildren: false }),
+    })),
+    keys: keys.length,
+    next: keys.length < sweepKeysMax ? leasePrefix : (keys.at(-1) ?? ''),
+  };
+}
+
+async function formerLeases(host: Host, moved: MountRecord, after: string): Promise<Step> {
+  const leases = host.state(host.mounts.lease);
+  const walked = after.slice(leasePrefix.length);
+  const ids = await leaseIds(leases, { prefix: moved.movedFrom, after: walked, limit: sweepKeysMax });
+  const own = ids.filter((id) => {
+    const lease = readLease(leases, id);
+    return lease?.mount === moved.id && !lease.isEnding;
+  });
+  const isLast = ids.length < sweepKeysMax;
+  const settled: SystemFact = { type: 'mountSettled', id: moved.id };
+  const done = { mount: host.mounts.system, factVersion: host.factVersion, fact: systemFacts.encode(settled) };
+  return {
+    facts: [...ending(host, own), ...(isLast ? [done] : [])],
+    keys: ids.length + 1,
+    next: isLast ? '' : leasePrefix + (ids.at(-1) ?? ''),
+  };
+}

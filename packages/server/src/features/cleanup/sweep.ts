@@ -1,0 +1,123 @@
+import { deadTokens, type EndedTokens, expiredTokens } from '@lockstep/auth/token/ended-tokens';
+import { MountId } from '@lockstep/contract/ids';
+import { disabledPrefix } from '@lockstep/engine-system/keys';
+import type { Host } from '../../request/host.ts';
+import { type HostFact, hostFacts } from '../../apply/host-facts.ts';
+import { overdueOutcomes } from '../../apply/idempotency.ts';
+import { disabledMountsMax, sweepKeysMax, sweepWalkMax } from '../../limits.ts';
+import { hostMount } from '@lockstep/storage/mounts';
+import { movedMount } from './sweep-moved.ts';
+import { closingMounts, dependentsOfEnded, leftMounts } from './sweep-dependents.ts';
+import { versionLed } from '../../apply/version-led.ts';
+import { encodeTransaction, type FactRecord, type HostExpect } from '../../apply/transaction.ts';
+
+/** What there is to forget, as far as one transaction takes it. */
+interface Sweeping {
+  readonly facts: readonly FactRecord[];
+  readonly expects: readonly HostExpect[];
+  readonly keys: number;
+}
+
+/** How far a sweeper has come. Kept by it alone: another leader begins anew, and so does this one on a state that was restored. */
+export interface SweepCursor {
+  restoredIndex: number;
+  /** Of the tokens by expiry: before it nothing is left, and reading over what was is slow. */
+  expired: string;
+  /** In its walk over all tokens. */
+  walked: string;
+  /** In its walks over the leases of mounts that close, by their ids. */
+  closing: Map<string, string>;
+  /** In its walk over what a moved mount gave out before. */
+  moved: string;
+}
+
+export function newSweepCursor(): SweepCursor {
+  return { restoredIndex: 0, expired: '', walked: '', closing: new Map(), moved: '' };
+}
+
+/**
+ * Forgets what is over: remembered outcomes, expired tokens, `sweepKeysMax` of each at most; of the next `sweepWalkMax` tokens those
+ * that are dead otherwise; what depended on tokens that ended, and on mounts that close; some of the contents of a disabled mount. Tells which version leads, the first time. Answers how much that was. Changes nothing that a request
+ * could see. Throws as a request would that finds no leader.
+ */
+export async function sweep(
+  host: Host,
+  deadline: number,
+  cursor: SweepCursor = newSweepCursor(),
+): Promise<{ readonly keys: number; readonly isMore: boolean }> {
+  const now = await host.confirmRead(deadline);
+  const { restoredIndex } = host;
+  const rollbackMs = host.rollback.timeMs;
+  if (cursor.restoredIndex !== restoredIndex) Object.assign(cursor, newSweepCursor(), { restoredIndex });
+  const state = host.state(host.mounts.token);
+  const expired = await expiredTokens(state, { nowMs: now, from: cursor.expired, limit: sweepKeysMax });
+  const dead = await deadTokens(state, { nowMs: now, from: cursor.walked, limit: sweepWalkMax, rollbackMs });
+  const closing = await closingMounts(host, cursor.closing);
+  const moved = await movedMount(host, cursor.moved);
+  const found = [
+    { ...(await outcomes(host, now)), passed: () => undefined },
+    { ...tokens(host, expired), passed: () => (cursor.expired = expired.next) },
+    { ...tokens(host, dead), passed: () => undefined },
+    { ...(await dependentsOfEnded(host)), expects: [], passed: () => undefined },
+    { ...closing, expects: [], passed: () => undefined },
+    { ...moved, expects: [], passed: () => (cursor.moved = moved.next) },
+    { ...(await leftMounts(host, now)), expects: [], passed: () => undefined },
+    { ...(await disabledMount(host)), passed: () => undefined },
+    {
+      facts: versionLed(host.state(host.mounts.system), host.factVersion),
+      expects: [],
+      keys: 0,
+      passed: () => undefined,
+    },
+  ];
+  // What is not swept in this walk is found in the next.
+  cursor.walked = dead.next;
+  let keys = 0;
+  for (const { facts, expects, keys: swept, passed } of found) {
+    if (facts.length === 0) {
+      passed();
+      continue;
+    }
+    const transaction = encodeTransaction({ facts, expects, remembered: undefined, restoredIndex });
+    const recorded = await host.record(transaction, deadline, { allowedWhenDiskFull: true });
+    // A conflict, or a leader that was lost: it is found again in the next round.
+    if (recorded.kind !== 'applied') continue;
+    keys += swept;
+    passed();
+  }
+  // A closed mount is disabled in one round, and emptied in the next.
+  return { keys, isMore: closing.keys > 0 || moved.keys > 0 || found.some(({ keys: swept }) => swept >= sweepKeysMax) };
+}
+
+async function outcomes(host: Host, now: number): Promise<Sweeping> {
+  const dueKeys = await overdueOutcomes(host.state(hostMount), now, sweepKeysMax);
+  return {
+    facts: dueKeys.length === 0 ? [] : [hostFact(host, { type: 'outcomesForgotten', dueKeys })],
+    expects: [],
+    keys: dueKeys.length,
+  };
+}
+
+function tokens(host: Host, { facts, expects }: EndedTokens): Sweeping {
+  return {
+    facts: facts.map((fact) => ({ mount: host.mounts.token, factVersion: host.factVersion, fact })),
+    expects: expects.map((expect) => ({ ...expect, mount: host.mounts.token })),
+    keys: facts.length,
+  };
+}
+
+/** One disabled mount at a time. */
+async function disabledMount(host: Host): Promise<Sweeping> {
+  const [first] = await host.state(host.mounts.system).keys({ prefix: disabledPrefix, limit: disabledMountsMax });
+  if (first === undefined) return { facts: [], expects: [], keys: 0 };
+  const mount = first.slice(disabledPrefix.length);
+  const keys = await host.state(MountId(mount)).keys({ prefix: '', limit: sweepKeysMax });
+  const dropped: readonly HostFact[] = keys.length === 0 ? [] : [{ type: 'keysDropped', mount, keys }];
+  const isLast = keys.length < sweepKeysMax;
+  const forgotten: readonly HostFact[] = isLast ? [{ type: 'mountForgotten', mount }] : [];
+  return { facts: [...dropped, ...forgotten].map((fact) => hostFact(host, fact)), expects: [], keys: keys.length };
+}
+
+function hostFact(host: Host, fact: HostFact): FactRecord {
+  return { mount: hostMount, factVersion: host.factVersion, fact: hostFacts.encode(fact) };
+}

@@ -1,0 +1,53 @@
+import type { Token } from '@lockstep/auth/token/lookup';
+import { LockstepError } from '@lockstep/contract/errors';
+import { TimeMs } from '@lockstep/contract/ids';
+import { mountsKey } from '@lockstep/engine-system/keys';
+import type { Acl } from '@lockstep/policy/acl';
+import type { HostExpect } from '../../apply/transaction.ts';
+import type { DoorRequest } from '../../request/door.ts';
+import { askerOf } from '../../request/gate.ts';
+import type { Host } from '../../request/host.ts';
+import { requireAllowed } from '../../request/require-allowed.ts';
+
+interface Judged {
+  readonly acl: Acl;
+  readonly token: Token;
+  readonly expects: readonly HostExpect[];
+  readonly restoredIndex: number;
+}
+
+/** What a caller may do for as long as his request lasts: judged anew whenever something has changed that it was judged by. */
+export class LastingRights {
+  readonly #host: Host;
+  readonly #request: DoorRequest;
+  #judged: Judged | undefined;
+
+  constructor(host: Host, request: DoorRequest) {
+    this.#host = host;
+    this.#request = request;
+  }
+
+  /** By this node's state as it is now. Throws `denied` where the token has ended, or may not ask this any more. */
+  at(nowMs: number): { readonly acl: Acl; readonly token: Token } {
+    const now = TimeMs(nowMs);
+    const known = this.#judged;
+    const holds = known?.restoredIndex === this.#host.restoredIndex && this.#host.holds(known.expects, now);
+    if (known !== undefined && holds) return known;
+    const judged = this.#judge(now);
+    this.#judged = judged;
+    return judged;
+  }
+
+  #judge(now: TimeMs): Judged {
+    const host = this.#host;
+    const { restoredIndex } = host;
+    // With a login method all its tokens end at once.
+    const version = host.state(host.mounts.system).version(mountsKey);
+    const mounts: HostExpect = { kind: 'unchanged', mount: host.mounts.system, key: mountsKey, version };
+    const asker = askerOf(host, this.#request, now);
+    if (asker === undefined) throw new LockstepError('denied', 'permission denied');
+    const { acl, expects, token } = asker;
+    requireAllowed(host, this.#request, { acl, now, anyOf: ['read'], needsSudo: false, canWrap: false });
+    return { acl, token, expects: [...expects, mounts], restoredIndex };
+  }
+}

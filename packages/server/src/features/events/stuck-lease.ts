@@ -1,0 +1,16 @@
+import { readLease } from '@lockstep/engine-system/leases/read-leases';
+import type { FactRecord } from '../../apply/transaction.ts';
+import type { Host } from '../../request/host.ts';
+import { mountedEngine } from '../../request/resolve-mount.ts';
+import { happenedFacts } from '../../apply/happened-facts.ts';
+import { stuckAfterAttempts } from './limits.ts';
+
+/** The `lease/stuck` event, once for each lease. It omits the error, because reading that needs sudo. */
+export function stuckLeaseFacts(host: Host, id: string, attempts: number): readonly FactRecord[] {
+  const lease = attempts === stuckAfterAttempts ? readLease(host.state(host.mounts.lease), id) : undefined;
+  if (lease === undefined) return [];
+  // Leases of a removed mount are revoked repeatedly on purpose: see takeBack.
+  if (mountedEngine(host.state(host.mounts.system), lease.mount)?.leftMs !== undefined) return [];
+  const event = { type: 'lease/stuck', path: `leases/lookup/${id}`, metadata: { lease_id: id, modified: 'false' } };
+  return happenedFacts({ path: 'sys/', accessor: '' }, [event], host.factVersion);
+}

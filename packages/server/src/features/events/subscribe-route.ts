@@ -1,0 +1,83 @@
+import { fieldError, LockstepError } from '@lockstep/contract/errors';
+import { requireFactVersion } from '@lockstep/contract/fact-version';
+import { booleanField, listField, parseFields, textField } from '@lockstep/contract/fields';
+import type { DoorReply, DoorRequest } from '../../request/door.ts';
+import { type NodeContext, requireCapability } from '../../node/node-context.ts';
+import type { EventPosition } from '../../apply/kept-events.ts';
+import { pathLengthMax, typesLengthMax } from './limits.ts';
+import { parsePosition } from './told-event.ts';
+
+const prefix = 'sys/events/subscribe/';
+
+const fields = {
+  json: booleanField({ description: 'Events as JSON, the only form that is served', default: false }),
+  after: textField({
+    description: 'The id of the last event that was seen, to go on from there',
+    default: '',
+    max: 64,
+  }),
+  path: textField({ description: 'Only what happens there or below', default: '', max: pathLengthMax }),
+  namespaces: listField({ description: 'There is only the root namespace', default: [] }),
+} as const;
+
+/** `sys/events/subscribe/<types>`: what happens, as it happens. Undefined for all other paths. */
+export function subscribeRoute({
+  operation,
+  path,
+}: Pick<DoorRequest, 'operation' | 'path'>):
+  | ((node: NodeContext, request: DoorRequest) => Promise<DoorReply>)
+  | undefined {
+  return operation === 'read' && path.startsWith(prefix) ? subscribe : undefined;
+}
+
+async function subscribe(node: NodeContext, request: DoorRequest): Promise<DoorReply> {
+  // It waits until this node's state holds every write that was acknowledged before.
+  const now = await requireCapability(node, request, ['read']);
+  requireFactVersion(node.host, 3, 'a subscription to events');
+  const { values, unknown } = parseFields(fields, request.data);
+  if (unknown.length > 0) throw fieldError(unknown[0] ?? '', 'is no option of a subscription');
+  const types = request.path.slice(prefix.length);
+  if (types.length > typesLengthMax) throw fieldError('type', `must be at most ${typesLengthMax} characters long`);
+  if (values.namespaces.some((name) => !['', '/', 'root', '*'].includes(name)))
+    throw fieldError('namespaces', 'may name the root namespace only: there is no other');
+  if (request.takesEvents !== true) return streamRequired(request);
+  if (request.door === 'http' && !values.json)
+    throw fieldError('json', 'must be true: events are served as JSON, or over gRPC');
+  const after = values.after === '' ? newest(node) : positionIn(node, values.after);
+  const subscription = node.subscriptions.open(
+    request,
+    { types, below: values.path.replace(/^\/+|\/+$/g, '') },
+    { after, nowMs: now },
+  );
+  return { kind: 'events', requestId: request.requestId, subscription };
+}
+
+/** From now on: all that this node has applied is over. */
+function newest({ pendingWrites }: NodeContext): EventPosition {
+  return { index: pendingWrites.appliedIndex + 1, count: 0 };
+}
+
+function positionIn(node: NodeContext, text: string): EventPosition {
+  const after = parsePosition(text);
+  if (after === undefined) throw fieldError('after', 'must be the id of an event, such as 1204-1');
+  const { index } = newest(node);
+  if (after.index > index)
+    throw new LockstepError(
+      'failed-precondition',
+      `event ${text} is still to come: this cluster is at ${index}. is it another cluster's?`,
+    );
+  return after;
+}
+
+/** Over HTTP as Vault answers who asks without a WebSocket. */
+function streamRequired({ requestId, door }: DoorRequest): DoorReply {
+  if (door === 'grpc')
+    throw new LockstepError(
+      'unsupported-operation',
+      'events are no single answer: EventService.Subscribe streams them',
+    );
+  const errors = ['events are sent over a WebSocket, or over gRPC: lockstep events subscribe'];
+  const raw = { contentType: 'application/json', body: Buffer.from(JSON.stringify({ errors })) };
+  const http = { status: 426, headers: { Upgrade: 'websocket', Connection: 'Upgrade' } };
+  return { kind: 'reply', requestId, reply: { raw, http } };
+}

@@ -1,0 +1,166 @@
+import { setImmediate } from 'node:timers/promises';
+import { lineageOf, type Token } from '@lockstep/auth/token/lookup';
+import { LockstepError } from '@lockstep/contract/errors';
+import { matchesGlob } from '@lockstep/contract/glob';
+import { yieldIfDue } from '@lockstep/contract/work-budget';
+import type { Happened } from '../../apply/host-facts.ts';
+import type { DoorRequest } from '../../request/door.ts';
+import type { Host } from '../../request/host.ts';
+import type { EventNews } from '../../apply/event-news.ts';
+import { blockAfter, type EventPosition } from '../../apply/kept-events.ts';
+import { LastingRights } from './lasting-rights.ts';
+import {
+  subscriberCheckMs,
+  subscriberConfirmMs,
+  subscriptionsMax,
+  subscriptionsPerClientMax,
+  subscriptionsPerTokenMax,
+} from './limits.ts';
+import { dataPathOf, spelledPosition, type ToldEvent, toldEvent } from './told-event.ts';
+
+/** Which events somebody wants. */
+export interface Wanted {
+  /** Their types; `*` stands for any text. */
+  readonly types: string;
+  /** A path: what is about it, or about something below it. Empty for all. */
+  readonly below: string;
+}
+
+/** A subscription holds only a position. It has no queue: a slow client reads from the stored events. */
+export interface Subscription {
+  /** Ends when `close` is called. Throws when the client loses access, or its position is no longer stored. */
+  readonly events: AsyncIterable<ToldEvent>;
+  /** The position reached, in the form of an event's id. */
+  readonly position: () => string;
+  readonly close: () => Promise<void>;
+}
+
+export interface SubscriptionParts {
+  readonly host: Host;
+  readonly news: EventNews;
+  readonly source: string;
+  /** Throws where this node can't read its state now. */
+  readonly requireState: () => void;
+}
+
+/** The subscriptions of one node. */
+export class Subscriptions {
+  readonly #parts: SubscriptionParts;
+  readonly #open = new Set<Subscriber>();
+
+  constructor(parts: SubscriptionParts) {
+    this.#parts = parts;
+  }
+
+  get count(): number {
+    return this.#open.size;
+  }
+
+  /** For a request that was admitted. Throws `rate-limited` where there are too many, and `failed-precondition` for a place that is gone. */
+  open(request: DoorRequest, wanted: Wanted, { after, nowMs }: { after: EventPosition; nowMs: number }): Subscription {
+    const { host } = this.#parts;
+    const rights = new LastingRights(host, request);
+    const subscriber = subscriberOf(host, rights.at(nowMs).token);
+    blockAfter(host.state(host.mounts.event), after, host);
+    this.#enter(subscriber);
+    const closing = new AbortController();
+    const place = { position: after };
+    return {
+      events: this.#events({ rights, wanted, nowMs, place, signal: closing.signal }),
+      position: () => spelledPosition(place.position),
+      close: async () => {
+        closing.abort();
+        this.#open.delete(subscriber);
+      },
+    };
+  }
+
+  #enter(subscriber: Subscriber): void {
+    const sharing = (key: keyof Subscriber): number =>
+      [...this.#open].filter((one) => one[key] === subscriber[key]).length;
+    if (this.count >= subscriptionsMax)
+      throw new LockstepError('rate-limited', `this node has ${subscriptionsMax} subscriptions, the most it takes`);
+    if (sharing('tokenId') >= subscriptionsPerTokenMax)
+      throw new LockstepError('rate-limited', `a token may have at most ${subscriptionsPerTokenMax} subscriptions`);
+    if (sharing('clientId') >= subscriptionsPerClientMax)
+      throw new LockstepError(
+        'rate-limited',
+        `one entity or token tree may have at most ${subscriptionsPerClientMax} subscriptions`,
+      );
+    this.#open.add(subscriber);
+  }
+
+  async *#events(of: Listening): AsyncGenerator<ToldEvent> {
+    const { host, news, source } = this.#parts;
+    const { rights, wanted, place, signal } = of;
+    const clock = this.#clock(of.nowMs);
+    while (!signal.aborted) {
+      // Checked without events too, so that an idle client that lost access is disconnected.
+      rights.at(await clock.now());
+      const block = blockAfter(host.state(host.mounts.event), place.position, host);
+      if (block === undefined) {
+        await news.next(signal, subscriberCheckMs);
+        continue;
+      }
+      const { index, events } = block;
+      const from = index === place.position.index ? place.position.count : 0;
+      const pacer = { yieldedAtMs: performance.now() };
+      for (const [at, happened] of events.entries()) {
+        if (at < from || !isWanted(wanted, happened)) continue;
+        await yieldIfDue(pacer);
+        // Sending takes time, so each event is checked against the current policies.
+        const { acl } = rights.at(Math.max(await clock.now(), block.timeMs));
+        if (!acl.allowsEvent(dataPathOf(happened), happened.type)) continue;
+        yield toldEvent(happened, block, at + 1, source);
+        place.position = { index, count: at + 1 };
+        if (signal.aborted) return;
+      }
+      place.position = { index, count: events.length };
+      // Lets requests run during a long replay.
+      await setImmediate();
+    }
+  }
+
+  /** The cluster's time. Asking for it makes sure that this node knows of every revocation that was acknowledged by then. */
+  #clock(nowMs: number): { readonly now: () => Promise<number> } {
+    const { host, requireState } = this.#parts;
+    let known = nowMs;
+    let askedAt = performance.now();
+    return {
+      now: async () => {
+        requireState();
+        if (performance.now() - askedAt < subscriberCheckMs) return known;
+        known = await host.confirmRead(performance.now() + subscriberConfirmMs);
+        askedAt = performance.now();
+        return known;
+      },
+    };
+  }
+}
+
+interface Subscriber {
+  readonly tokenId: string;
+  /** The same for child tokens, and for further logins of the same entity. */
+  readonly clientId: string;
+}
+
+function subscriberOf(host: Host, token: Token): Subscriber {
+  const top = lineageOf(host.state(host.mounts.token), token).at(-1) ?? token;
+  return { tokenId: token.id, clientId: top.entityId === '' ? top.id : top.entityId };
+}
+
+interface Listening {
+  readonly rights: LastingRights;
+  readonly wanted: Wanted;
+  readonly nowMs: number;
+  readonly place: { position: EventPosition };
+  readonly signal: AbortSignal;
+}
+
+export function isWanted({ types, below }: Wanted, happened: Happened): boolean {
+  if (!matchesGlob(types, happened.type)) return false;
+  if (below === '') return true;
+  return [`${happened.mountPath}${happened.path}`, dataPathOf(happened)].some(
+    (path) => path === below || path.startsWith(`${below}/`),
+  );
+}

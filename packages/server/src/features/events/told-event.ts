@@ -1,0 +1,80 @@
+import type { JsonObject } from '@lockstep/contract/json';
+import type { Happened } from '../../apply/host-facts.ts';
+import type { EventBlock, EventPosition } from '../../apply/kept-events.ts';
+
+/** One event, as subscribers are told of it. */
+export interface ToldEvent {
+  /** Its place: whoever has seen it goes on after it. */
+  readonly id: string;
+  /** The cluster, as Vault spells its own. */
+  readonly source: string;
+  readonly timeMs: number;
+  /** As in `kv-v2/data-write`. */
+  readonly type: string;
+  readonly mountPath: string;
+  readonly mountAccessor: string;
+  /** With the mounts' in front, as all paths of the API. */
+  readonly path: string;
+  /** Where that can be read which it is about. */
+  readonly dataPath: string;
+  readonly metadata: { readonly [name: string]: string };
+}
+
+export const spelledPosition = ({ index, count }: EventPosition): string => `${index}-${count}`;
+
+/** Undefined for what is none. */
+export function parsePosition(text: string): EventPosition | undefined {
+  const found = /^(\d{1,15})-(\d{1,7})$/.exec(text);
+  return found === null ? undefined : { index: Number(found[1]), count: Number(found[2]) };
+}
+
+export const dataPathOf = ({ mountPath, path, dataPath }: Happened): string =>
+  `${mountPath}${dataPath === '' ? path : dataPath}`;
+
+/** The event that is the `count`th of its entry. */
+export function toldEvent(happened: Happened, { index, timeMs }: EventBlock, count: number, source: string): ToldEvent {
+  const { type, mountPath, accessor, path, metadata } = happened;
+  return {
+    id: spelledPosition({ index, count }),
+    source,
+    timeMs,
+    type,
+    mountPath,
+    mountAccessor: accessor,
+    path: `${mountPath}${path}`,
+    dataPath: dataPathOf(happened),
+    metadata: Object.fromEntries(metadata.map(({ name, text }) => [name, text])),
+  };
+}
+
+/** As a CloudEvent (version 1.0), in the form that Vault gives it. */
+export function cloudEvent(event: ToldEvent): JsonObject {
+  const { id, source, timeMs, type, mountPath, mountAccessor, path, dataPath, metadata } = event;
+  return {
+    id,
+    source,
+    specversion: '1.0',
+    type: '*',
+    data: {
+      event: {
+        id,
+        metadata: {
+          modified: 'true',
+          ...metadata,
+          data_path: dataPath,
+          operation: type.slice(type.indexOf('/') + 1),
+          path,
+        },
+      },
+      event_type: type,
+      plugin_info: {
+        mount_class: mountPath.startsWith('auth/') ? 'auth' : 'secret',
+        mount_accessor: mountAccessor,
+        mount_path: mountPath,
+        plugin: mountAccessor.replace(/_[^_]*$/, ''),
+      },
+    },
+    datacontenttype: 'application/json',
+    time: new Date(timeMs).toISOString(),
+  };
+}

@@ -1,0 +1,113 @@
+import { setImmediate } from 'node:timers/promises';
+import { unchanged } from '@lockstep/contract/engine';
+import { mapYielding } from '@lockstep/contract/work-budget';
+import { requestDeadlineMs } from '../../../limits.ts';
+import type { Host } from '../../../request/host.ts';
+import { blockAfter, type EventBlock, isBefore, oldestPosition } from '../../../apply/kept-events.ts';
+import { isWanted } from '../subscriptions.ts';
+import { dataPathOf, type ToldEvent, toldEvent } from '../told-event.ts';
+import { type Progress, type Webhook, webhookFacts } from '../../../apply/webhooks/facts.ts';
+import { retryMsMax, retryMsMin, roundMs } from './limits.ts';
+import { postEvent } from './post-event.ts';
+import { progressKey, readProgress, readWebhook } from '../../../apply/webhooks/records.ts';
+import { webhookAcl } from './rights.ts';
+
+export interface DeliveryParts {
+  readonly host: Host;
+  /** The cluster's name in events. */
+  readonly source: string;
+  /** Whether this node is the leader, and unsealed. */
+  readonly isDue: () => boolean;
+  readonly signal: AbortSignal;
+}
+
+interface Round extends DeliveryParts {
+  readonly webhook: Webhook;
+  readonly nowMs: () => number;
+  readonly mayContinue: () => boolean;
+}
+
+/**
+ * Sends a webhook's next events in order, then records the position. Recording after sending makes delivery at least once.
+ * Returns whether the round ran out of time, so that the next should follow at once.
+ */
+export async function deliverRound(parts: DeliveryParts, name: string): Promise<boolean> {
+  const { host, isDue, signal } = parts;
+  const mount = host.mounts.event;
+  if (!hasWork(host, readProgress(host.state(mount), name))) return false;
+  // A leader that has lost its quorum stops here.
+  const now = await host.confirmRead(performance.now() + requestDeadlineMs);
+  const started = performance.now();
+  const elapsedMs = (): number => Math.floor(performance.now() - started);
+  const webhook = readWebhook(host.state(mount), name);
+  const before = readProgress(host.state(mount), name);
+  if (webhook === undefined || before.retryAtMs > now) return false;
+  const { restoredIndex } = host;
+  const expects = [{ ...unchanged(host.state(mount), progressKey(name)), mount }];
+  const isCurrent = (): boolean =>
+    !signal.aborted && isDue() && host.restoredIndex === restoredIndex && host.holds(expects, now);
+  const mayContinue = (): boolean => elapsedMs() < roundMs && isCurrent() && host.mayCallOutside();
+  const progress = await deliver({ ...parts, webhook, nowMs: () => now + elapsedMs(), mayContinue }, before);
+  if (progress === before || !isCurrent()) return false;
+  const isOutOfTime = elapsedMs() >= roundMs;
+  const fact = webhookFacts.encode({ type: 'webhookAdvanced', name, progress });
+  const facts = [{ mount, factVersion: host.factVersion, fact }];
+  await host.recordFacts({ facts, expects }, performance.now() + requestDeadlineMs);
+  return isOutOfTime;
+}
+
+function hasWork(host: Host, progress: Progress): boolean {
+  return pastGap(host, progress) !== progress || nextBlock(host, progress) !== undefined;
+}
+
+/** Skips events that are no longer stored. Returns its argument if none are missing. */
+function pastGap(host: Host, progress: Progress): Progress {
+  const { restoredMs } = host;
+  const oldest = oldestPosition(host.state(host.mounts.event), host);
+  if (progress.restoredMs === restoredMs && !isBefore(progress, oldest)) return progress;
+  return { ...progress, ...oldest, restoredMs, gaps: progress.gaps + 1 };
+}
+
+function nextBlock(host: Host, progress: Progress): EventBlock | undefined {
+  return blockAfter(host.state(host.mounts.event), progress, host);
+}
+
+async function deliver(round: Round, before: Progress): Promise<Progress> {
+  const { host, webhook } = round;
+  let progress = before;
+  while (round.mayContinue() && progress.retryAtMs <= round.nowMs()) {
+    const acl = webhookAcl(host, webhook);
+    if (acl === undefined) break;
+    progress = pastGap(host, progress);
+    const block = nextBlock(host, progress);
+    if (block === undefined) break;
+    const { index, events } = block;
+    const from = index === progress.index ? progress.count : 0;
+    let at = -1;
+    await mapYielding(events.slice(from).entries(), ([offset, one]) => {
+      if (at < 0 && isWanted(webhook, one) && acl.allowsEvent(dataPathOf(one), one.type)) at = from + offset;
+    });
+    const next = events[at];
+    progress =
+      next === undefined
+        ? { ...progress, index, count: events.length }
+        : await attempt(round, toldEvent(next, block, at + 1, round.source), { ...progress, index, count: at });
+    // Lets requests run while a long backlog is filtered.
+    await setImmediate();
+  }
+  return progress;
+}
+
+/** `progress` is the position just before the event. */
+async function attempt(round: Round, event: ToldEvent, progress: Progress): Promise<Progress> {
+  const { host, webhook, signal } = round;
+  const error = await postEvent(webhook, event, { clusterId: host.clusterId, nowMs: round.nowMs(), signal });
+  const nowMs = round.nowMs();
+  const done = { ...progress, count: progress.count + 1, attempts: 0 };
+  if (error === undefined) return { ...done, delivered: progress.delivered + 1, deliveredMs: nowMs, retryAtMs: 0 };
+  const waitMs = Math.min(retryMsMax, retryMsMin * 2 ** progress.attempts);
+  const failure = { error, failedMs: nowMs, retryAtMs: nowMs + waitMs };
+  const attempts = progress.attempts + 1;
+  if (attempts < webhook.attemptsMax) return { ...progress, ...failure, attempts };
+  return { ...done, ...failure, dropped: progress.dropped + 1 };
+}

@@ -1,0 +1,35 @@
+import { createHmac } from 'node:crypto';
+import { LockstepError } from '@lockstep/contract/errors';
+import { outsideFetch } from '../../../request/outside-fetch.ts';
+import { cloudEvent, type ToldEvent } from '../told-event.ts';
+import type { Webhook } from '../../../apply/webhooks/facts.ts';
+import { responseBytesMax } from './limits.ts';
+
+/** One attempt, signed as Standard Webhooks specifies. Returns why it failed, or undefined for a 2xx response. */
+export async function postEvent(
+  webhook: Webhook,
+  event: ToldEvent,
+  at: { readonly clusterId: string; readonly nowMs: number; readonly signal: AbortSignal },
+): Promise<string | undefined> {
+  // Event ids repeat across clusters, and one receiver may serve several.
+  const id = `${at.clusterId}_${event.id}`;
+  const timestamp = String(Math.floor(at.nowMs / 1000));
+  const body = JSON.stringify(cloudEvent(event));
+  const signature = createHmac('sha256', webhook.key.reveal()).update(`${id}.${timestamp}.${body}`).digest('base64');
+  const headers = {
+    'content-type': 'application/json',
+    'webhook-id': id,
+    'webhook-timestamp': timestamp,
+    'webhook-signature': `v1,${signature}`,
+  };
+  const bounds = { timeoutMs: webhook.timeoutSeconds * 1000, answerBytesMax: responseBytesMax };
+  const trust = webhook.ca === '' ? {} : { ca: webhook.ca };
+  try {
+    const response = await outsideFetch(webhook.url, { method: 'POST', headers, body, ...bounds, ...trust }, at.signal);
+    // The body is never shown: a webhook must not be a way to read internal services.
+    return response.ok ? undefined : `the receiver returned status ${response.status}`;
+  } catch (error) {
+    if (error instanceof LockstepError) return error.message;
+    throw error;
+  }
+}

@@ -1,0 +1,22 @@
+import { LockstepError } from '@lockstep/contract/errors';
+import type { Acl } from '@lockstep/policy/acl';
+import { grantsOf } from '../../../request/gate.ts';
+import type { Host } from '../../../request/host.ts';
+import type { Webhook } from '../../../apply/webhooks/facts.ts';
+
+/** The current ACL of the client that wrote the webhook. Undefined if that client could not open the same subscription now. */
+export function webhookAcl(host: Host, webhook: Webhook): Acl | undefined {
+  const acl = ownerAcl(host, webhook);
+  const given = { parameters: webhook.below === '' ? {} : { path: webhook.below }, wrapSeconds: undefined };
+  return acl?.allows(`sys/events/subscribe/${webhook.types}`, 'read', given) === true ? acl : undefined;
+}
+
+function ownerAcl(host: Host, webhook: Webhook): Acl | undefined {
+  try {
+    return grantsOf(host, webhook)?.acl;
+  } catch (error) {
+    // The owner's policies exceed their size limit.
+    if (error instanceof LockstepError && error.code === 'denied') return undefined;
+    throw error;
+  }
+}

@@ -1,0 +1,50 @@
+import { LockstepError } from '@lockstep/contract/errors';
+import { type DeliveryParts, deliverRound } from './deliver-round.ts';
+import { checkEveryMs } from './limits.ts';
+import { readNames } from '../../../apply/webhooks/records.ts';
+
+/** Delivers webhooks on the leader. Each has at most one request in flight, and none waits for another. */
+export class WebhookSender {
+  readonly #parts: DeliveryParts;
+  readonly #onFault: (error: unknown) => void;
+  readonly #closing = new AbortController();
+  readonly #running = new Map<string, Promise<void>>();
+  readonly #timer: NodeJS.Timeout;
+
+  constructor(parts: Omit<DeliveryParts, 'signal'>, onFault: (error: unknown) => void) {
+    this.#parts = { ...parts, signal: this.#closing.signal };
+    this.#onFault = (error) => {
+      // No quorum, sealed, or changed meanwhile: the next round starts from the recorded position.
+      if (!(error instanceof LockstepError)) onFault(error);
+    };
+    this.#timer = setInterval(() => this.#check(), checkEveryMs);
+  }
+
+  /** Aborts the requests in flight. The next leader repeats them. */
+  async close(): Promise<void> {
+    clearInterval(this.#timer);
+    this.#closing.abort();
+    await Promise.all(this.#running.values());
+  }
+
+  #check(): void {
+    const { host, isDue } = this.#parts;
+    try {
+      if (!isDue()) return;
+      for (const name of readNames(host.state(host.mounts.event))) {
+        if (this.#running.has(name)) continue;
+        const running = this.#deliver(name)
+          .catch(this.#onFault)
+          .finally(() => this.#running.delete(name));
+        this.#running.set(name, running);
+      }
+    } catch (error) {
+      this.#onFault(error);
+    }
+  }
+
+  async #deliver(name: string): Promise<void> {
+    let hasMore = true;
+    while (hasMore) hasMore = await deliverRound(this.#parts, name);
+  }
+}

@@ -1,0 +1,109 @@
+import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
+import { assert, fieldError, LockstepError } from '@lockstep/contract/errors';
+import { requireFactVersion } from '@lockstep/contract/fact-version';
+import { durationField, type FieldsOf, integerField, textField } from '@lockstep/contract/fields';
+import { Secret } from '@lockstep/contract/secret';
+import { checkTlsCertificates } from '@lockstep/x509/untrusted-key';
+import { oldTokenPrefix } from '../../forwarding/old-tokens.ts';
+import type { Host } from '../../../request/host.ts';
+import { pathLengthMax, typesLengthMax } from '../limits.ts';
+import type { Webhook, WebhookFact } from '../../../apply/webhooks/facts.ts';
+import * as limits from './limits.ts';
+import { namesKey, readNames, readWebhook, webhookKey } from '../../../apply/webhooks/records.ts';
+import { webhookAcl } from './rights.ts';
+
+interface Values {
+  readonly name: string;
+  readonly url: string | undefined;
+  readonly secret: string | undefined;
+  readonly event_types: string | undefined;
+  readonly path: string | undefined;
+  readonly ca_cert: string | undefined;
+  readonly timeout: number | undefined;
+  readonly max_attempts: number | undefined;
+}
+
+export const webhookFields: FieldsOf<Values> = {
+  name: textField({ description: 'The name of the webhook', required: true, max: limits.nameLengthMax }),
+  url: textField({ description: 'Where events are posted: https, or http to a loopback address' }),
+  secret: textField({ description: 'The signing key: whsec_ and 24 to 64 bytes in base64. Never returned' }),
+  event_types: textField({ description: 'The event types to send; * matches any text', max: typesLengthMax }),
+  path: textField({ description: 'Send only events at or below this path', max: pathLengthMax }),
+  ca_cert: textField({ description: "PEM: authorities to trust instead of the system's", max: limits.caLengthMax }),
+  timeout: durationField({ description: 'How long one attempt may take' }),
+  max_attempts: integerField({ description: 'Attempts before an event is dropped', min: 1, max: limits.attemptsMax }),
+};
+
+const defaults = {
+  url: '',
+  key: undefined,
+  ca: '',
+  types: '*',
+  below: '',
+  timeoutSeconds: limits.timeoutSecondsDefault,
+  attemptsMax: limits.attemptsDefault,
+};
+
+/** Creates or changes a webhook. Omitted fields keep their values. */
+export function writeWebhook(host: Host, call: Call, values: Values): Decision<WebhookFact> {
+  requireFactVersion(call, 3, 'a webhook');
+  const { state, caller } = call;
+  assert(caller !== undefined, 'a route that needs sudo has a caller');
+  // Its entity is in the old Vault, so the webhook would not be subject to its templated deny rules.
+  if (caller.tokenId.startsWith(oldTokenPrefix))
+    throw new LockstepError('invalid-input', "a token of the old Vault can't write a webhook: log in to this cluster");
+  const { name } = values;
+  if (!/^[\w.-]+$/.test(name)) throw fieldError('name', 'may contain only letters, digits, "_", "." and "-"');
+  const before = readWebhook(state, name);
+  if (before === undefined && readNames(state).length >= limits.webhooksMax)
+    throw new LockstepError('failed-precondition', `a cluster may have at most ${limits.webhooksMax} webhooks`);
+  // Every write replaces the rights. Otherwise a client could point a more privileged webhook at its own receiver.
+  const webhook = { name, ...settingsOf(values, before), policies: caller.policies, entityId: caller.entityId };
+  if (webhookAcl(host, webhook) === undefined)
+    throw new LockstepError('denied', 'permission denied', {
+      hint: `this webhook also needs read on sys/events/subscribe/${webhook.types}`,
+    });
+  return {
+    facts: [{ type: 'webhookWritten', webhook, restoredMs: host.restoredMs }],
+    expects: [unchanged(state, namesKey), unchanged(state, webhookKey(name))],
+    reply: {},
+  };
+}
+
+function settingsOf(values: Values, before: Webhook | undefined): Omit<Webhook, 'name' | 'policies' | 'entityId'> {
+  const kept = before ?? defaults;
+  const key = values.secret === undefined ? kept.key : keyOf(values.secret);
+  if (key === undefined) throw fieldError('secret', 'is required');
+  const timeoutSeconds = values.timeout ?? kept.timeoutSeconds;
+  if (timeoutSeconds < 1 || timeoutSeconds > limits.timeoutSecondsMax)
+    throw fieldError('timeout', `must be from 1s to ${limits.timeoutSecondsMax}s`);
+  const types = values.event_types ?? kept.types;
+  if (!/^[\w*/-]+$/.test(types)) throw fieldError('event_types', 'must be one pattern, such as kv-v2/*');
+  const below = values.path ?? kept.below;
+  if (/^\/|[/*]$/.test(below)) throw fieldError('path', 'must not start with "/" or end with "/" or "*"');
+  return {
+    url: urlOf(values.url ?? kept.url),
+    key,
+    ca: checkTlsCertificates(values.ca_cert ?? kept.ca, 'ca_cert'),
+    types,
+    below,
+    timeoutSeconds,
+    attemptsMax: values.max_attempts ?? kept.attemptsMax,
+  };
+}
+
+function keyOf(secret: string): Secret {
+  const key = Buffer.from(/^whsec_([A-Za-z0-9+/]+={0,2})$/.exec(secret.trim())?.[1] ?? '', 'base64');
+  if (key.length >= limits.keyBytesMin && key.length <= limits.keyBytesMax) return new Secret(key);
+  throw fieldError('secret', `must be whsec_ and ${limits.keyBytesMin} to ${limits.keyBytesMax} bytes in base64`);
+}
+
+function urlOf(text: string): string {
+  const url = URL.parse(text);
+  if (url === null) throw fieldError('url', 'must be a URL, such as https://host/path');
+  const isLoopback = /^(localhost|127(\.\d+){3}|\[::1\])$/.test(url.hostname);
+  if (url.protocol !== 'https:' && !(url.protocol === 'http:' && isLoopback))
+    throw fieldError('url', 'must use https, or http with a loopback address');
+  if (url.username !== '' || url.password !== '') throw fieldError('url', 'must not contain a user or password');
+  return text;
+}

@@ -1,0 +1,102 @@
+import { type Route, routesOf, unchanged } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import { requireFactVersion } from '@lockstep/contract/fact-version';
+import { textField } from '@lockstep/contract/fields';
+import type { ReadableState } from '@lockstep/contract/state';
+import { type ForwardingFact, forwardingFacts } from '@lockstep/engine-system/forwarding/facts';
+import { readJournal, writtenAfter } from '@lockstep/engine-system/forwarding/journal';
+import { forwardedKey, isForwarded, type Journal } from '@lockstep/engine-system/forwarding/records';
+import { requestDeadlineMs } from '../../limits.ts';
+import type { Host } from '../../request/host.ts';
+
+// A switch loses no acknowledged write, whatever the timing. A forwarded write is acknowledged only if it finished before the journal
+// started, or if it was noted while its mount was still forwarded. The switch commits only if its cursor is the end of the journal.
+
+/** Call it after the old Vault has answered a write, and before the client is told. Throws `outcome-unknown` if a switch may miss the write. */
+export async function noteWrite(host: Host, mount: string, path: string): Promise<void> {
+  const why = 'the old Vault took this write, but its mount may have moved without it: read before writing again';
+  const isSafe = await note(host, mount, path).catch((cause: unknown) => {
+    throw cause instanceof LockstepError ? new LockstepError('outcome-unknown', why, { cause }) : cause;
+  });
+  if (!isSafe) throw new LockstepError('outcome-unknown', why);
+}
+
+async function note(host: Host, mount: string, path: string): Promise<boolean> {
+  const deadline = performance.now() + requestDeadlineMs;
+  await host.confirmRead(deadline);
+  const state = host.state(host.mounts.forwarding);
+  if (readJournal(state, mount) === undefined) return isForwarded(state, mount);
+  const fact = forwardingFacts.encode({ type: 'writeNoted', mount, path });
+  const facts = [{ mount: host.mounts.forwarding, factVersion: host.factVersion, fact }];
+  const [result] = await host.recordFacts({ facts, expects: [] }, deadline);
+  return result?.['forwarded'] === true;
+}
+
+/** `sys/forwarding/journal`, for `lockstep import vault --switch`. */
+export function journalRoutes(): readonly Route<ForwardingFact>[] {
+  const route = routesOf<ForwardingFact>();
+  const common = { path: 'forwarding/journal/:path*', needsSudo: true };
+  const path = textField({ description: 'Path of a forwarded mount', required: true });
+  return [
+    route({
+      ...common,
+      operation: 'write',
+      summary: 'Start a new journal of the writes that are forwarded for a mount',
+      fields: { path },
+      handle: (call, fields) => {
+        requireFactVersion(call, 3, 'switching a mount');
+        const mount = `${fields.path}/`;
+        if (!isForwarded(call.state, mount))
+          throw new LockstepError('failed-precondition', `${mount} is not forwarded`);
+        const id = call.random(8).toString('hex');
+        return {
+          facts: [{ type: 'journalStarted', mount, id }],
+          expects: [unchanged(call.state, forwardedKey)],
+          reply: { data: { cursor: cursorOf({ id, count: 0 }) } },
+        };
+      },
+    }),
+    route({
+      ...common,
+      operation: 'read',
+      summary: 'The paths that were written after a cursor, and the next cursor',
+      fields: { path, cursor: textField({ description: 'From the previous response', required: true }) },
+      handle: ({ state }, fields) => ({ reply: { data: readAfter(state, `${fields.path}/`, fields.cursor) } }),
+    }),
+    route({
+      ...common,
+      operation: 'delete',
+      summary: 'End the journal of a mount',
+      fields: { path },
+      handle: ({ state }, fields) => {
+        const mount = `${fields.path}/`;
+        return { facts: readJournal(state, mount) === undefined ? [] : [{ type: 'journalEnded', mount }], reply: {} };
+      },
+    }),
+  ];
+}
+
+export function requireCaughtUp(state: ReadableState, mount: string, cursor: string): void {
+  if (readAfter(state, mount, cursor).paths.length > 0)
+    throw new LockstepError('failed-precondition', `${mount} was written after this cursor`);
+}
+
+/** Throws `failed-precondition` if the journal can't list every write after the cursor. */
+function readAfter(
+  state: ReadableState,
+  mount: string,
+  cursor: string,
+): { readonly cursor: string; readonly paths: readonly string[] } {
+  const [, id, count] = /^(\w+)-(\d{1,15})$/.exec(cursor) ?? [];
+  const journal = readJournal(state, mount);
+  if (journal === undefined || journal.id !== id)
+    throw new LockstepError('failed-precondition', `the journal of ${mount} has ended, or another switch restarted it`);
+  const paths = writtenAfter(state, mount, Number(count));
+  if (paths === undefined)
+    throw new LockstepError('failed-precondition', `${mount} was written faster than its journal was read`);
+  return { cursor: cursorOf(journal), paths };
+}
+
+function cursorOf({ id, count }: Journal): string {
+  return `${id}-${count}`;
+}

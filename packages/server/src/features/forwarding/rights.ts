@@ -1,0 +1,77 @@
+import { LockstepError } from '@lockstep/contract/errors';
+import type { TimeMs } from '@lockstep/contract/ids';
+import type { Secret } from '@lockstep/contract/secret';
+import type { DoorRequest } from '../../request/door.ts';
+import { type Asker, askerOf } from '../../request/gate.ts';
+import type { Host } from '../../request/host.ts';
+import { requireAllowed } from '../../request/require-allowed.ts';
+import { type Destination, leasePaths } from './destination.ts';
+import { forwardedTarget } from './forwarded-target.ts';
+
+/** Relative to their mounts. */
+const loginPaths = /^(?:login(?:\/.*)?|oidc\/(?:auth_url|callback|poll))$/;
+const anonymousReads = /^(?:(?:ca|ca_chain|cert|crl|ocsp|public_key)(?:\/|$)|issuer\/[^/]+\/(?:pem|der|json|crl))/;
+
+/**
+ * Decides a forwarded request of a client that logged in here, by its policies here. Returns the token for the old Vault: the forwarding
+ * token, or none. A write needs `update`, because only the old Vault knows whether the path exists.
+ */
+export function authorise(
+  host: Host,
+  request: DoorRequest,
+  { to, now }: { readonly to: Destination; readonly now: TimeMs },
+): { readonly asker: Asker; readonly token: Secret | undefined } {
+  const asker = askerOf(host, request, now);
+  if (asker === undefined) throw denied();
+  if (isAnonymous(request, to, asker)) return { asker, token: undefined };
+  const { mount, vault } = to;
+  const { operation, path, data } = request;
+  if (mount !== undefined && !`${path}/`.startsWith(mount.path)) {
+    // sys/internal/ui/mounts/…
+    if (operation !== 'read' || !asker.acl.grantsBelow(mount.path)) throw denied();
+  } else {
+    const anyOf = [operation === 'write' ? 'update' : operation] as const;
+    const target = forwardedTarget(host, request, mount?.path ?? '');
+    requireAllowed(host, request, { acl: asker.acl, now, anyOf, target, needsSudo: needsSudo(request, to) });
+  }
+  // Policies saw the lease in the path, and Vault prefers the one in the body.
+  const lease = leasePaths.exec(path)?.[1];
+  if (lease !== undefined && (data['lease_id'] || lease) !== lease)
+    throw new LockstepError('invalid-input', 'lease_id must be the lease that the path names');
+  if (vault.token === '')
+    throw new LockstepError(
+      'failed-precondition',
+      'this is still at the old Vault, which does not know who logged in here: name a token for it in sys/forwarding',
+    );
+  return { asker, token: to.token };
+}
+
+/** The local copy of a forwarded mount is incomplete or outdated. Only the operator who moves the mount may use it. */
+export function requireOperator(host: Host, request: DoorRequest, now: TimeMs): void {
+  if (askerOf(host, request, now)?.acl.allowsSudo('sys/forwarding') === true) return;
+  throw new LockstepError('denied', 'permission denied', {
+    hint: 'this mount is forwarded: X-Vault-No-Request-Forwarding needs sudo on sys/forwarding',
+  });
+}
+
+export function isLogin({ path }: DoorRequest, { mount }: Destination): boolean {
+  return mount?.path.startsWith('auth/') === true && loginPaths.test(path.slice(mount.path.length));
+}
+
+/** Clients send their token to unauthenticated paths too. A raw body is an OCSP request, and policies can't see its parameters. */
+function isAnonymous(request: DoorRequest, to: Destination, { acl }: Asker): boolean {
+  const { operation, path, rawBody } = request;
+  if (rawBody !== undefined || isLogin(request, to)) return true;
+  const isPublic = operation === 'read' && anonymousReads.test(path.slice(to.mount?.path.length));
+  return isPublic && acl.deciding(path)?.capabilities.has('read') !== true;
+}
+
+/** The root-protected paths of the token store and the PKI engine. */
+function needsSudo({ operation, path }: DoorRequest, { mount }: Destination): boolean {
+  if (path === 'auth/token/revoke-orphan') return true;
+  return path.endsWith('/sign-self-issued') || (operation === 'delete' && path === `${mount?.path}root`);
+}
+
+function denied(): LockstepError {
+  return new LockstepError('denied', 'permission denied');
+}

@@ -1,0 +1,60 @@
+import { hash } from 'node:crypto';
+import { isWithin } from '@lockstep/contract/cidr';
+import { LockstepError } from '@lockstep/contract/errors';
+import type { Secret } from '@lockstep/contract/secret';
+import type { OldVault } from '@lockstep/engine-system/forwarding/facts';
+import type { DoorRequest } from '../../request/door.ts';
+import { askVault } from './ask-vault.ts';
+import { bindingCacheMs, tokensRememberedMax } from './limits.ts';
+import { boundCidrsOf, dataOf } from './old-tokens.ts';
+
+/** A wrapping token has no binding, and `lookup-self` would spend its only use. */
+const unwrapPaths = /^(?:sys\/wrapping\/(?:unwrap|lookup|rewrap)|cubbyhole\/response)$/;
+
+/**
+ * Enforces the `bound_cidrs` of old tokens on forwarded requests, because the old Vault sees only the node's address.
+ * The lookup prefers the forwarding token, because `lookup-self` spends a use of the client's token.
+ */
+export class TokenBindings {
+  readonly #cache = new Map<string, { readonly cidrs: readonly string[]; readonly expiresMs: number }>();
+  readonly #nowMs: () => number;
+
+  constructor(nowMs: () => number) {
+    this.#nowMs = nowMs;
+  }
+
+  /**
+   * Returns the token to forward, or undefined if its binding cannot be read. The old Vault then serves only unauthenticated paths.
+   *
+   * @throws {LockstepError} `denied` if the token is bound to other addresses.
+   */
+  async enforce(vault: OldVault, { token, path, remoteAddress, signal }: DoorRequest): Promise<Secret | undefined> {
+    if (token === undefined) return undefined;
+    const key = hash('sha256', token.reveal());
+    let binding = this.#cache.get(key);
+    if (binding === undefined || binding.expiresMs <= this.#nowMs()) {
+      let data = await lookUp(vault, token, signal);
+      if (data === undefined && unwrapPaths.test(path)) return token;
+      data ??= await lookUpSelf(vault, token, signal);
+      if (data === undefined) return undefined;
+      binding = { cidrs: boundCidrsOf(data), expiresMs: this.#nowMs() + bindingCacheMs };
+      if (this.#cache.size >= tokensRememberedMax) this.#cache.clear();
+      this.#cache.set(key, binding);
+    }
+    if (binding.cidrs.length > 0 && !isWithin(binding.cidrs, remoteAddress))
+      throw new LockstepError('denied', 'permission denied');
+    return token;
+  }
+}
+
+async function lookUp(vault: OldVault, token: Secret, signal: AbortSignal): ReturnType<typeof dataOf> {
+  if (vault.token === '') return undefined;
+  const headers = { 'x-vault-token': vault.token };
+  const body = JSON.stringify({ token: token.revealText() });
+  return await dataOf(await askVault(vault, 'auth/token/lookup', { method: 'PUT', headers, body }, signal));
+}
+
+async function lookUpSelf(vault: OldVault, token: Secret, signal: AbortSignal): ReturnType<typeof dataOf> {
+  const headers = { 'x-vault-token': token.revealText() };
+  return await dataOf(await askVault(vault, 'auth/token/lookup-self', { headers }, signal));
+}

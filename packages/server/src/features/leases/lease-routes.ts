@@ -1,0 +1,150 @@
+import {
+  type Call,
+  type Decision,
+  defineEngine,
+  type Engine,
+  type Reply,
+  type Route,
+  routesOf,
+} from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import { booleanField, durationField, integerField, textField } from '@lockstep/contract/fields';
+import { type LeaseFact, leaseFacts } from '@lockstep/engine-system/leases/facts';
+import { aliasField } from '@lockstep/contract/canonical';
+import { forwardPrefixRevocation } from '../forwarding/revocation.ts';
+import type { Host } from '../../request/host.ts';
+import { leasesAtOnceMax } from '../../limits.ts';
+import { lockedUserRoutes } from './locked-users.ts';
+import { listLeases, lookUp } from './read-routes.ts';
+import { renewLease } from './renew-lease.ts';
+import { resumeRoutes } from './resume.ts';
+import { revokeLease, revokePrefix } from './revoke-leases.ts';
+
+const id = textField({ description: 'The lease', default: '' });
+const urlId = aliasField('lease_id', textField({ description: 'The lease, in the path', default: '' }));
+const increment = durationField({ description: 'The time to live asked for', default: 0 });
+const sync = booleanField({ description: 'Answer only once it is taken back', default: true });
+const prefix = textField({ description: 'The path that gave the leases out, or the beginning of it', default: '' });
+const route = routesOf<LeaseFact>();
+
+/** `sys/leases/…`, and the older paths beside it: the host's own, since leases are renewed and taken back by the engines that gave them out. */
+export function leaseRoutes(host: Host): Engine {
+  return defineEngine<LeaseFact>({
+    kind: 'lease',
+    description: 'what was given out and ends by itself',
+    facts: leaseFacts,
+    routes: [
+      ...lookingUp(host),
+      ...renewing(host),
+      ...revoking(host),
+      ...resumeRoutes(host),
+      ...lockedUserRoutes(host),
+    ],
+    apply: () => {
+      throw new Error('leases are applied by their engine, not by its routes');
+    },
+  });
+}
+
+function lookingUp(host: Host): readonly Route<LeaseFact>[] {
+  return [
+    route({
+      operation: 'write',
+      path: 'leases/lookup',
+      summary: 'Show a lease',
+      fields: { lease_id: id },
+      handle: (call, fields) => ({ reply: { data: lookUp(host, call, fields.lease_id) } }),
+    }),
+    ...(['leases/lookup', 'leases/lookup/:prefix*'] as const).map((path) =>
+      route({
+        operation: 'list',
+        path,
+        summary: 'List leases as a tree, by the paths that gave them out',
+        needsSudo: true,
+        fields: {
+          prefix,
+          after: textField({ description: 'Begin behind this one', default: '' }),
+          limit: integerField({
+            description: 'At most so many',
+            default: leasesAtOnceMax,
+            min: 1,
+            max: leasesAtOnceMax,
+          }),
+        },
+        handle: async (call, fields) => ({ reply: { data: { keys: await listLeases(host, call, fields) } } }),
+      }),
+    ),
+  ];
+}
+
+function renewing(host: Host): readonly Route<LeaseFact>[] {
+  return ['leases/renew', 'leases/renew/:url_lease_id*', 'renew', 'renew/:url_lease_id*'].map((path) =>
+    route({
+      operation: 'write',
+      path,
+      summary: 'Give a lease a longer time',
+      fields: { lease_id: id, url_lease_id: urlId, increment },
+      handle: async (call, fields) => ({
+        reply: await renewLease(host, { call, id: named(fields), incrementSeconds: fields.increment }),
+      }),
+    }),
+  );
+}
+
+function revoking(host: Host): readonly Route<LeaseFact>[] {
+  const one = ['leases/revoke', 'leases/revoke/:url_lease_id*', 'revoke', 'revoke/:url_lease_id*'].map((path) =>
+    route({
+      operation: 'write',
+      path,
+      summary: 'Take back what a lease gave out',
+      allowedWhenDiskFull: true,
+      fields: { lease_id: id, url_lease_id: urlId, sync },
+      handle: (_call, fields) => {
+        const id = named(fields);
+        return afterwards((call) => revokeLease(host, { call, id, isSync: fields.sync }));
+      },
+    }),
+  );
+  const many = [
+    { path: 'leases/revoke-prefix/:prefix*', isForced: false },
+    { path: 'revoke-prefix/:prefix*', isForced: false },
+    { path: 'leases/revoke-force/:prefix*', isForced: true },
+    { path: 'revoke-force/:prefix*', isForced: true },
+  ].map(({ path, isForced }) =>
+    route({
+      operation: 'write',
+      path,
+      summary: isForced
+        ? 'Forget all leases below a path, whether what they gave out is taken back or not'
+        : 'Take back what all leases below a path gave out',
+      needsSudo: true,
+      allowedWhenDiskFull: true,
+      fields: { prefix, sync },
+      handle: (_call, fields) =>
+        afterwards(async (call) => {
+          const revocation = { call, prefix: fields.prefix, isForced, isSync: fields.sync };
+          const reply = await revokePrefix(host, revocation);
+          await forwardPrefixRevocation(host, revocation);
+          return reply;
+        }),
+    }),
+  );
+  return [...one, ...many];
+}
+
+/** Not in the handler itself: whoever ends his own login by it could not be told that it is done. */
+function afterwards(work: (call: Call) => Promise<Reply>): Decision<LeaseFact> {
+  return { reply: {}, effect: async (call) => ({ reply: await work(call) }) };
+}
+
+function named(fields: { readonly lease_id: string; readonly url_lease_id: string }): string {
+  const { lease_id: inBody, url_lease_id: inPath } = fields;
+  // Policies see the path: who may end the leases below one must not end others by the body.
+  if (inBody !== '' && inPath !== '' && inBody !== inPath)
+    throw new LockstepError('invalid-input', 'lease_id in the body is another lease than the one in the path');
+  const given = inBody === '' ? inPath : inBody;
+  if (given === '') throw new LockstepError('invalid-input', 'lease_id must be specified');
+  return given;
+}
+
+export type LeaseCall = Pick<Call, 'now' | 'signal'>;

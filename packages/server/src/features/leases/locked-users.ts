@@ -1,0 +1,70 @@
+import { forgivenFacts, lockedUsers } from '@lockstep/auth/lockout/locked-users';
+import { type Call, type Route, routesOf } from '@lockstep/contract/engine';
+import { textField } from '@lockstep/contract/fields';
+import type { JsonObject } from '@lockstep/contract/json';
+import type { LeaseFact } from '@lockstep/engine-system/leases/facts';
+import { lockoutKinds } from '@lockstep/engine-system/mount-lockout';
+import { type FoundMount, mountOf, readMountTable } from '@lockstep/engine-system/mount-table';
+import { caseInsensitiveField } from '@lockstep/contract/canonical';
+import { requestDeadlineMs } from '../../limits.ts';
+import type { Host } from '../../request/host.ts';
+
+const route = routesOf<LeaseFact>();
+
+/** Who is locked out of the mounts for logins by name and password, and how to let somebody in again. */
+export function lockedUserRoutes(host: Host): readonly Route<LeaseFact>[] {
+  const accessor = textField({ description: 'Accessor of the mount', default: '' });
+  return [
+    route({
+      operation: 'read',
+      path: 'locked-users',
+      summary: 'List who is locked out after wrong passwords',
+      fields: { mount_accessor: accessor },
+      handle: async (call, fields) => ({ reply: { data: await listLocked(host, call, fields.mount_accessor) } }),
+    }),
+    route({
+      operation: 'write',
+      path: 'locked-users/:mount_accessor/unlock/:alias_identifier*',
+      summary: 'Let somebody in again before his time',
+      fields: {
+        mount_accessor: accessor,
+        alias_identifier: caseInsensitiveField(
+          textField({ description: 'The name that he logs in by', required: true }),
+        ),
+      },
+      handle: async (_call, fields) => {
+        await unlock(host, fields.mount_accessor, fields.alias_identifier);
+        return { reply: {} };
+      },
+    }),
+  ];
+}
+
+function mountsWithLockout(host: Host, accessor: string): readonly FoundMount[] {
+  const system = host.state(host.mounts.system);
+  return readMountTable(system)
+    .mounts.filter((mount) => lockoutKinds.includes(mount.kind) && (accessor === '' || mount.accessor === accessor))
+    .flatMap(({ id }) => mountOf(system, id) ?? []);
+}
+
+async function listLocked(host: Host, call: Call, accessor: string): Promise<JsonObject> {
+  const locked = [];
+  for (const { view: mount } of mountsWithLockout(host, accessor)) {
+    const names = await lockedUsers({ mount, now: call.now, state: host.state(mount.id) });
+    if (names.length > 0)
+      locked.push({ mount_accessor: mount.accessor, counts: names.length, alias_identifiers: names });
+  }
+  const total = locked.reduce((sum, { counts }) => sum + counts, 0);
+  const own = { namespace_id: 'root', namespace_path: '', counts: total, mount_accessors: locked };
+  return { by_namespace: [own], total };
+}
+
+/** A mount that isn't there, or somebody who isn't locked out, is no error, as in Vault. */
+async function unlock(host: Host, accessor: string, name: string): Promise<void> {
+  const { factVersion } = host;
+  const facts = mountsWithLockout(host, accessor).flatMap(({ kind, view }) => {
+    const fact = forgivenFacts[kind]?.(name);
+    return fact === undefined ? [] : [{ mount: view.id, factVersion, fact }];
+  });
+  await host.recordFacts({ facts, expects: [] }, performance.now() + requestDeadlineMs);
+}

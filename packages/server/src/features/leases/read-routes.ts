@@ -1,0 +1,57 @@
+import type { Call } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import type { JsonObject } from '@lockstep/contract/json';
+import type { Lease } from '@lockstep/engine-system/leases/facts';
+import { leaseIds, readLease } from '@lockstep/engine-system/leases/read-leases';
+import type { Host } from '../../request/host.ts';
+import { tokenLeaseNames, tokenOfLease } from './token-leases.ts';
+
+/** Throws what Vault's clients look for where there is none. */
+export function requireLease(host: Host, id: string): Lease {
+  if (id === '') throw new LockstepError('invalid-input', 'lease_id must be specified');
+  const lease = readLease(host.state(host.mounts.lease), id);
+  if (lease === undefined) throw new LockstepError('invalid-input', 'invalid lease');
+  return lease;
+}
+
+/** A lease, or a token that is one. */
+export function lookUp(host: Host, call: Pick<Call, 'now'>, id: string): JsonObject {
+  const token = tokenOfLease(host, id, call.now);
+  const lease = token ?? requireLease(host, id);
+  const issuedMs = 'createdMs' in lease ? lease.createdMs : lease.issuedMs;
+  const isEnding = 'isEnding' in lease && lease.isEnding;
+  const rfc3339 = (ms: number): string => new Date(ms).toISOString();
+  return {
+    id,
+    path: id.slice(0, id.lastIndexOf('/')),
+    issue_time: rfc3339(issuedMs),
+    expire_time: rfc3339(lease.expiresMs),
+    last_renewal: lease.renewedMs === 0 ? null : rfc3339(lease.renewedMs),
+    renewable: lease.isRenewable && !isEnding,
+    ttl: Math.max(0, Math.floor((lease.expiresMs - call.now) / 1_000)),
+  };
+}
+
+/** What lies directly below `prefix`: leases, and (with a slash at the end) what has more below it. */
+export async function listLeases(
+  host: Host,
+  call: Pick<Call, 'now'>,
+  { prefix, after, limit }: { readonly prefix: string; readonly after: string; readonly limit: number },
+): Promise<readonly string[]> {
+  const at = prefix === '' || prefix.endsWith('/') ? prefix : `${prefix}/`;
+  const names: string[] = [];
+  let behind = after === '' ? '' : at + after;
+  while (names.length < limit) {
+    const [id] = await leaseIds(host.state(host.mounts.lease), { prefix: at, after: behind, limit: 1 });
+    if (id === undefined) break;
+    const rest = id.slice(at.length);
+    const slash = rest.indexOf('/');
+    names.push(slash < 0 ? rest : rest.slice(0, slash + 1));
+    // Behind all that lies in the folder: U+FFFF sorts after every character that an id has.
+    behind = slash < 0 ? id : `${at}${rest.slice(0, slash + 1)}\uffff`;
+  }
+  const tokens = [...(await tokenLeaseNames(host, { at, nowMs: call.now }))].filter((name) => name > after);
+  const all = [...new Set([...names, ...tokens])].sort().slice(0, limit);
+  if (all.length === 0) throw new LockstepError('not-found', '');
+  return all;
+}

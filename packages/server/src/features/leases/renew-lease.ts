@@ -1,0 +1,77 @@
+import { isBatch } from '@lockstep/auth/token/batch-token';
+import type { Reply } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import { TimeMs } from '@lockstep/contract/ids';
+import { grantTtl } from '@lockstep/contract/ttl';
+import { leaseFacts } from '@lockstep/engine-system/leases/facts';
+import { leaseKey } from '@lockstep/engine-system/leases/keys';
+import { outsideCallsRefused } from '../../apply/outside-calls.ts';
+import { requestDeadlineMs } from '../../limits.ts';
+import type { Host } from '../../request/host.ts';
+import { mountedEngine } from '../../request/resolve-mount.ts';
+import type { LeaseCall } from './lease-routes.ts';
+import { requireLease } from './read-routes.ts';
+import { tokenOfLease } from './token-leases.ts';
+
+/**
+ * The engine tells the other system first, then the longer time is recorded: what was given out may outlive its lease, which is taken back
+ * then, and never the other way round.
+ */
+export async function renewLease(
+  host: Host,
+  of: { readonly call: LeaseCall; readonly id: string; readonly incrementSeconds: number },
+): Promise<Reply> {
+  const { call, incrementSeconds } = of;
+  if (tokenOfLease(host, of.id, call.now) !== undefined)
+    throw new LockstepError('invalid-input', 'tokens cannot be renewed through this endpoint');
+  const lease = requireLease(host, of.id);
+  const version = host.state(host.mounts.lease).version(leaseKey(lease.id));
+  if (lease.isEnding || lease.expiresMs <= call.now) throw new LockstepError('invalid-input', 'lease expired');
+  const mount = mountedEngine(host.state(host.mounts.system), lease.mount);
+  if (!lease.isRenewable || mount?.engine.renew === undefined)
+    throw new LockstepError('invalid-input', 'lease is not renewable');
+  if (!host.mayCallOutside()) throw outsideCallsRefused();
+  const held = {
+    payload: lease.payload,
+    issuedMs: TimeMs(lease.issuedMs),
+    expiresMs: lease.expiresMs,
+    incrementSeconds,
+  };
+  const decision = await mount.engine.renew(host.ownCall(mount.view, call.now, call.signal), held);
+  const { lease: grant } = decision;
+  if (grant === undefined) throw new Error(`${mount.engine.kind} renews a lease without granting it`);
+  const ttl = grantTtl(mount.view, {
+    ttlSeconds: incrementSeconds > 0 ? incrementSeconds : grant.ttlSeconds || lease.ttlSeconds,
+    periodSeconds: 0,
+    explicitMaxTtlSeconds: grant.maxTtlSeconds,
+    ageSeconds: Math.ceil((call.now - lease.issuedMs) / 1_000),
+  });
+  const longestMs = call.now + ttl.seconds * 1_000;
+  const expiresMs = lease.latestMs === 0 ? longestMs : Math.min(lease.latestMs, longestMs);
+  if (ttl.seconds === 0) throw new LockstepError('invalid-input', 'past the max TTL, cannot renew');
+  const { factVersion } = host;
+  const renewed = leaseFacts.encode({
+    type: 'leaseRenewed',
+    id: lease.id,
+    expiresMs,
+    renewedMs: call.now,
+    payload: grant.payload,
+  });
+  const own = (decision.facts ?? []).map((fact) => ({ mount: mount.view.id, factVersion, fact }));
+  await host.recordFacts(
+    {
+      facts: [{ mount: host.mounts.lease, factVersion, fact: renewed }, ...own],
+      expects: [
+        { kind: 'unchanged', mount: host.mounts.lease, key: leaseKey(lease.id), version },
+        // Once it is over the leader may have begun to take it back.
+        { kind: 'before', timeMs: lease.expiresMs },
+        ...(isBatch({ id: lease.tokenId }) ? [] : [{ kind: 'token-alive' as const, tokenId: lease.tokenId }]),
+      ],
+    },
+    performance.now() + requestDeadlineMs,
+  );
+  return {
+    lease: { id: lease.id, ttlSeconds: Math.floor((expiresMs - call.now) / 1_000), isRenewable: true },
+    ...(ttl.warnings.length === 0 ? {} : { warnings: ttl.warnings }),
+  };
+}

@@ -1,0 +1,93 @@
+import { type Route, routesOf } from '@lockstep/contract/engine';
+import { booleanField, textField } from '@lockstep/contract/fields';
+import type { JsonObject } from '@lockstep/contract/json';
+import type { LeaseFact } from '@lockstep/engine-system/leases/facts';
+import { leasePrefix } from '@lockstep/engine-system/leases/keys';
+import { countLeases } from '@lockstep/engine-system/leases/read-leases';
+import { dueDeferred, hostFacts } from '../../apply/host-facts.ts';
+import { deferredPrefix, dueKeys } from '@lockstep/storage/wakes';
+import { leasesAtOnceMax, requestDeadlineMs } from '../../limits.ts';
+import type { Host } from '../../request/host.ts';
+import { hostMount } from '@lockstep/storage/mounts';
+
+const route = routesOf<LeaseFact>();
+
+/** What is stuck, how many there are, and the word that a restored cluster waits for. */
+export function resumeRoutes(host: Host): readonly Route<LeaseFact>[] {
+  const type = textField({ description: 'irrevocable: only those that could not be taken back', default: '' });
+  return [
+    route({
+      operation: 'read',
+      path: 'leases',
+      summary: 'List the leases that could not be taken back yet, with what stands in the way',
+      needsSudo: true,
+      fields: { type },
+      handle: async () => ({ reply: { data: await stuck(host) } }),
+    }),
+    route({
+      operation: 'read',
+      path: 'leases/count',
+      summary: 'Count the leases',
+      fields: { type },
+      handle: async (_call, fields) => {
+        const count =
+          fields.type === 'irrevocable' ? (await stuck(host)).lease_count : countLeases(host.state(host.mounts.lease));
+        return { reply: { data: { lease_count: count, counts: {} } } };
+      },
+    }),
+    route({
+      operation: 'write',
+      path: 'leases/tidy',
+      summary: 'Nothing: leases that have ended are forgotten by themselves',
+      fields: {},
+      handle: () => ({
+        reply: {
+          http: { status: 202, headers: {} },
+          warnings: ['Leases that have ended are forgotten by themselves: there is nothing to tidy.'],
+        },
+      }),
+    }),
+    route({
+      operation: 'write',
+      path: 'leases/resume',
+      summary:
+        'After a restore or recovery: allow this cluster to change other systems again, or (dry_run) show what it would take back',
+      needsSudo: true,
+      fields: { dry_run: booleanField({ description: 'Only show what would happen', default: false }) },
+      handle: async (call, fields) => {
+        const due = await dueKeys(host.state(hostMount), { nowMs: call.now, from: '', limit: leasesAtOnceMax });
+        const leases = due
+          .filter(({ mount }) => mount === host.mounts.lease)
+          .map(({ key }) => key.slice(leasePrefix.length));
+        const isWaiting = !host.mayCallOutside();
+        if (isWaiting && !fields.dry_run) {
+          const { rollback, clusterId, factVersion } = host;
+          const fact = hostFacts.encode({ type: 'outsideCallsAllowed', restoredIndex: rollback.index, clusterId });
+          const facts = [{ mount: hostMount, factVersion, fact }];
+          await host.recordFacts({ facts, expects: [] }, performance.now() + requestDeadlineMs);
+        }
+        return { reply: { data: { was_waiting: isWaiting, leases_due: leases, work_due: due.length } } };
+      },
+    }),
+  ];
+}
+
+async function stuck(host: Host): Promise<JsonObject & { readonly lease_count: number }> {
+  const state = host.state(hostMount);
+  const keys = await state.keys({ prefix: `${deferredPrefix}${host.mounts.lease}/`, limit: leasesAtOnceMax });
+  const leases = keys.flatMap((key) => {
+    const stored = state.get(key);
+    if (stored === undefined) return [];
+    const { key: leaseKey, cause, attempts, atMs, firstMs } = dueDeferred.decode(stored);
+    return [
+      {
+        lease_id: leaseKey.slice(leasePrefix.length),
+        error: cause,
+        attempts,
+        first_failure: new Date(firstMs).toISOString(),
+        next_attempt: new Date(atMs).toISOString(),
+      },
+    ];
+  });
+  return { lease_count: leases.length, leases };
+}

@@ -1,0 +1,92 @@
+import type { Reply } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import { type LeaseFact, leaseFacts } from '@lockstep/engine-system/leases/facts';
+import { heldPrefix } from '@lockstep/engine-system/leases/keys';
+import { leaseIds, readLease } from '@lockstep/engine-system/leases/read-leases';
+import { outsideCallsRefused } from '../../apply/outside-calls.ts';
+import { leasesAtOnceMax, requestDeadlineMs } from '../../limits.ts';
+import type { Host } from '../../request/host.ts';
+import type { LeaseCall } from './lease-routes.ts';
+import { takeBack } from './take-back.ts';
+import { revokeTokens, revokeTokensBelow, tokenOfLease } from './token-leases.ts';
+
+/**
+ * The lease is over at once. What it gave out is taken back right now where the other system answers; otherwise the leader goes on with it,
+ * and only who asked for `sync` is told of the failure. One that is gone is no error, as in Vault.
+ */
+export async function revokeLease(
+  host: Host,
+  of: { readonly call: LeaseCall; readonly id: string; readonly isSync: boolean },
+): Promise<Reply> {
+  const token = tokenOfLease(host, of.id, of.call.now);
+  if (token !== undefined) {
+    await revokeTokens(host, [token.id]);
+    return {};
+  }
+  const lease = readLease(host.state(host.mounts.lease), of.id);
+  if (lease === undefined) return {};
+  await record(host, [{ type: 'leasesEnding', ids: [lease.id] }]);
+  if (!host.mayCallOutside()) {
+    if (of.isSync) throw outsideCallsRefused();
+    return { warnings: [outsideCallsRefused().message] };
+  }
+  try {
+    const { now, signal } = of.call;
+    const facts = await takeBack(host, { lease, now, signal });
+    await host.recordFacts({ facts, expects: [] }, performance.now() + requestDeadlineMs);
+    return {};
+  } catch (error) {
+    if (of.isSync || !(error instanceof LockstepError)) throw error;
+    return { warnings: [`it is not taken back yet, and will be tried again: ${error.message}`] };
+  }
+}
+
+/** All leases and logins below a path, some at a time. By force they are forgotten, and what they gave out may stay. */
+export async function revokePrefix(
+  host: Host,
+  of: { readonly call: LeaseCall; readonly prefix: string; readonly isForced: boolean; readonly isSync: boolean },
+): Promise<Reply> {
+  const prefix = of.prefix.endsWith('/') ? of.prefix : `${of.prefix}/`;
+  if (prefix === '/') throw new LockstepError('invalid-input', 'prefix must be specified');
+  // As in Vault, the prefix may be a whole lease id.
+  if (of.isForced && readLease(host.state(host.mounts.lease), of.prefix) !== undefined)
+    await record(host, [{ type: 'leasesEnded', ids: [of.prefix] }]);
+  else await revokeLease(host, { ...of, id: of.prefix });
+  await revokeTokensBelow(host, prefix, of.call);
+  // End all leases first: one database that is down must not leave the later ones alive.
+  for await (const ids of leasePages(host, prefix, of.call))
+    await record(host, [{ type: of.isForced ? 'leasesEnded' : 'leasesEnding', ids }]);
+  if (!of.isSync || of.isForced) return {};
+  for await (const ids of leasePages(host, prefix, of.call))
+    for (const id of ids) await revokeLease(host, { ...of, id });
+  return {};
+}
+
+/** Ends the leases of a token that has no record here. The leader revokes their credentials in the background. */
+export async function endLeasesOfToken(host: Host, tokenId: string): Promise<void> {
+  const prefix = heldPrefix(tokenId);
+  for (let from = prefix; ; ) {
+    const keys = await host.state(host.mounts.lease).keys({ prefix, from, limit: leasesAtOnceMax });
+    const last = keys.at(-1);
+    if (last === undefined) return;
+    await record(host, [{ type: 'leasesEnding', ids: keys.map((key) => key.slice(prefix.length)) }]);
+    from = `${last}\0`;
+  }
+}
+
+async function* leasePages(host: Host, prefix: string, call: LeaseCall): AsyncGenerator<readonly string[]> {
+  for (let after = ''; ; ) {
+    const ids = await leaseIds(host.state(host.mounts.lease), { prefix, after, limit: leasesAtOnceMax });
+    const last = ids.at(-1);
+    if (last === undefined) return;
+    yield ids;
+    call.signal.throwIfAborted();
+    after = last;
+  }
+}
+
+async function record(host: Host, facts: readonly LeaseFact[]): Promise<void> {
+  const { factVersion } = host;
+  const records = facts.map((fact) => ({ mount: host.mounts.lease, factVersion, fact: leaseFacts.encode(fact) }));
+  await host.recordFacts({ facts: records, expects: [] }, performance.now() + requestDeadlineMs);
+}

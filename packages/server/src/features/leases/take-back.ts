@@ -1,0 +1,34 @@
+import { LockstepError } from '@lockstep/contract/errors';
+import { TimeMs } from '@lockstep/contract/ids';
+import { type Lease, leaseFacts } from '@lockstep/engine-system/leases/facts';
+import type { FactRecord } from '../../apply/transaction.ts';
+import { happenedFacts } from '../../apply/happened-facts.ts';
+import { leftMountStaysMs } from '../../limits.ts';
+import type { Host } from '../../request/host.ts';
+import { mountedEngine } from '../../request/resolve-mount.ts';
+
+/**
+ * Has the engine that gave something out take it back, and answers what is to be recorded once that is done. Rejects where the other
+ * system doesn't say yes: then the lease stays, and is tried again.
+ */
+export async function takeBack(
+  host: Host,
+  of: { readonly lease: Lease; readonly now: TimeMs; readonly signal: AbortSignal },
+): Promise<readonly FactRecord[]> {
+  const { lease, now, signal } = of;
+  const { factVersion } = host;
+  const fact = leaseFacts.encode({ type: 'leasesEnded', ids: [lease.id] });
+  const ended: FactRecord = { mount: host.mounts.lease, factVersion, fact };
+  const mount = mountedEngine(host.state(host.mounts.system), lease.mount);
+  // Nothing outside depends on what has no `revoke`: its time is all that it had.
+  if (mount?.engine.revoke === undefined) return [ended];
+  const held = { payload: lease.payload, issuedMs: TimeMs(lease.issuedMs), expiresMs: lease.expiresMs };
+  const decision = await mount.engine.revoke(host.ownCall(mount.view, now, signal), held);
+  if (mount.leftMs !== undefined && now < mount.leftMs + leftMountStaysMs)
+    throw new LockstepError(
+      'unavailable',
+      'its mount was removed and a pending request may still complete: revocation is repeated until then',
+    );
+  const facts = (decision.facts ?? []).map((own) => ({ mount: mount.view.id, factVersion, fact: own }));
+  return [ended, ...facts, ...happenedFacts(mount.view, decision.events, factVersion)];
+}

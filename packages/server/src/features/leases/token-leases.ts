@@ -1,0 +1,109 @@
+import { tokenFacts } from '@lockstep/auth/token/facts';
+import { loginPrefix, tokenPrefix } from '@lockstep/auth/token/keys';
+import { lookupToken, type Token } from '@lockstep/auth/token/lookup';
+import { LockstepError } from '@lockstep/contract/errors';
+import { classOf, readMountTable } from '@lockstep/engine-system/mount-table';
+import { listedTokensMax, requestDeadlineMs, sweepKeysMax } from '../../limits.ts';
+import type { Host } from '../../request/host.ts';
+import type { LeaseCall } from './lease-routes.ts';
+
+// To Vault's users a token that ends is a lease as well: of the path that gave it. Its id ends with the token's keyed hash, which is good for
+// nothing else.
+
+/** The token of such a lease, if it is alive. */
+export function tokenOfLease(host: Host, leaseId: string, nowMs: number): Token | undefined {
+  const slash = leaseId.lastIndexOf('/');
+  const found = lookupToken(host.state(host.mounts.token), leaseId.slice(slash + 1), nowMs);
+  const isIt = found.kind === 'alive' && found.token.expiresMs > 0 && found.token.path === leaseId.slice(0, slash);
+  return isIt ? found.token : undefined;
+}
+
+/** Where tokens came from, and the index that has them. */
+interface Source {
+  /** `auth/userpass/`. */
+  readonly path: string;
+  readonly keys: string;
+  readonly isOwn: (token: Token) => boolean;
+}
+
+function sourcesAround(host: Host, at: string): readonly Source[] {
+  const logins = readMountTable(host.state(host.mounts.system)).mounts.filter((mount) => classOf(mount) === 'auth');
+  const sources = [
+    { path: 'auth/token/', keys: tokenPrefix, isOwn: (token: Token) => token.loginMount === '' },
+    ...logins.map(({ id, path }) => ({ path, keys: loginPrefix(id), isOwn: () => true })),
+  ];
+  return sources.filter(({ path }) => path.startsWith(at) || at.startsWith(path));
+}
+
+/** Leases of tokens below `at`, which is empty or ends with a slash. */
+async function* tokensBelow(
+  host: Host,
+  { keys: prefix, isOwn }: Source,
+  { at, nowMs }: { readonly at: string; readonly nowMs: number },
+): AsyncGenerator<{ readonly looked: number; readonly tokens: readonly Token[] }> {
+  const state = host.state(host.mounts.token);
+  for (let from = prefix; ; ) {
+    const keys = await state.keys({ prefix, from, limit: sweepKeysMax });
+    const found = keys.map((key) => lookupToken(state, key.slice(prefix.length), nowMs));
+    const tokens = found.flatMap((one) => (one.kind === 'alive' ? [one.token] : []));
+    yield {
+      looked: keys.length,
+      tokens: tokens.filter((token) => token.expiresMs > 0 && isOwn(token) && `${token.path}/`.startsWith(at)),
+    };
+    const last = keys.at(-1);
+    if (last === undefined || keys.length < sweepKeysMax) return;
+    from = `${last}\0`;
+  }
+}
+
+/** What lies directly below `at`: leases of tokens, and (with a slash at the end) what has more below it. */
+export async function tokenLeaseNames(
+  host: Host,
+  { at, nowMs }: { readonly at: string; readonly nowMs: number },
+): Promise<ReadonlySet<string>> {
+  const names = new Set<string>();
+  for (const source of sourcesAround(host, at)) {
+    let looked = 0;
+    for await (const page of tokensBelow(host, source, { at, nowMs })) {
+      for (const token of page.tokens) names.add(nameBelow(`${token.path}/${token.id}`, at));
+      // Above a mount there is nothing more to be told of it.
+      if (page.tokens.length > 0 && at.length < source.path.length) break;
+      looked += page.looked;
+      if (looked > listedTokensMax)
+        throw new LockstepError(
+          'failed-precondition',
+          `more than ${listedTokensMax} tokens came from ${source.path}: they can be revoked below a path, but are not listed`,
+        );
+    }
+  }
+  return names;
+}
+
+function nameBelow(id: string, at: string): string {
+  const rest = id.slice(at.length);
+  const slash = rest.indexOf('/');
+  return slash < 0 ? rest : rest.slice(0, slash + 1);
+}
+
+/** Ends all tokens that were given out below a path, some at a time. */
+export async function revokeTokensBelow(host: Host, at: string, call: LeaseCall): Promise<void> {
+  for (const source of sourcesAround(host, at)) {
+    for await (const { tokens } of tokensBelow(host, source, { at, nowMs: call.now })) {
+      await revokeTokens(
+        host,
+        tokens.map(({ id }) => id),
+      );
+      call.signal.throwIfAborted();
+    }
+  }
+}
+
+export async function revokeTokens(host: Host, ids: readonly string[]): Promise<void> {
+  const { factVersion } = host;
+  const facts = ids.map((id) => ({
+    mount: host.mounts.token,
+    factVersion,
+    fact: tokenFacts.encode({ type: 'tokenRevoked', id, releasesChildren: false }),
+  }));
+  await host.recordFacts({ facts, expects: [] }, performance.now() + requestDeadlineMs);
+}

@@ -1,0 +1,44 @@
+import { setTimeout } from 'node:timers/promises';
+import type { Call } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import type { MountRecord } from '@lockstep/engine-system/facts';
+import { countLeases } from '@lockstep/engine-system/leases/read-leases';
+import { mountOf } from '@lockstep/engine-system/mount-table';
+import { outsideCallsRefused } from '../../apply/outside-calls.ts';
+import { closingMount } from '../cleanup/sweep-dependents.ts';
+import { requestDeadlineMs, unmountLookMs, unmountWaitMs } from '../../limits.ts';
+import type { Host } from '../../request/host.ts';
+
+/**
+ * Ends what a closed mount gave out, and waits until it is taken back and the mount is gone. Where that takes longer than whoever unmounts
+ * should wait, the leader goes on with it, and this rejects: a mount is not told to be gone while an account of it lives.
+ */
+export async function untilGone(
+  host: Host,
+  { signal }: Pick<Call, 'signal'>,
+  mount: Pick<MountRecord, 'id' | 'path'>,
+): Promise<void> {
+  const end = performance.now() + unmountWaitMs;
+  for (let after = ''; ; ) {
+    await host.confirmRead(performance.now() + requestDeadlineMs);
+    if (mountOf(host.state(host.mounts.system), mount.id) === undefined) return;
+    const { facts, next } = await closingMount(host, mount, after);
+    after = next;
+    await host.recordFacts({ facts, expects: [] }, performance.now() + requestDeadlineMs);
+    if (facts.length > 0) continue;
+    if (performance.now() > end || signal.aborted || !host.mayCallOutside()) throw stillClosing(host, mount);
+    await setTimeout(unmountLookMs);
+  }
+}
+
+function stillClosing(host: Host, { id, path }: Pick<MountRecord, 'id' | 'path'>): LockstepError {
+  const left = countLeases(host.state(host.mounts.lease), id);
+  const hint = host.mayCallOutside()
+    ? 'to wait for that, disable it again; `lockstep lease stuck` tells what stands in the way'
+    : outsideCallsRefused().message;
+  return new LockstepError(
+    'outcome-unknown',
+    `"${path}" is closed and will be removed once its leases are revoked: ${left} leases are left`,
+    { hint },
+  );
+}

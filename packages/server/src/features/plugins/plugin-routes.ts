@@ -1,0 +1,232 @@
+// START HERE: one row for each route of sys/plugins. What is registered is a database's plugin; engines and logins are built in.
+import { basename } from 'node:path';
+import {
+  type Call,
+  type Decision,
+  defineEngine,
+  type Engine,
+  type Route,
+  routesOf,
+  unchanged,
+} from '@lockstep/contract/engine';
+import { fieldError, LockstepError } from '@lockstep/contract/errors';
+import { booleanField, type FieldValues, listField, textField } from '@lockstep/contract/fields';
+import type { JsonObject } from '@lockstep/contract/json';
+import { builtInNames, checkPlugin } from '@lockstep/engine-database/databases';
+import { type RegisteredPlugin, type SystemFact, systemFacts } from '@lockstep/engine-system/facts';
+import { pluginsKey } from '@lockstep/engine-system/keys';
+import { pluginSettingLengthMax, pluginSettingsMax, pluginsMax } from '@lockstep/engine-system/limits';
+import { readPlugins } from '@lockstep/engine-system/plugin-catalog';
+import { aliasField } from '@lockstep/contract/canonical';
+import * as engines from '../../engines.ts';
+import { version as ownVersion } from '../../version.ts';
+import type { KnownPlugins } from './known-plugins.ts';
+
+const route = routesOf<SystemFact>();
+
+const named = {
+  type: textField({ description: 'auth, database or secret', required: true, max: 16 }),
+  name: textField({ description: 'Name of the plugin: what plugin_name says', required: true, max: 128 }),
+  version: textField({ description: 'Version of the plugin, such as v1.2.3; none unless given', default: '', max: 64 }),
+};
+
+const registration = {
+  ...named,
+  sha256: textField({ description: 'SHA-256 of the file, in hexadecimal', default: '', max: 64 }),
+  sha_256: aliasField('sha256', textField({ description: 'The same', default: '', max: 64 })),
+  command: textField({ description: "The file's name in the plugin directory", default: '', max: 256 }),
+  args: listField({ description: 'What it is started with', default: [], max: pluginSettingsMax }),
+  env: listField({ description: 'Settings of its environment, as NAME=value', default: [], max: pluginSettingsMax }),
+  oci: booleanField({ description: 'Not offered: plugins are files', default: false }),
+};
+
+/** `sys/plugins/…`: which programs the nodes may start for databases. */
+export function pluginRoutes(plugins: KnownPlugins): Engine {
+  return defineEngine<SystemFact>({
+    kind: 'plugins',
+    description: 'programs that connect databases',
+    facts: systemFacts,
+    routes: [...readingRoutes(plugins), ...changingRoutes(plugins)],
+    apply: () => {
+      throw new Error('invariant broken: facts of plugins are applied by the system’s mount');
+    },
+  });
+}
+
+function readingRoutes(plugins: KnownPlugins): readonly Route<SystemFact>[] {
+  return [
+    route({
+      operation: 'read',
+      path: 'plugins/catalog',
+      summary: 'List all plugins, built-in ones too',
+      fields: {},
+      handle: (call) => {
+        const entries = types.flatMap((type) => entriesOf(call, plugins, type));
+        const byType = types.map((type) => [type, namesOf(entries.filter((entry) => entry['type'] === type))]);
+        return { reply: { data: { ...Object.fromEntries(byType), detailed: entries.map(detailsOf) } } };
+      },
+    }),
+    route({
+      operation: 'list',
+      path: 'plugins/catalog/:type',
+      summary: 'List the plugins of a type',
+      needsSudo: true,
+      fields: { type: named.type },
+      handle: (call, { type }) => ({
+        reply: { data: { keys: namesOf(entriesOf(call, plugins, requireType(type))) } },
+      }),
+    }),
+    route({
+      operation: 'read',
+      path: 'plugins/catalog/:type/:name',
+      summary: 'Show a plugin',
+      needsSudo: true,
+      fields: named,
+      handle: (call, { type, name, version }) => {
+        const all = entriesOf(call, plugins, requireType(type)).filter((entry) => entry['name'] === name);
+        const found = all.find((entry) => entry['version'] === version) ?? (version === '' ? all[0] : undefined);
+        if (found === undefined) throw new LockstepError('not-found', '');
+        const { type: _type, ...data } = found;
+        return { reply: { data } };
+      },
+    }),
+  ];
+}
+
+function changingRoutes(plugins: KnownPlugins): readonly Route<SystemFact>[] {
+  return [
+    route({
+      operation: 'write',
+      path: 'plugins/catalog/:type/:name',
+      summary: 'Allow a program of the plugin directory to be started for databases',
+      needsSudo: true,
+      fields: registration,
+      handle: async (call, fields) => await register(call, plugins, fields),
+    }),
+    route({
+      operation: 'delete',
+      path: 'plugins/catalog/:type/:name',
+      summary: 'Take a plugin out of the catalog: it is not started any more',
+      needsSudo: true,
+      fields: named,
+      handle: (call, { type, name, version }) => {
+        requireType(type);
+        const isThere = readPlugins(call.state).some(
+          ({ registered }) => type === 'database' && registered.name === name && registered.version === version,
+        );
+        return { facts: isThere ? [{ type: 'pluginDeregistered', name, version }] : [], reply: {} };
+      },
+    }),
+    route({
+      operation: 'write',
+      path: 'plugins/reload/backend',
+      summary: 'Have each node start a plugin anew',
+      fields: {
+        plugin: textField({ description: 'Name of the plugin', default: '', max: 128 }),
+        mounts: listField({ description: 'Not offered: what is mounted is built in', default: [] }),
+        scope: textField({ description: 'All nodes, whatever is said', default: '' }),
+      },
+      handle: (call, { plugin, mounts }) => {
+        if (plugin !== '' && mounts.length > 0) refuse('plugin and mounts cannot be set at the same time');
+        if (mounts.length > 0) refuse('mounts cannot be reloaded: engines and logins are built in');
+        if (plugin === '') refuse('plugin or mounts must be provided');
+        if (!readPlugins(call.state).some(({ registered }) => registered.name === plugin))
+          refuse(`plugin not found in the catalog: "${plugin}"`);
+        return { facts: [{ type: 'pluginReloaded', name: plugin }], reply: {} };
+      },
+    }),
+  ];
+}
+
+/** In Vault's words, and in its order. The node that is asked must have the file; the others say so when they need it. */
+async function register(
+  call: Call,
+  plugins: KnownPlugins,
+  fields: FieldValues<typeof registration>,
+): Promise<Decision<SystemFact>> {
+  if (requireType(fields.type) !== 'database')
+    refuse(`plugins of the type ${fields.type} are built in: there are others for databases only`);
+  if (fields.oci) throw fieldError('oci', 'is not offered: plugins are files');
+  const plugin = checkedPlugin(fields);
+  if (plugins.settings.pluginDirectory === undefined)
+    throw new LockstepError('failed-precondition', "plugin_directory is not set in this node's configuration");
+  const registered = readPlugins(call.state);
+  if (registered.length >= pluginsMax)
+    throw new LockstepError('invalid-input', `there are at most ${pluginsMax} plugins`);
+  await checkPlugin(plugins.fileOf(plugin));
+  return { facts: [{ type: 'pluginRegistered', ...plugin }], expects: [unchanged(call.state, pluginsKey)], reply: {} };
+}
+
+function checkedPlugin(fields: FieldValues<typeof registration>): RegisteredPlugin {
+  const { name, version, env } = fields;
+  if (!/^[\w.-]+$/.test(name)) throw fieldError('name', 'must have letters, digits, dots, dashes and underscores only');
+  // As in Vault, the arguments may stand behind the command.
+  const [command = '', ...more] = fields.command.split(' ').filter((word) => word !== '');
+  if (command === '') refuse('missing command value');
+  const sha256 = (fields.sha256 || fields.sha_256).toLowerCase();
+  if (sha256 === '') refuse('missing SHA-256 value');
+  if (!/^[0-9a-f]{64}$/.test(sha256)) refuse('Could not decode SHA-256 value from Hex');
+  if (!/^[\w.-]+$/.test(command) || /^\.+$/.test(command))
+    throw fieldError('command', 'must be the name of a file in the plugin directory');
+  if (more.length > 0 && fields.args.length > 0) refuse('must not specify args in command and args field');
+  if (version !== '' && !/^v?\d+\.\d+\.\d+(-[\w.-]+)?(\+[\w.-]+)?$/.test(version))
+    refuse(`version "${version}" is not a valid semantic version`);
+  if (!env.every((setting) => /^\w+=/.test(setting))) throw fieldError('env', 'must have settings such as NAME=value');
+  const args = more.length > 0 ? more : fields.args;
+  if ([...args, ...env].some((text) => text.length > pluginSettingLengthMax || text.includes('\0')))
+    throw fieldError('args', `and env must have at most ${pluginSettingLengthMax} characters each`);
+  return { name, version: version === '' ? '' : `v${version.replace(/^v/, '')}`, command, sha256, args, env };
+}
+
+function refuse(why: string): never {
+  throw new LockstepError('invalid-input', why);
+}
+
+type PluginType = 'auth' | 'database' | 'secret';
+const types: readonly PluginType[] = ['auth', 'database', 'secret'];
+
+function requireType(asked: string): PluginType {
+  return (
+    types.find((type) => type === asked) ??
+    refuse(`"${asked}" is not a supported plugin type: auth, database or secret`)
+  );
+}
+
+type Entry = JsonObject & { readonly name: string };
+
+/** By the names of Vault's replies. What a plugin's environment holds is shown to nobody. */
+function entriesOf(call: Call, plugins: KnownPlugins, type: PluginType): readonly Entry[] {
+  if (type !== 'database')
+    return (
+      Object.values(engines)
+        // Version 1 of kv has no name of its own in Vault's catalog.
+        .filter((engine) => engine.class === type && engine.kind !== 'kv-v1')
+        .map(({ kind }) => builtIn(type, kind))
+    );
+  const common = { type, builtin: false, oci: false };
+  return [
+    ...plugins.settings.databasePlugins.map(({ name, path, sha256 }) => {
+      const own = { args: [], command: basename(path), declarative: true, sha256, version: '' };
+      return { ...common, name, ...own };
+    }),
+    ...readPlugins(call.state).map(({ registered: { name, args, command, sha256, version } }) => {
+      return { ...common, name, args, command, declarative: false, sha256, version };
+    }),
+    ...builtInNames.map((name) => builtIn(type, name)),
+  ];
+}
+
+function builtIn(type: PluginType, name: string): Entry {
+  const nothing = { args: null, command: '', declarative: false, oci: false, sha256: '' };
+  return { type, name, builtin: true, deprecation_status: 'supported', ...nothing, version: `v${ownVersion}+builtin` };
+}
+
+function detailsOf({ type, name, version, builtin, sha256, deprecation_status }: JsonObject): JsonObject {
+  return builtin === true
+    ? { type, name, version, builtin, deprecation_status }
+    : { type, name, version, builtin, sha256 };
+}
+
+function namesOf(entries: readonly Entry[]): readonly string[] {
+  return [...new Set(entries.map(({ name }) => name))].toSorted();
+}

@@ -1,0 +1,162 @@
+import { fieldError, LockstepError } from '@lockstep/contract/errors';
+import { parseFields } from '@lockstep/contract/fields';
+import type { JsonObject } from '@lockstep/contract/json';
+import { readPgpKeys } from '@lockstep/seal/pgp-keys';
+import { shamirKind } from '@lockstep/seal/seal-configuration';
+import type { DoorReply, DoorRequest } from '../../request/door.ts';
+import { openStepsPerMinute } from '../../limits.ts';
+import { type NodeContext, requireCapability } from '../../node/node-context.ts';
+import { askLeader } from './ask-leader.ts';
+import type { CeremonyStep } from './ceremonies.ts';
+import { generationFields, rekeyFields, shareFields } from '../../request/describe/seal-fields.ts';
+
+type Route = (node: NodeContext, request: DoorRequest) => Promise<DoorReply>;
+type StepOf = (request: DoorRequest) => CeremonyStep | Promise<CeremonyStep>;
+type Capability = 'read' | 'update' | 'delete';
+type Answering = (request: DoorRequest, body: JsonObject) => DoorReply;
+
+const flat: Answering = (_, body) => ({ kind: 'flat', status: 200, body });
+const enveloped: Answering = (request, data) => ({ kind: 'reply', requestId: request.requestId, reply: { data } });
+
+/** What operators do by their shares, at Vault's paths. Both kinds of rekey replace the one set of shares that there is. */
+export const ceremonyRoutes: { readonly [operationAndPath: string]: Route } = {
+  ...rekeyRoutes('sys/rekey', () => undefined),
+  ...rekeyRoutes('sys/rekey-recovery-key', requireRecoveryKeys),
+  // OpenBao's names for the same, whose answers are in an envelope.
+  ...rekeyRoutes('sys/rotate/root', () => undefined, enveloped),
+  ...rekeyRoutes('sys/rotate/recovery', requireRecoveryKeys, enveloped),
+  'read sys/generate-root/attempt': breakGlass('read', generationRead, (node) => told(node, generationRead())),
+  'write sys/generate-root/attempt': breakGlass('update', generationStart, publicly(generationStart)),
+  'write sys/generate-root/update': breakGlass('update', generationUpdate, publicly(generationUpdate)),
+  'delete sys/generate-root/attempt': breakGlass('delete', generationCancel, cancelPublicly),
+  // OpenBao's name for the same, by who has a token that may.
+  'read sys/generate-root-token/attempt': allowed('read', generationRead, enveloped),
+  'write sys/generate-root-token/attempt': allowed('update', generationStart, enveloped),
+  'delete sys/generate-root-token/attempt': allowed('delete', generationCancel, enveloped),
+  'write sys/generate-root-token/update': allowed('update', generationUpdate, enveloped),
+};
+
+function rekeyRoutes(
+  at: string,
+  check: (node: NodeContext) => void,
+  answering: Answering = flat,
+): { readonly [operationAndPath: string]: Route } {
+  const by = (capability: Capability, step: StepOf): Route => allowed(capability, step, answering, check);
+  return {
+    [`read ${at}/init`]: by('read', () => ({ of: 'rekey', step: 'read' })),
+    [`write ${at}/init`]: by('update', rekeyStart),
+    [`delete ${at}/init`]: by('delete', () => ({ of: 'rekey', step: 'cancel' })),
+    [`write ${at}/update`]: by('update', (request) => ({ of: 'rekey', step: 'update', ...givenShare(request) })),
+    [`read ${at}/verify`]: by('read', () => ({ of: 'rekey', step: 'read-verification' })),
+    [`write ${at}/verify`]: by('update', (request) => ({ of: 'rekey', step: 'verify', ...givenShare(request) })),
+    [`delete ${at}/verify`]: by('delete', () => ({ of: 'rekey', step: 'restart-verification' })),
+  };
+}
+
+/** For who has a token that may, and `sudo` for what changes something. */
+function allowed(
+  capability: Capability,
+  step: StepOf,
+  answering: Answering,
+  check: (node: NodeContext) => void = () => undefined,
+): Route {
+  return async (node, request) => {
+    await requireCapability(node, request, capability === 'read' ? ['read'] : [capability, 'sudo']);
+    check(node);
+    const body = await askLeader(node.consensus, await step(request));
+    return Object.keys(body).length === 0
+      ? { kind: 'reply', requestId: request.requestId, reply: {} }
+      : answering(request, body);
+  };
+}
+
+/** Serves `unauthenticated` on a listener that enables it. Everywhere else, the step requires a token. */
+function breakGlass(capability: Capability, step: StepOf, unauthenticated: Route): Route {
+  const authenticated = allowed(capability, step, flat);
+  return async (node, request) => {
+    if (node.config[request.door].allowsUnauthenticatedGenerateRoot === true)
+      return await unauthenticated(node, request);
+    if (request.token !== undefined) return await authenticated(node, request);
+    throw new LockstepError(
+      'denied',
+      'missing client token; if no token is left, restart a node with http.disable_unauthed_generate_root_endpoints set to false',
+    );
+  };
+}
+
+/** A client without a token can cancel an attempt only until the first share is submitted. */
+async function cancelPublicly(node: NodeContext, request: DoorRequest): Promise<DoorReply> {
+  const mayEndAny = request.token !== undefined;
+  if (mayEndAny) await requireCapability(node, request, ['delete', 'sudo']);
+  else await beginOpen(node, request);
+  await askLeader(node.consensus, { of: 'generate-root', step: 'cancel', mayEndAny });
+  return { kind: 'reply', requestId: request.requestId, reply: {} };
+}
+
+/** Without a token: that the shares are the right ones is all that is asked for. Audited before and after, as every request. */
+function publicly(step: StepOf): Route {
+  return async (node, request) => {
+    await beginOpen(node, request);
+    return await told(node, await step(request));
+  };
+}
+
+async function beginOpen({ host }: NodeContext, request: DoorRequest): Promise<void> {
+  host.rateLimits.count(
+    { name: '', milliRate: openStepsPerMinute * 1_000, intervalSeconds: 60, blockSeconds: 0 },
+    request,
+  );
+  await host.audit.beginLocal(request, undefined);
+}
+
+async function told(node: NodeContext, step: CeremonyStep): Promise<DoorReply> {
+  if (!node.keeper.isInitialized)
+    throw new LockstepError('not-initialized', 'the cluster is not initialized yet: run lockstep init first');
+  if (node.keeper.isSealed) throw new LockstepError('sealed', 'Vault is sealed');
+  return { kind: 'flat', status: 200, body: await askLeader(node.consensus, step) };
+}
+
+async function rekeyStart(request: DoorRequest): Promise<CeremonyStep> {
+  const { values } = parseFields(rekeyFields, request.data);
+  const pgpKeys = await readPgpKeys('pgp_keys', values.pgp_keys ?? []);
+  if (values.backup && pgpKeys.length === 0)
+    throw fieldError('backup', 'needs pgp_keys: nothing but encrypted shares is kept');
+  return {
+    of: 'rekey',
+    step: 'start',
+    shares: values.secret_shares ?? 5,
+    threshold: values.secret_threshold ?? 3,
+    requiresVerification: values.require_verification,
+    pgpKeys,
+    backsUp: values.backup,
+  };
+}
+
+async function generationStart(request: DoorRequest): Promise<CeremonyStep> {
+  const { pgp_key: given, otp } = parseFields(generationFields, request.data).values;
+  if (otp !== '') throw fieldError('otp', 'is not accepted: the server generates it and returns it in the response');
+  const [pgpKey] = await readPgpKeys('pgp_key', given === '' ? [] : [given]);
+  return { of: 'generate-root', step: 'start', pgpKey };
+}
+
+function generationRead(): CeremonyStep {
+  return { of: 'generate-root', step: 'read' };
+}
+
+function generationCancel(): CeremonyStep {
+  return { of: 'generate-root', step: 'cancel', mayEndAny: true };
+}
+
+function generationUpdate(request: DoorRequest): CeremonyStep {
+  return { of: 'generate-root', step: 'update', ...givenShare(request) };
+}
+
+function givenShare(request: DoorRequest): { readonly key: string; readonly nonce: string } {
+  const { values } = parseFields(shareFields, request.data);
+  return { key: values.key, nonce: values.nonce };
+}
+
+function requireRecoveryKeys({ keeper }: NodeContext): void {
+  const hasAutoSeal = keeper.configuration?.seals.some(({ kind }) => kind !== shamirKind) === true;
+  if (!hasAutoSeal) throw new LockstepError('failed-precondition', 'recovery rekeying not supported');
+}

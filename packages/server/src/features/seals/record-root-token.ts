@@ -1,0 +1,44 @@
+import { randomBytes } from 'node:crypto';
+import { createRootToken } from '@lockstep/auth/token/create-root-token';
+import { readSalt } from '@lockstep/auth/token/token-id';
+import { LockstepError } from '@lockstep/contract/errors';
+import type { MountId } from '@lockstep/contract/ids';
+import type { Secret } from '@lockstep/contract/secret';
+import { encodeTransaction } from '../../apply/transaction.ts';
+import { requestDeadlineMs } from '../../limits.ts';
+import type { Host } from '../../request/host.ts';
+
+export type RecordingHost = Pick<Host, 'state' | 'mounts' | 'record' | 'factVersion' | 'restoredIndex'>;
+
+/** A new root token. The caller has made sure that whoever gets it may have it. */
+export async function recordRootToken(host: RecordingHost, nowMs: number): Promise<Secret> {
+  const { token, facts } = createRootToken({
+    random: randomBytes,
+    nowMs,
+    salt: readSalt(host.state(host.mounts.token)),
+  });
+  await recordFacts(host, host.mounts.token, { facts, what: 'the token' });
+  return token;
+}
+
+export async function recordFacts(
+  host: RecordingHost,
+  mount: MountId,
+  { facts, what }: { readonly facts: readonly Uint8Array[]; readonly what: string },
+): Promise<void> {
+  const { factVersion, restoredIndex } = host;
+  const transaction = encodeTransaction({
+    expects: [],
+    facts: facts.map((fact) => ({ mount, factVersion, fact })),
+    remembered: undefined,
+    restoredIndex,
+  });
+  const { kind } = await host.record(transaction, performance.now() + requestDeadlineMs, {
+    allowedWhenDiskFull: false,
+  });
+  if (kind === 'applied') return;
+  throw new LockstepError(
+    kind === 'unknown' ? 'outcome-unknown' : 'contended',
+    `${what} could not be recorded: give the keys again`,
+  );
+}

@@ -1,0 +1,105 @@
+import { randomBytes } from 'node:crypto';
+import { goDuration } from '@lockstep/contract/duration';
+import { fieldError, LockstepError } from '@lockstep/contract/errors';
+import { parseFields } from '@lockstep/contract/fields';
+import type { JsonObject } from '@lockstep/contract/json';
+import { defaultRotation } from '@lockstep/seal/key-rotation';
+import { freshKey } from '@lockstep/seal/keyring';
+import { sharesOf } from '@lockstep/seal/seal-configuration';
+import type { DoorReply, DoorRequest } from '../../request/door.ts';
+import { type NodeContext, requireCapability } from '../../node/node-context.ts';
+import { changeConfiguration, rotateKeyring } from './change-configuration.ts';
+import { guardedByAll } from './guarded-by-all.ts';
+import { rotationFields } from '../../request/describe/seal-fields.ts';
+
+type Route = (node: NodeContext, request: DoorRequest) => Promise<DoorReply>;
+
+/** The keyring: what is written is sealed by its newest key version, and every older one still opens. */
+export const rotationRoutes: { readonly [operationAndPath: string]: Route } = {
+  'write sys/rotate': rotate,
+  'write sys/rotate/keyring': rotate,
+  'write sys/rotate/root': rotateRoot,
+  'read sys/key-status': async (node, request) => {
+    await requireCapability(node, request, ['read']);
+    return answer(request, keyStatus(node));
+  },
+  'read sys/rotate/config': readConfig,
+  'write sys/rotate/config': configure,
+  'read sys/rotate/keyring/config': readConfig,
+  'write sys/rotate/keyring/config': configure,
+};
+
+function answer(request: DoorRequest, data?: JsonObject): DoorReply {
+  return { kind: 'reply', requestId: request.requestId, reply: data === undefined ? {} : { data } };
+}
+
+async function rotate(node: NodeContext, request: DoorRequest): Promise<DoorReply> {
+  await requireCapability(node, request, ['update', 'sudo']);
+  await rotateKeyring(node, node.wallMs);
+  node.log.info('keyring-rotated', { reason: 'asked' });
+  return answer(request);
+}
+
+/** Where seals alone guard the root key: nobody has to agree but who may ask. */
+async function rotateRoot(node: NodeContext, request: DoorRequest): Promise<DoorReply> {
+  await requireCapability(node, request, ['update', 'sudo']);
+  const { keeper } = node;
+  const rootKey = freshKey(randomBytes);
+  await changeConfiguration(node, () =>
+    keeper.barrier.rekeyed(rootKey, async (inForce) => {
+      if (sharesOf(inForce) !== undefined)
+        throw new LockstepError(
+          'failed-precondition',
+          'key shares also protect the root key: rotate it with their holders through sys/rotate/root/init',
+        );
+      return await guardedByAll(inForce, { keeper, rootKey, random: randomBytes });
+    }),
+  );
+  await rotateKeyring(node, node.wallMs);
+  node.log.info('root-key-rotated');
+  return answer(request);
+}
+
+async function readConfig(node: NodeContext, request: DoorRequest): Promise<DoorReply> {
+  await requireCapability(node, request, ['read', 'sudo']);
+  const { isEnabled, intervalSeconds, operationsMax } = node.keeper.configuration?.rotation ?? defaultRotation;
+  const interval = intervalSeconds === 0 ? 0 : goDuration(intervalSeconds);
+  return answer(request, { enabled: isEnabled, interval, max_operations: operationsMax });
+}
+
+/** `encryptions` are the log's entries since then: each is sealed once. */
+function keyStatus(node: NodeContext): JsonObject {
+  const { state } = node.keeper.barrier;
+  const newest = state.state === 'unsealed' ? state.keyring.versions().at(-1) : undefined;
+  if (newest === undefined) throw new LockstepError('sealed', 'Vault is sealed');
+  return {
+    term: newest.version,
+    install_time: new Date(newest.createdMs).toISOString(),
+    encryptions: operationsOf(node),
+  };
+}
+
+/** Entries that the newest key version has sealed. */
+export function operationsOf({ keeper, consensus }: Pick<NodeContext, 'keeper' | 'consensus'>): number {
+  return Math.max(0, consensus.status().raft.commit - (keeper.configuration?.keyFromIndex ?? 0));
+}
+
+/** Vault's bound. */
+const intervalSecondsMin = 86_400;
+
+async function configure(node: NodeContext, request: DoorRequest): Promise<DoorReply> {
+  await requireCapability(node, request, ['update', 'sudo']);
+  const { enabled, interval, max_operations: operationsMax } = parseFields(rotationFields, request.data).values;
+  if (interval !== undefined && interval !== 0 && interval < intervalSecondsMin)
+    throw fieldError('interval', `must be greater or equal to ${goDuration(intervalSecondsMin)}`);
+  const { keeper } = node;
+  await changeConfiguration(node, () => {
+    const now = keeper.configuration?.rotation ?? defaultRotation;
+    return keeper.barrier.withRotation({
+      isEnabled: enabled ?? now.isEnabled,
+      intervalSeconds: interval ?? now.intervalSeconds,
+      operationsMax: operationsMax ?? now.operationsMax,
+    });
+  });
+  return answer(request);
+}

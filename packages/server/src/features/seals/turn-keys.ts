@@ -1,0 +1,21 @@
+import type { NodeContext } from '../../node/node-context.ts';
+import type { CeremonyDesk } from './ask-leader.ts';
+import { Ceremonies } from './ceremonies.ts';
+import { KeyRotator } from './key-rotator.ts';
+import { SealWatch } from './seal-watch.ts';
+
+/** Opens what sees to keys on a node: operators' ceremonies, the rotation that comes by itself, and the watch over its seals. */
+export function turnKeys(
+  node: NodeContext,
+  of: {
+    readonly desk: CeremonyDesk;
+    readonly opened: AsyncDisposableStack;
+    readonly setTimer: (ms: number, run: () => void) => () => void;
+  },
+): void {
+  of.desk.open(new Ceremonies({ ...node, nowMs: () => performance.now() }));
+  const rotator = new KeyRotator(node, of.setTimer);
+  of.opened.defer(() => rotator.close());
+  const watch = new SealWatch(node, of.setTimer);
+  of.opened.defer(() => watch.close());
+}

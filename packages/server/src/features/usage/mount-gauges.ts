@@ -1,0 +1,48 @@
+import type { Engine } from '@lockstep/contract/engine';
+import type { EngineGauge } from '@lockstep/contract/engine-gauge';
+import { MountId } from '@lockstep/contract/ids';
+import { classOf, readMountTable } from '@lockstep/engine-system/mount-table';
+import { Gauge, type Registry } from 'prom-client';
+import * as engines from '../../engines.ts';
+import type { Host } from '../../request/host.ts';
+
+export interface MountGaugesSource {
+  /** A sealed node can't read a state, and tells nothing of it. */
+  readonly keeper: { readonly isSealed: boolean };
+  readonly host: Pick<Host, 'mounts' | 'state'>;
+  readonly wallMs: () => number;
+}
+
+/** What engines tell of their mounts, each number added up over all mounts of its kind. */
+export function watchMounts(registry: Registry, source: MountGaugesSource): void {
+  const registered: readonly Engine[] = Object.values(engines);
+  for (const engine of registered) {
+    for (const { name, help, label, read } of engine.gauges ?? []) {
+      const gauge = new Gauge({
+        name,
+        help,
+        labelNames: [label],
+        registers: [registry],
+        collect: async () => {
+          const sums = source.keeper.isSealed ? new Map<string, number>() : await summed(engine, read, source);
+          gauge.reset();
+          for (const [value, sum] of sums) gauge.set({ [label]: value }, sum);
+        },
+      });
+    }
+  }
+}
+
+async function summed(
+  engine: Engine,
+  read: EngineGauge['read'],
+  { host, wallMs }: MountGaugesSource,
+): Promise<ReadonlyMap<string, number>> {
+  const sums = new Map<string, number>();
+  for (const mount of readMountTable(host.state(host.mounts.system)).mounts) {
+    if (mount.kind !== engine.kind || classOf(mount) !== engine.class) continue;
+    const found = await read(host.state(MountId(mount.id)), wallMs());
+    for (const [value, count] of Object.entries(found)) sums.set(value, (sums.get(value) ?? 0) + count);
+  }
+  return sums;
+}

@@ -1,0 +1,17 @@
+import type { Token } from '@lockstep/auth/token/lookup';
+import type { Reply } from '@lockstep/contract/engine';
+import { wrappedPath } from '@lockstep/engine-system/cubbyhole/keys';
+import type { DoorRequest } from '../../request/door.ts';
+import { envelopeOf } from '../../listeners/http/http-reply.ts';
+
+/**
+ * The older way to unwrap, which the Ruby gem uses: a wrapping token reads `cubbyhole/response` and expects the wrapped HTTP response as
+ * JSON text. Every other reply is returned unchanged.
+ */
+export function withCubbyholeResponse(request: DoorRequest, token: Token | undefined, reply: Reply): Reply {
+  const { operation, path, requestId } = request;
+  // A single-use token can't both write and read, so `wrapReply` stored this value.
+  if (token?.numUses !== 1 || operation !== 'read' || path !== `cubbyhole/${wrappedPath}`) return reply;
+  if (reply.data === undefined) return reply;
+  return { data: { response: JSON.stringify(envelopeOf({ kind: 'reply', requestId, reply: reply.data })) } };
+}

@@ -1,0 +1,74 @@
+import { tokenFacts, plainToken } from '@lockstep/auth/token/facts';
+import { drawAccessor, drawToken } from '@lockstep/auth/token/draw-token';
+import { readSalt, tokenId } from '@lockstep/auth/token/token-id';
+import { parseDuration } from '@lockstep/contract/duration';
+import type { Reply } from '@lockstep/contract/engine';
+import type { TimeMs } from '@lockstep/contract/ids';
+import { cubbyholeFacts } from '@lockstep/engine-system/cubbyhole/facts';
+import { wrappedPath } from '@lockstep/engine-system/cubbyhole/keys';
+import { defaultTtlSeconds } from '@lockstep/engine-system/limits';
+import { responseWrappingPolicyName } from '@lockstep/policy/built-in';
+import type { FactRecord } from '../../apply/transaction.ts';
+import type { DoorRequest } from '../../request/door.ts';
+import type { Host } from '../../request/host.ts';
+
+/** How long the caller wants the answer to wait for whoever it is for; undefined where it wants the answer itself. */
+export function wrapSecondsOf(request: Pick<DoorRequest, 'wrapTtl'>): number | undefined {
+  if (request.wrapTtl === undefined || request.wrapTtl === '') return undefined;
+  const seconds = parseDuration('X-Vault-Wrap-TTL', request.wrapTtl);
+  // Only an exact zero turns wrapping off. Rounding a fraction of a second down would return the plaintext.
+  if (seconds === 0) return /[1-9]/.test(request.wrapTtl) ? 1 : undefined;
+  return Math.min(seconds, defaultTtlSeconds);
+}
+
+/**
+ * Keeps an answer in the cubbyhole of a new token that can be used once, and answers with that token instead. So who passes the answer on
+ * never sees it, and who it is for notices when somebody else has.
+ */
+export async function wrapReply(
+  host: Host,
+  of: {
+    readonly reply: Reply;
+    /** The path whose answer it is. */
+    readonly path: string;
+    readonly ttlSeconds: number;
+    readonly now: TimeMs;
+    readonly deadline: number;
+  },
+): Promise<Reply> {
+  const { reply, path, ttlSeconds, now } = of;
+  const { random, factVersion } = host;
+  const token = drawToken(random);
+  const id = tokenId(readSalt(host.state(host.mounts.token)), token);
+  const accessor = drawAccessor(random);
+  const issued = tokenFacts.encode({
+    ...plainToken,
+    type: 'tokenIssued',
+    id,
+    accessor,
+    policies: [responseWrappingPolicyName],
+    displayName: '',
+    meta: [],
+    createdMs: now,
+    expiresMs: now + ttlSeconds * 1_000,
+    ttlSeconds,
+    explicitMaxTtlSeconds: ttlSeconds,
+    periodSeconds: 0,
+    numUses: 1,
+    isRenewable: false,
+    path,
+    parentId: '',
+    parentAccessor: '',
+    depth: 0,
+  });
+  const value = Buffer.from(JSON.stringify(reply));
+  const kept = cubbyholeFacts.encode({ type: 'valueKept', tokenId: id, path: wrappedPath, value });
+  const facts: readonly FactRecord[] = [
+    { mount: host.mounts.token, factVersion, fact: issued },
+    { mount: host.mounts.token, factVersion, fact: tokenFacts.encode({ type: 'tokenHeld', id }) },
+    { mount: host.mounts.cubbyhole, factVersion, fact: kept },
+  ];
+  await host.recordFacts({ facts, expects: [] }, of.deadline);
+  const wrapped = { token: token.revealText(), accessor, ttlSeconds, createdMs: now, path };
+  return { wrapped: reply.auth === undefined ? wrapped : { ...wrapped, wrappedAccessor: reply.auth.accessor } };
+}

@@ -1,0 +1,121 @@
+import type { Token } from '@lockstep/auth/token/lookup';
+import { type TokenFact, tokenFacts } from '@lockstep/auth/token/facts';
+import { tokenKey } from '@lockstep/auth/token/keys';
+import { tokenLengthMax } from '@lockstep/auth/token/limits';
+import {
+  type Call,
+  type Decision,
+  defineEngine,
+  type Engine,
+  type Reply,
+  type Route,
+  routesOf,
+  unchanged,
+} from '@lockstep/contract/engine';
+import { bodyField, textField } from '@lockstep/contract/fields';
+import { Secret } from '@lockstep/contract/secret';
+import { cubbyholePrefix, wrappedPath } from '@lockstep/engine-system/cubbyhole/keys';
+import { requestDeadlineMs } from '../../limits.ts';
+import { tokenPresented } from '../../request/gate.ts';
+import type { Host } from '../../request/host.ts';
+import { noWrappingToken } from '../../request/no-wrapping-token.ts';
+import { wrapReply } from './wrap-reply.ts';
+
+const token = textField({
+  description: "The wrapping token; without it, the caller's own",
+  default: '',
+  max: tokenLengthMax,
+});
+const route = routesOf<TokenFact>();
+
+/** `sys/wrapping/…`: of the tokens' mount, since unwrapping is the end of a token. */
+export function wrappingRoutes(host: Host): Engine {
+  return defineEngine<TokenFact>({
+    kind: 'wrapping',
+    description: 'answers that are passed on without being seen',
+    facts: tokenFacts,
+    routes: [
+      route({
+        operation: 'write',
+        path: 'wrapping/wrap',
+        summary: 'Wrap the given values: X-Vault-Wrap-TTL says for how long',
+        fields: { values: bodyField({ description: 'What to wrap' }) },
+        handle: (_call, fields) => ({ reply: { data: fields.values }, isSecret: true }),
+      }),
+      route({
+        operation: 'write',
+        path: 'wrapping/unwrap',
+        summary: 'Get the wrapped answer; the token ends with it',
+        fields: { token },
+        handle: (call, fields) => unwrap(host, call, fields.token),
+      }),
+      route({
+        operation: 'write',
+        path: 'wrapping/rewrap',
+        summary: 'Get another wrapping token in place of one, for as long again',
+        fields: { token },
+        handle: async (call, fields) => {
+          const { path, ttlSeconds } = requireWrapping(host, call, fields.token).found;
+          const decision = unwrap(host, call, fields.token);
+          const reply = await wrapReply(host, {
+            reply: decision.reply as Reply,
+            path,
+            ttlSeconds,
+            now: call.now,
+            deadline: performance.now() + requestDeadlineMs,
+          });
+          return { ...decision, reply };
+        },
+      }),
+      ...lookingUp(host),
+    ],
+    apply: () => {
+      throw new Error('tokens are applied by their engine');
+    },
+  });
+}
+
+function lookingUp(host: Host): readonly Route<TokenFact>[] {
+  return (['read', 'write'] as const).map((operation) =>
+    route({
+      operation,
+      path: 'wrapping/lookup',
+      summary: 'Tell when and by which path an answer was wrapped',
+      fields: { token },
+      isPublic: true,
+      handle: (call, fields) => {
+        const { found } = requireWrapping(host, call, fields.token);
+        const data = {
+          creation_path: found.path,
+          creation_time: new Date(found.createdMs).toISOString(),
+          creation_ttl: found.ttlSeconds,
+        };
+        return { reply: { data } };
+      },
+    }),
+  );
+}
+
+interface Wrapped {
+  readonly found: Token;
+  readonly reply: Reply;
+}
+
+function requireWrapping(host: Host, call: Call, named: string): Wrapped {
+  const presented = named === '' ? call.presentedToken : Secret.fromText(named);
+  const found = presented === undefined ? undefined : tokenPresented(host, presented, call.now);
+  const key = found === undefined ? '' : cubbyholePrefix(found.id) + wrappedPath;
+  const stored = host.state(host.mounts.cubbyhole).get(key);
+  if (found === undefined || stored === undefined || found.numUses !== 1) throw noWrappingToken();
+  return { found, reply: JSON.parse(Buffer.from(stored).toString()) };
+}
+
+function unwrap(host: Host, call: Call, named: string): Decision<TokenFact> {
+  const { found, reply } = requireWrapping(host, call, named);
+  return {
+    facts: [{ type: 'tokenRevoked', id: found.id, releasesChildren: false }],
+    expects: [unchanged(call.state, tokenKey(found.id))],
+    reply,
+    isSecret: true,
+  };
+}

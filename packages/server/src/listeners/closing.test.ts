@@ -1,0 +1,47 @@
+import { once } from 'node:events';
+import { connect, type Socket } from 'node:net';
+import { connect as connectTls } from 'node:tls';
+import { expect, test } from 'vitest';
+import { drainingWaitMs, stoppingWaitMs, stopMsMax } from '../limits.ts';
+import { openGrpcDoor } from './grpc/grpc-door.ts';
+import { type HttpDoorOptions, openHttpDoor } from './http/http-door.ts';
+import { closeGraceMs } from './limits.ts';
+import { testCertificate } from './test-certificate.fixture.ts';
+
+const host = '127.0.0.1';
+const common: HttpDoorOptions = {
+  host,
+  port: 0,
+  tls: testCertificate,
+  handle: async ({ requestId }) => ({ kind: 'reply', requestId, reply: {} }),
+  onRefused: async ({ refusal }) => refusal,
+  onFault: (fault) => expect.unreachable(String(fault)),
+};
+const grpc = { ...common, isServing: () => true, nowMs: () => Date.now() };
+
+const closed = (socket: Socket): Promise<unknown> =>
+  new Promise((resolve) => socket.on('error', resolve).on('close', resolve).resume());
+
+// The time limit is below the TLS handshake timeout, which would also end the first connection.
+test.each([
+  ['HTTP', () => openHttpDoor({ ...common, limits: { closeGraceMs: 10 } })],
+  ['gRPC', () => openGrpcDoor({ ...grpc, closeGraceMs: 10 })],
+])('a closing %s listener drops silent clients', { timeout: 4_500 }, async (_, open) => {
+  const { port, close } = await open();
+  const beforeHandshake = connect(port, host);
+  await once(beforeHandshake, 'connect');
+  const afterHandshake = connectTls({ host, port, rejectUnauthorized: false, ALPNProtocols: ['h2', 'http/1.1'] });
+  await once(afterHandshake, 'secureConnect');
+  await Promise.all([close(), closed(beforeHandshake), closed(afterHandshake)]);
+});
+
+test('the gRPC listener drops a client that does not finish its TLS handshake', async () => {
+  const { port, close } = await openGrpcDoor({ ...grpc, handshakeTimeoutMs: 10 });
+  await closed(connect(port, host));
+  await close();
+});
+
+test('the listeners leave time for the rest of the stop, and outlast the waits of their requests', () => {
+  expect(closeGraceMs + 3 * stoppingWaitMs).toBeLessThan(stopMsMax);
+  expect(closeGraceMs).toBeGreaterThan(drainingWaitMs);
+});

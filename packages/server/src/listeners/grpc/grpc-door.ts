@@ -1,0 +1,258 @@
+// The gRPC door. rpc-table.ts has the calls; here they are served.
+import { randomUUID } from 'node:crypto';
+import {
+  logVerbosity,
+  type sendUnaryData,
+  Server,
+  type ServerOptions,
+  type ServerReadableStream,
+  type ServerUnaryCall,
+  type ServerWritableStream,
+  setLogVerbosity,
+  status,
+  type UntypedServiceImplementation,
+} from '@grpc/grpc-js';
+import type { ServiceDefinition } from '@grpc/proto-loader';
+import { LockstepError } from '@lockstep/contract/errors';
+import { contained } from '@lockstep/core/peers/contained';
+import type { Handle, OnRefused } from '../../request/door.ts';
+import {
+  bodyBytesMax,
+  closeGraceMs,
+  connectionsMax,
+  grpcConnectionIdleMs,
+  grpcKeepaliveMs,
+  grpcKeepaliveTimeoutMs,
+  grpcSessionMegabytesMax,
+  grpcStreamsMax,
+  strangerConnectionsMax,
+} from '../limits.ts';
+import { type ErrorReply, errorReplyOf, isNothing } from '../../request/reply-shape.ts';
+import { type Callers, noCallers, Visitors } from '../visitors.ts';
+import { grpcError } from './grpc-error.ts';
+import { serveEvents } from './grpc-events.ts';
+import { type GrpcListener, openGrpcListener } from './grpc-listener.ts';
+import { callResponse, typedResponse } from './grpc-reply.ts';
+import { callContext, callTarget, type Message, readableCall, type Target, typedTarget } from './grpc-request.ts';
+import { serveDownload, serveUpload } from './grpc-streams.ts';
+import { HealthService } from './health.ts';
+import { messageBounds } from './message-bounds.ts';
+import { pathTemplate } from './path-template.ts';
+import { jsonFieldsOf, loadProtos, serviceOf } from './protos.ts';
+import { rpcTable } from './rpc-table.ts';
+import { strictService, Undecodable } from './strict-message.ts';
+
+export interface GrpcDoorOptions {
+  readonly host: string;
+  /** 0 lets the system choose. */
+  readonly port: number;
+  /** PEM. Without it the door speaks plain HTTP/2, which only `dev` on loopback may ask for. */
+  readonly tls?: { readonly key: string | Buffer; readonly cert: string | Buffer } | undefined;
+  readonly handle: Handle;
+  readonly onRefused: OnRefused;
+  /** Without it nobody has a token, and all are strangers. */
+  readonly callers?: Callers;
+  /** What the health service answers. */
+  readonly isServing: () => boolean;
+  readonly bodyBytesMax?: number;
+  readonly strangersMax?: number;
+  readonly closeGraceMs?: number;
+  readonly handshakeTimeoutMs?: number;
+  readonly newRequestId?: () => string;
+  /** The wall clock, in milliseconds: grpc-js gives deadlines by it. */
+  readonly nowMs: () => number;
+  /** Gets what `handle` threw that was no refusal: a fault of the program, whose text no caller sees. */
+  readonly onFault: (fault: unknown, requestId: string) => void;
+}
+
+export interface GrpcDoor {
+  readonly port: number;
+  /** Takes no more connections, lets the calls it has end (for at most `closeGraceMs`), then cuts what is left. */
+  readonly close: () => Promise<void>;
+}
+
+/** Listens; resolves once it does. */
+export async function openGrpcDoor(options: GrpcDoorOptions): Promise<GrpcDoor> {
+  // It prints headers that it can't read, and one may be a token.
+  setLogVerbosity(logVerbosity.NONE);
+  const strangersMax = options.strangersMax ?? strangerConnectionsMax;
+  const visitors = new Visitors(options.callers ?? noCallers, { connectionsMax, strangersMax });
+  const server = new Server({
+    ...serverOptions(options.bodyBytesMax ?? bodyBytesMax),
+    interceptors: [messageBounds(visitors)],
+  });
+  const closing = new AbortController();
+  const door: OpenDoor = {
+    closing: closing.signal,
+    handle: options.handle,
+    onRefused: options.onRefused,
+    newRequestId: options.newRequestId ?? randomUUID,
+    nowMs: options.nowMs,
+    onFault: options.onFault,
+  };
+  const protos = loadProtos();
+  for (const name of Object.keys(rpcTable)) {
+    const service = serviceOf(protos, name);
+    server.addService(strictService(service), implementationOf(door, name, service));
+  }
+  const health = new HealthService(options.isServing, Object.keys(rpcTable));
+  server.addService(serviceOf(protos, 'grpc.health.v1.Health'), health.implementation);
+  const listener = await openGrpcListener(server, visitors, options);
+  return {
+    port: listener.port,
+    close: async () => {
+      health.close();
+      closing.abort();
+      await shutDown(server, listener, visitors, options.closeGraceMs ?? closeGraceMs);
+    },
+  };
+}
+
+/** grpc-js sets neither a bound on streams nor one on a session's memory unless asked (CVE-2024-37168). */
+export function serverOptions(messageBytesMax: number): ServerOptions {
+  return {
+    'grpc.max_receive_message_length': messageBytesMax,
+    'grpc.max_concurrent_streams': grpcStreamsMax,
+    'grpc-node.max_session_memory': grpcSessionMegabytesMax,
+    'grpc.keepalive_time_ms': grpcKeepaliveMs,
+    'grpc.keepalive_timeout_ms': grpcKeepaliveTimeoutMs,
+    'grpc.max_connection_idle_ms': grpcConnectionIdleMs,
+    'grpc.enable_channelz': 0,
+  };
+}
+
+interface OpenDoor {
+  /** Ends the event streams, which would otherwise delay a shutdown. */
+  readonly closing: AbortSignal;
+  readonly handle: Handle;
+  readonly onRefused: OnRefused;
+  readonly newRequestId: () => string;
+  readonly nowMs: () => number;
+  readonly onFault: (fault: unknown, requestId: string) => void;
+}
+
+type Answered = Parameters<typeof callResponse>[0];
+interface Method {
+  readonly isTyped: boolean;
+  readonly target: (message: Message) => Target;
+  readonly response: (answer: Answered, requestId: string) => Message;
+}
+
+function implementationOf(door: OpenDoor, name: string, service: ServiceDefinition): UntypedServiceImplementation {
+  const implementation: UntypedServiceImplementation = {};
+  for (const [method, definition] of Object.entries(service)) {
+    const rpc = rpcTable[name]?.[method];
+    if (definition.requestStream || definition.responseStream) {
+      implementation[method] = streamingCall(door, `${name}.${method}`);
+      continue;
+    }
+    if (rpc === undefined && method !== 'Call') throw new Error(`the RPC table has no ${name}.${method}`);
+    const served: Method =
+      rpc === undefined
+        ? { isTyped: false, target: callTarget, response: callResponse }
+        : {
+            isTyped: true,
+            target: typedTarget(rpc.operation, pathTemplate(rpc.path), jsonFieldsOf(definition.requestType.type)),
+            response: typedResponse(rpc.dataField, jsonFieldsOf(definition.responseType.type)),
+          };
+    implementation[method] = contained(
+      (call: ServerUnaryCall<Message, Message>, answer: sendUnaryData<Message>) => serve(door, served, call, answer),
+      (fault, _call, answer) => {
+        door.onFault(fault, '');
+        answer(lastWords);
+      },
+    );
+  }
+  return implementation;
+}
+
+/** Where not even a refusal could be made. */
+const lastWords = { code: status.INTERNAL, details: 'internal error' };
+
+function streamingCall(door: OpenDoor, name: string): UntypedServiceImplementation[string] {
+  const path = 'sys/storage/raft/snapshot';
+  const onFault = (fault: unknown, call: ServerWritableStream<Message, Message>): void => {
+    door.onFault(fault, '');
+    call.emit('error', lastWords);
+  };
+  switch (name) {
+    case 'lockstep.sys.v1.EventService.Subscribe':
+      return contained(
+        (call: ServerWritableStream<Message, Message>) => serveEvents(door, call, door.closing),
+        onFault,
+      );
+    case 'lockstep.sys.v1.SysService.SaveSnapshot':
+      return contained((call: ServerWritableStream<Message, Message>) => serveDownload(door, call, path), onFault);
+    case 'lockstep.sys.v1.SysService.RestoreSnapshot':
+      return contained(
+        (call: ServerReadableStream<Message, Message>, answer: sendUnaryData<Message>) => {
+          const pathOf = (first: Message): string => (first['force'] === true ? `${path}-force` : path);
+          return serveUpload(door, { call, answer, path: pathOf });
+        },
+        (fault, _call, answer) => {
+          door.onFault(fault, '');
+          answer(lastWords);
+        },
+      );
+    default:
+      throw new Error(`no such streaming RPC: ${name}`);
+  }
+}
+
+/** One call. Rejects only where no answer can be sent. */
+async function serve(
+  door: OpenDoor,
+  method: Method,
+  call: ServerUnaryCall<Message, Message>,
+  answer: sendUnaryData<Message>,
+): Promise<void> {
+  const requestId = door.newRequestId();
+  const gone = new AbortController();
+  let target: Target | undefined;
+  let isAnswered = false;
+  // Also when the deadline passes, and, with nothing left to abort, when an answered call's stream closes.
+  call.once('cancelled', () => {
+    if (!isAnswered) gone.abort();
+  });
+  try {
+    const context = callContext(call, door.nowMs());
+    if (call.request instanceof Undecodable) throw call.request.refusal;
+    // A typed response has no place for it, and what was wrapped would be lost.
+    if (method.isTyped && context.wrapTtl !== undefined)
+      throw new LockstepError('invalid-input', 'only SysService.Call wraps its answer (x-vault-wrap-ttl)');
+    target = method.target(call.request);
+    const reply = await door.handle({ ...context, ...target, requestId, signal: gone.signal });
+    isAnswered = true;
+    if (reply.kind === 'error') refuse(reply);
+    else if (reply.kind === 'stream') {
+      await reply.close();
+      refuse({
+        kind: 'error',
+        code: 'unsupported-operation',
+        messages: ['this is too large for one message: SaveSnapshot streams it'],
+      });
+    } else if (reply.kind === 'events') {
+      // Refused before there is one: nobody has said that he takes them.
+      throw new Error('events were answered to who takes none');
+    } else if (reply.kind === 'reply' && isNothing(target.operation, reply.reply))
+      refuse({ kind: 'error', code: 'not-found', messages: [] });
+    else answer(null, method.response(reply, requestId));
+  } catch (fault) {
+    const refusal = errorReplyOf(fault);
+    if (refusal.code === 'internal') door.onFault(fault, requestId);
+    refuse(await door.onRefused({ ...readableCall(call, target), requestId, refusal }));
+  }
+
+  function refuse(reply: ErrorReply): void {
+    answer(grpcError(reply, requestId));
+  }
+}
+
+async function shutDown(server: Server, listener: GrpcListener, visitors: Visitors, graceMs: number): Promise<void> {
+  const cut = setTimeout(() => {
+    server.forceShutdown();
+    visitors.dismissAll();
+  }, graceMs);
+  await Promise.all([listener.close(), new Promise((resolve) => server.tryShutdown(resolve))]);
+  clearTimeout(cut);
+}

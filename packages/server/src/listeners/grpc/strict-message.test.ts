@@ -1,0 +1,81 @@
+import { connect as connectHttp2 } from 'node:http2';
+import { ChannelCredentials, Client, type ServiceError, setLogger, status } from '@grpc/grpc-js';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import type { DoorRequest } from '../../request/door.ts';
+import { type GrpcDoor, openGrpcDoor } from './grpc-door.ts';
+
+let door: GrpcDoor;
+let client: Client;
+const handled: DoorRequest[] = [];
+const refused: string[] = [];
+
+beforeAll(async () => {
+  door = await openGrpcDoor({
+    host: '127.0.0.1',
+    port: 0,
+    isServing: () => true,
+    nowMs: () => Date.now(),
+    onFault: (fault) => expect.unreachable(String(fault)),
+    onRefused: async ({ refusal }) => {
+      refused.push(refusal.code);
+      return refusal;
+    },
+    handle: async (request) => {
+      handled.push(request);
+      return { kind: 'error', code: 'invalid-input', messages: Object.keys(request.data) };
+    },
+  });
+  client = new Client(`127.0.0.1:${door.port}`, ChannelCredentials.createInsecure());
+});
+afterAll(async () => {
+  client.close();
+  await door.close();
+});
+
+/** Sends a message as it is. */
+function call(path: string, bytes: Buffer): Promise<ServiceError> {
+  return new Promise((resolve) => {
+    const asItIs = (value: Buffer): Buffer => value;
+    client.makeUnaryRequest(path, asItIs, asItIs, bytes, (error) => resolve(error ?? expect.unreachable()));
+  });
+}
+const text = (field: number, bytes: Buffer): Buffer =>
+  Buffer.concat([Buffer.from([(field << 3) | 2, bytes.length]), bytes]);
+const put = '/lockstep.kv.v1.KvService/Put';
+
+test.each([
+  ['a name that is no UTF-8', put, text(2, Buffer.from([0x61, 0xff])), /must be UTF-8/],
+  [
+    'an integer that no double holds',
+    '/lockstep.kv.v1.KvService/Get',
+    Buffer.from('1201611880808080808080ff01', 'hex'),
+    /below 2\^53/,
+  ],
+  ['what is cut off', put, Buffer.from([0x12, 9, 0x61]), /can not be decoded/],
+  ['groups in groups without end', put, Buffer.alloc(60_000, 0x7b), /can not be decoded/],
+])('%s is refused, audited, and reaches no handler', async (_name, path, bytes, details) => {
+  handled.length = 0;
+  refused.length = 0;
+  const error = await call(path, bytes);
+  expect(error.code).toBe(status.INVALID_ARGUMENT);
+  expect(error.details).toMatch(details);
+  expect([handled, refused]).toEqual([[], ['invalid-input']]);
+});
+
+test('a message that quotes half a character is sent all the same', async () => {
+  const json = Buffer.from(String.raw`{"\ud800":1}`);
+  const bytes = Buffer.concat([Buffer.from([8, 1]), text(2, Buffer.from('a')), text(3, json)]);
+  const error = await call('/lockstep.sys.v1.SysService/Call', bytes);
+  expect(error).toMatchObject({ code: status.INVALID_ARGUMENT, details: '\ufffd' });
+});
+
+test('headers that can not be read are printed nowhere: one may be a token', async () => {
+  const printed: unknown[] = [];
+  const print = (...words: unknown[]): void => void printed.push(words);
+  setLogger({ error: print, info: print, debug: print });
+  const session = connectHttp2(`http://127.0.0.1:${door.port}`);
+  const headers = { ':method': 'POST', ':path': put, 'content-type': 'application/grpc', 'x-vault-token': 'hvs.\x80' };
+  await new Promise((resolve) => session.request(headers, { endStream: true }).on('response', resolve));
+  session.destroy();
+  expect(printed).toEqual([]);
+});

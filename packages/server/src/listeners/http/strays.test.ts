@@ -1,0 +1,96 @@
+import { connect, type Socket } from 'node:net';
+import { connect as connectTls } from 'node:tls';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { testCertificate } from '../test-certificate.fixture.ts';
+import { type HttpDoor, openHttpDoor } from './http-door.ts';
+
+const faults: unknown[] = [];
+let plain: HttpDoor;
+let tls: HttpDoor;
+
+beforeAll(async () => {
+  const options: Parameters<typeof openHttpDoor>[0] = {
+    host: '127.0.0.1',
+    port: 0,
+    onFault: (fault) => faults.push(fault),
+    onRefused: async ({ refusal }) => refusal,
+    handle: async ({ path, requestId }) => {
+      // What a door can't send is a fault of the program, and no reason to end.
+      if (path === 'unsendable') return { kind: 'flat', status: 99_999, body: {} };
+      return { kind: 'reply', requestId, reply: { data: { path } } };
+    },
+  };
+  plain = await openHttpDoor(options);
+  tls = await openHttpDoor({ ...options, tls: testCertificate });
+});
+afterAll(async () => {
+  await Promise.all([plain.close(), tls.close()]);
+});
+
+interface Caller {
+  readonly socket: Socket;
+  readonly reset: () => void;
+}
+
+function open(kind: 'plain' | 'TLS'): Caller {
+  const network = connect(kind === 'plain' ? plain.port : tls.port, '127.0.0.1');
+  network.on('error', () => undefined);
+  const reset = (): void => void network.resetAndDestroy();
+  if (kind === 'plain') return { socket: network, reset };
+  return { socket: connectTls({ socket: network, ca: testCertificate.cert, host: '127.0.0.1' }), reset };
+}
+
+/** Sends, takes what comes until `upTo` is in it or the other side closes, then resets the connection. */
+function sendAndReset({ socket, reset }: Caller, bytes: string, upTo: RegExp): Promise<string> {
+  return new Promise((resolve) => {
+    let got = '';
+    socket.on('data', (chunk) => {
+      got += chunk.toString('latin1');
+      if (upTo.test(got)) reset();
+    });
+    socket.on('error', () => undefined);
+    socket.on('close', () => resolve(got));
+    socket.write(bytes, 'latin1');
+  });
+}
+
+/** The door's own side has seen everything that came before, once it answers a new connection. */
+async function isServing(): Promise<boolean> {
+  const asked = (['plain', 'TLS'] as const).map((kind) =>
+    sendAndReset(open(kind), 'GET /v1/a HTTP/1.1\r\nHost: a\r\n\r\n', /"path":"a"/),
+  );
+  return (await Promise.all(asked)).every((got) => got.startsWith('HTTP/1.1 200'));
+}
+
+const host = 'HTTP/1.1\r\nHost: a\r\n';
+const strays: readonly (readonly [name: string, bytes: string, upTo: RegExp])[] = [
+  [
+    'a path that is no UTF-8, from who waits for 100 Continue',
+    `POST /v1/%ff ${host}Expect: 100-continue\r\nContent-Length: 1\r\n\r\n`,
+    /HTTP\/1.1 400[^]*errors.*\}/,
+  ],
+  ['CONNECT', `CONNECT a:1 ${host}\r\n`, /405/],
+  ['an upgrade', `GET /v1/a ${host}Connection: upgrade\r\nUpgrade: h2c\r\n\r\n`, /200/],
+  ['an unknown expectation', `GET /v1/a ${host}Expect: the-worst\r\n\r\n`, /417/],
+  ['no HTTP', 'garbage\r\n\r\n', /400/],
+  ['an answer that no door can send', `GET /v1/unsendable ${host}\r\n`, /$never/],
+];
+
+// What nobody catches ends a node; here it fails the run.
+test.each(
+  strays.flatMap(([name, bytes, upTo]) =>
+    (['plain', 'TLS'] as const).flatMap((kind) => [
+      { name, bytes, upTo, kind, first: '' },
+      { name, bytes, upTo, kind, first: `LIST /v1/a ${host}\r\n` },
+    ]),
+  ),
+)('$name over $kind ($first) ends that connection and no more', async ({ bytes, upTo, kind, first }) => {
+  const caller = open(kind);
+  if (first !== '')
+    await new Promise<void>((resolve) => {
+      caller.socket.once('data', () => resolve());
+      caller.socket.write(first);
+    });
+  await sendAndReset(caller, bytes, upTo);
+  expect(await isServing()).toBe(true);
+});

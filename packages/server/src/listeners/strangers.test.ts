@@ -1,0 +1,237 @@
+import { connect as connectHttp2, type ClientHttp2Session, type ClientHttp2Stream } from 'node:http2';
+import { connect, type Socket } from 'node:net';
+import { connect as connectTls } from 'node:tls';
+import { LockstepError } from '@lockstep/contract/errors';
+import { afterEach, describe, expect, test } from 'vitest';
+import { type GrpcDoor, openGrpcDoor } from './grpc/grpc-door.ts';
+import { type HttpDoor, openHttpDoor } from './http/http-door.ts';
+import {
+  bodyPiecesMax,
+  healthWatchesMax,
+  requestBytes,
+  strangerBodyBytesMax,
+  strangerConnectionsMax,
+  strangerHeldBytesMax,
+} from './limits.ts';
+import { testCertificate } from './test-certificate.fixture.ts';
+import type { Callers } from './visitors.ts';
+
+const opened: (() => unknown)[] = [];
+afterEach(async () => {
+  for (const close of opened.splice(0).toReversed()) await close();
+});
+
+/** The machine may have other things to do. */
+const patience = { timeout: 10_000 };
+
+const callers: Callers = {
+  isAlive: (token) => token.revealText() === 'alive',
+  catchUp: () => Promise.resolve(),
+};
+const common: Omit<Parameters<typeof openHttpDoor>[0], 'limits'> = {
+  host: '127.0.0.1',
+  port: 0,
+  callers,
+  onFault: (fault) => expect.unreachable(String(fault)),
+  onRefused: async ({ refusal }) => refusal,
+  handle: async ({ requestId, data }) => ({
+    kind: 'reply',
+    requestId,
+    reply: { data: { bytes: JSON.stringify(data).length } },
+  }),
+};
+
+async function httpDoor(options: Partial<Parameters<typeof openHttpDoor>[0]> = {}): Promise<HttpDoor> {
+  const door = await openHttpDoor({ ...common, ...options });
+  opened.push(() => door.close());
+  return door;
+}
+
+async function grpcDoor(strangersMax = strangerConnectionsMax): Promise<GrpcDoor> {
+  const door = await openGrpcDoor({ ...common, strangersMax, isServing: () => true, nowMs: () => Date.now() });
+  opened.push(() => door.close());
+  return door;
+}
+
+async function open(port: number): Promise<Socket> {
+  const socket = connect(port, '127.0.0.1').on('error', () => undefined);
+  opened.push(() => socket.destroy());
+  await new Promise((resolve) => socket.once('connect', resolve).once('close', resolve));
+  return socket;
+}
+
+/** The status of the next answer, or `closed`. */
+function send(socket: Socket, bytes: string): Promise<string> {
+  return new Promise((resolve) => {
+    socket.once('data', (chunk) => resolve(chunk.toString('latin1').slice(9, 12)));
+    socket.once('close', () => resolve('closed'));
+    if (socket.destroyed) resolve('closed');
+    socket.write(bytes);
+  });
+}
+
+const get = (token = ''): string => `GET /v1/a HTTP/1.1\r\nHost: a\r\nX-Vault-Token: ${token}\r\n\r\n`;
+function post(bytes: number, token = ''): string {
+  const body = JSON.stringify({ a: 'x'.repeat(bytes) });
+  return `POST /v1/a HTTP/1.1\r\nHost: a\r\nX-Vault-Token: ${token}\r\nContent-Length: ${body.length}\r\n\r\n${body}`;
+}
+
+describe('strangers over HTTP', () => {
+  test.each([undefined, testCertificate])(
+    'who fill the door and say nothing make room for who comes next; who showed a living token stays',
+    async (tls) => {
+      const { port } = await httpDoor({ limits: { strangersMax: 3 }, tls });
+      const come = async (): Promise<Socket> => {
+        const socket = await open(port);
+        if (tls === undefined) return socket;
+        const secured = connectTls({ socket, ca: tls.cert, host: '127.0.0.1' }).on('error', () => undefined);
+        await new Promise((resolve) => secured.once('secureConnect', resolve));
+        return secured;
+      };
+      const known = await come();
+      expect(await send(known, get('alive'))).toBe('200');
+      const silent = [await come(), await come(), await come()];
+      const next = await come();
+      expect(await send(next, get('dead'))).toBe('200');
+      for (const socket of silent) socket.resume();
+      await expect.poll(() => silent.map(({ closed }) => closed), patience).toEqual([true, false, false]);
+      expect(await send(known, get())).toBe('200');
+    },
+  );
+
+  test('who sends thousands of requests and waits for no answer is closed, and takes no place from others', async () => {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    opened.push(resolve);
+    const handle: typeof common.handle = async (request) => {
+      if (request.path === 'slow') await promise;
+      return await common.handle(request);
+    };
+    const { port } = await httpDoor({ handle });
+    const greedy = (await open(port)).resume();
+    greedy.write('GET /v1/slow HTTP/1.1\r\nHost: a\r\n\r\n'.repeat(strangerHeldBytesMax / requestBytes + 1));
+    await expect.poll(() => greedy.closed, patience).toBe(true);
+    expect(await send(await open(port), get())).toBe('200');
+  });
+
+  test('a long body takes a token that lives', async () => {
+    const { port } = await httpDoor();
+    expect(await send(await open(port), post(strangerBodyBytesMax - 100))).toBe('200');
+    expect(await send(await open(port), post(strangerBodyBytesMax))).toBe('413');
+    expect(await send(await open(port), post(strangerBodyBytesMax, 'dead'))).toBe('403');
+    expect(await send(await open(port), post(strangerBodyBytesMax, 'alive'))).toBe('200');
+  });
+
+  test('who sends a body in crumbs is cut off, before or after it was refused', async () => {
+    const { port } = await httpDoor();
+    const head = 'POST /v1/a HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n';
+    const crumbs = (count: number): string => `\r\n2\r\n{}\r\n${'1\r\n \r\n'.repeat(count)}0\r\n\r\n`;
+    expect(await send(await open(port), head + crumbs(bodyPiecesMax - 1))).toBe('200');
+    expect(await send(await open(port), head + crumbs(1.1 * bodyPiecesMax))).toBe('closed');
+    const refused = await open(port);
+    expect(await send(refused, `${head}X-Vault-MFA: x\r\n${crumbs(1.1 * bodyPiecesMax)}`)).toMatch(/400|closed/);
+    await expect.poll(() => refused.resume().closed, patience).toBe(true);
+  });
+
+  test('also one that this node hears of only now; a node that can not know says why', async () => {
+    let known = '';
+    const isAlive: Callers['isAlive'] = (token) => token.revealText() === known;
+    const catchUp = async (): Promise<void> => void (known = 'new');
+    const late = await httpDoor({ callers: { isAlive, catchUp } });
+    expect(await send(await open(late.port), post(strangerBodyBytesMax, 'new'))).toBe('200');
+    const sealed = await httpDoor({
+      callers: { isAlive: () => false, catchUp: () => Promise.reject(new LockstepError('sealed', 'Vault is sealed')) },
+    });
+    expect(await send(await open(sealed.port), post(strangerBodyBytesMax, 'alive'))).toBe('503');
+  });
+});
+
+describe('strangers over gRPC', () => {
+  const headers = {
+    ':method': 'POST',
+    ':path': '/lockstep.sys.v1.SysService/Call',
+    'content-type': 'application/grpc',
+    te: 'trailers',
+  };
+  const session = (port: number): ClientHttp2Session => {
+    const made = connectHttp2(`http://127.0.0.1:${port}`).on('error', () => undefined);
+    opened.push(() => made.destroy());
+    return made;
+  };
+  /** Sends the beginning of a message; tells the status that comes of it. */
+  const begin = (on: ClientHttp2Session, bytes: number, token?: string, flag = 0): Promise<string> =>
+    new Promise((resolve) => {
+      const stream = on.request({ ...headers, ...(token === undefined ? {} : { 'x-vault-token': token }) });
+      stream.on('error', () => undefined);
+      stream.on('response', (got) => resolve(String(got['grpc-status'])));
+      stream.on('close', () => resolve('closed'));
+      const length = Buffer.alloc(5);
+      length[0] = flag;
+      length.writeUInt32BE(bytes + 1, 1);
+      stream.write(Buffer.concat([length, Buffer.alloc(bytes)]));
+    });
+
+  test('who hold more unfinished messages than all may have together are closed, the greediest first', async () => {
+    const { port } = await grpcDoor();
+    const greedy = session(port);
+    const modest = session(port);
+    void begin(modest, 100);
+    const each = strangerBodyBytesMax - 100;
+    const closed = new Promise((resolve) => greedy.once('close', resolve));
+    // One connection has no more than 128 at once.
+    const others = Array.from({ length: 5 }, () => session(port));
+    for (let held = 0; held < strangerHeldBytesMax; held += each)
+      void begin(held < 128 * each ? greedy : (others[Math.floor(held / each / 128)] ?? greedy), each);
+    await closed;
+    expect(modest.closed).toBe(false);
+  });
+
+  test('a long message takes a token that lives, and a compressed one is refused', async () => {
+    const { port } = await grpcDoor();
+    expect(await begin(session(port), strangerBodyBytesMax + 1)).toBe('8');
+    expect(await begin(session(port), strangerBodyBytesMax + 1, 'dead')).toBe('7');
+    expect(await begin(session(port), 10, 'alive', 1)).toBe('12');
+  });
+
+  test('who sends a message in crumbs is cut off', async () => {
+    const { port } = await grpcDoor();
+    const crumbling = session(port);
+    const stream = crumbling.request(headers).on('error', () => undefined);
+    stream.write(Buffer.from([0, 0, 0, 255, 255]));
+    // One after the other, since what waits together is sent together.
+    const sendMore = (): void => void (crumbling.destroyed || stream.write(Buffer.alloc(1), sendMore));
+    sendMore();
+    await new Promise((resolve) => crumbling.once('close', resolve));
+    expect(await begin(session(port), strangerBodyBytesMax + 1)).toBe('8');
+  });
+
+  test('connections are bounded as at the other door', async () => {
+    const { port } = await grpcDoor(2);
+    const first = (await open(port)).resume();
+    await open(port);
+    await open(port);
+    await expect.poll(() => first.closed, patience).toBe(true);
+  });
+
+  test('who watches health from one place takes no place from others', async (context) => {
+    if (process.platform !== 'linux') context.skip('only Linux has 127.0.0.2 without being told');
+    const { port } = await grpcDoor();
+    const watch = (on: ClientHttp2Session): ClientHttp2Stream => {
+      const stream = on.request({ ...headers, ':path': '/grpc.health.v1.Health/Watch' });
+      return stream.on('error', () => undefined).end(Buffer.alloc(5));
+    };
+    const told = (stream: ClientHttp2Stream): Promise<unknown> =>
+      new Promise((resolve) => stream.once('data', resolve));
+    const createConnection = (): Socket => connect({ port, host: '127.0.0.1', localAddress: '127.0.0.2' });
+    const elsewhere = connectHttp2(`http://127.0.0.1:${port}`, { createConnection });
+    opened.push(() => elsewhere.destroy());
+    const modest = watch(elsewhere);
+    await told(modest);
+    const [first, second, third] = [session(port), session(port), session(port)];
+    const crowd = Array.from({ length: healthWatchesMax }, (_, at) =>
+      watch(at < 100 ? first : at < 200 ? second : third),
+    );
+    await Promise.all(crowd.map(told));
+    await expect.poll(() => crowd.filter(({ closed }) => closed), patience).toHaveLength(1);
+    expect(modest.closed).toBe(false);
+  });
+});

@@ -1,0 +1,52 @@
+import { identityFacts } from '@lockstep/auth/identity/facts';
+import { groupChanges } from '@lockstep/auth/identity/log-in-entity';
+import { requireCurrentPolicies } from '@lockstep/auth/token/issue-login';
+import type { Token } from '@lockstep/auth/token/lookup';
+import type { RenewedLogin } from '@lockstep/auth/token/token-host';
+import type { Call } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import { TimeMs } from '@lockstep/contract/ids';
+import { requestDeadlineMs } from '../limits.ts';
+import type { Host } from './host.ts';
+import { mountedEngine } from './resolve-mount.ts';
+
+/**
+ * Revalidates a login token against its auth method's current grant. Every renewal route calls this. The method only
+ * reports the grant and the host compares it, so no method can omit the comparison.
+ */
+export async function renewLogin(
+  host: Host,
+  of: { readonly call: Call; readonly token: Token; readonly seconds: number },
+): Promise<RenewedLogin> {
+  const { call, token, seconds } = of;
+  const mount = mountedEngine(host.state(host.mounts.system), token.loginMount);
+  if (mount?.engine.renew === undefined)
+    throw new LockstepError('failed-precondition', 'the auth method that issued this token is gone, or renews nothing');
+  const decision = await mount.engine.renew(host.ownCall(mount.view, call.now, call.signal, call.from), {
+    payload: token.loginPayload,
+    issuedMs: TimeMs(token.createdMs),
+    expiresMs: token.expiresMs,
+    incrementSeconds: seconds,
+  });
+  if (decision.login === undefined) throw new Error(`${mount.engine.kind} renews a login without granting it`);
+  await leaveGroups(host, {
+    entityId: token.entityId,
+    mountAccessor: mount.view.accessor,
+    groups: decision.login.groups,
+  });
+  requireCurrentPolicies(token, decision.login);
+  const warnings = typeof decision.reply === 'function' ? [] : (decision.reply.warnings ?? []);
+  return { mount: mount.view, login: decision.login, warnings };
+}
+
+/**
+ * Removes the entity from the external groups that the auth method no longer reports, even if the renewal then fails.
+ * Adds no membership, because some methods can only repeat the groups of the original login.
+ */
+async function leaveGroups(host: Host, reported: Parameters<typeof groupChanges>[1]): Promise<void> {
+  const mount = host.mounts.identity;
+  const facts = groupChanges(host.state(mount), reported)
+    .filter((fact) => fact.type === 'membersChanged' && fact.added.length === 0)
+    .map((fact) => ({ mount, factVersion: host.factVersion, fact: identityFacts.encode(fact) }));
+  await host.recordFacts({ facts, expects: [] }, performance.now() + requestDeadlineMs);
+}

@@ -1,0 +1,67 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
+import { loginAdvisories } from './login-advisories.fixture.ts';
+import { pkiAdvisories } from './pki-advisories.fixture.ts';
+import { placeAt } from './place.fixture.ts';
+import { policyAdvisories } from './policy-advisories.fixture.ts';
+import { signedTokenAdvisories } from './signed-token-advisories.fixture.ts';
+import { tokenAdvisories } from './token-advisories.fixture.ts';
+import { tokenReviewAdvisories } from './token-review-advisories.fixture.ts';
+import { unmountAdvisories } from './unmount-advisories.fixture.ts';
+
+// Holes that other stores of secrets had, and inputs that are wrong on purpose: no node may have them, whatever its part.
+const directory = mkdtempSync(join(tmpdir(), 'lockstep-advisories-'));
+let cluster: DevCluster;
+
+beforeAll(async () => {
+  const choice = { directory, nodes: 3, basePort: anyBasePort(), plainHttp: false };
+  cluster = await DevCluster.start(choice, { report: () => undefined });
+  const { must } = placeAt(cluster, await cluster.waitForLeader());
+  for (const type of ['approle', 'userpass']) await must('POST', `sys/auth/${type}`, { type });
+  await must('POST', 'sys/mounts/ssh', { type: 'ssh' });
+}, 120_000);
+
+afterAll(async () => {
+  await cluster?.stop();
+  rmSync(directory, { recursive: true, force: true });
+});
+
+async function follower(): Promise<DevNode> {
+  const leader = await cluster.waitForLeader();
+  return cluster.nodes.find((node) => node !== leader) ?? expect.unreachable();
+}
+
+async function nextLeader(): Promise<DevNode> {
+  if (cluster.nodes.every((node) => node.process.isRunning)) await (await cluster.waitForLeader()).process.kill();
+  return await cluster.waitForLeader();
+}
+
+const advisories = [
+  ...policyAdvisories,
+  ...loginAdvisories,
+  ...signedTokenAdvisories,
+  ...tokenReviewAdvisories,
+  ...tokenAdvisories,
+  ...unmountAdvisories,
+  ...pkiAdvisories,
+];
+/** Some have hundreds of accounts made and dropped, on machines that do other work as well. */
+const patientMs = 240_000;
+
+describe.each([
+  ['the leader', () => cluster.waitForLeader()],
+  ['a follower', follower],
+  ['the next leader, after the first was killed', nextLeader],
+])('on %s', (_, node) => {
+  test.each(advisories.map((one) => [one.name, one] as const))(
+    '%s',
+    async (_name, { outcome, expected }) => {
+      expect(await outcome(placeAt(cluster, await node()))).toEqual(expected);
+    },
+    patientMs,
+  );
+});

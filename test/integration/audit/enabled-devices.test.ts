@@ -1,0 +1,118 @@
+import { spawnSync } from 'node:child_process';
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
+import { dirname, join } from 'node:path';
+import { verifyTrail } from '@lockstep/audit/verify-trail';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import type { NodeConfig } from '@lockstep/server/node/config';
+import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+
+// Devices that are enabled over the API, on a node whose configuration allows some.
+let node: RealNode;
+let directory: string;
+let collector: Server;
+let address: string;
+let heard = '';
+const sockets = new Set<Socket>();
+
+beforeAll(async () => {
+  collector = createServer((socket) => sockets.add(socket.on('data', (chunk) => (heard += String(chunk)))));
+  await new Promise<void>((resolve) => collector.listen(0, '127.0.0.1', resolve));
+  address = `127.0.0.1:${(collector.address() as AddressInfo).port}`;
+  const allowing = (config: NodeConfig): NodeConfig => {
+    directory = join(dirname(config.dataDirectory), 'devices');
+    mkdirSync(directory);
+    const auditBounds = { directory, addresses: [address, '127.0.0.1:1'], allowsPrefix: false, rotation: undefined };
+    return { ...config, auditBounds };
+  };
+  node = await openRealNode({ change: allowing });
+});
+afterAll(async () => {
+  await node.close();
+  for (const socket of sockets) socket.destroy();
+  collector.close();
+});
+
+const enable = async (name: string, type: string, options: { readonly [name: string]: string }): Promise<string> => {
+  const { status, body } = await node.call('POST', `sys/audit/${name}`, { body: { type, options } });
+  return status === 204 ? 'enabled' : `${status} ${String(body['errors'])}`;
+};
+
+test('a device that the configuration does not allow, or that takes no line, is refused and leaves nothing', async () => {
+  const outside = join(dirname(directory), 'x.log');
+  symlinkSync(outside, join(directory, 'link'));
+  writeFileSync(join(directory, 'script'), '#!/bin/sh\n', { mode: 0o600 });
+  spawnSync('mkfifo', [join(directory, 'pipe')]);
+  const refused: readonly (readonly [type: string, options: { readonly [name: string]: string }, says: RegExp])[] = [
+    ['file', { file_path: outside }, /file_path must be a file directly in/],
+    ['file', { file_path: `${directory}/../x.log` }, /file_path must be a file directly in/],
+    ['file', { file_path: `${directory}/.hidden` }, /file_path must be a file directly in/],
+    ['file', { file_path: `${directory}/link` }, /is a symbolic link/],
+    ['file', { file_path: `${directory}/pipe` }, /file_path must name a regular file/],
+    ['file', { file_path: `${directory}/script` }, /must name a new file, or one that an audit device has written/],
+    ['file', { file_path: `${directory}/a`, mode: '0755' }, /not executable/],
+    ['file', { file_path: `${directory}/a`, prefix: '#!/bin/sh ' }, /prefix is not allowed by audit_by_api/],
+    ['file', { file_path: `${directory}/a`, log_raw: 'true' }, /log_raw is not offered/],
+    ['socket', { address: '10.0.0.1:514' }, /addresses in this node's configuration does not name 10\.0\.0\.1:514/],
+    ['http', { uri: 'http://169.254.169.254/latest' }, /does not name 169\.254\.169\.254:80/],
+    ['socket', { address: '127.0.0.1:1' }, /audit backend failed test message: .*ECONNREFUSED/],
+    ['fax', {}, /unknown backend type: "fax"/],
+  ];
+  for (const [type, options, says] of refused) expect(await enable('x', type, options)).toMatch(says);
+  expect(Object.keys((await node.call('GET', 'sys/audit')).body['data'] as object)).toEqual(['file/']);
+});
+
+test('an enabled device has every line from then on, also after a restart, until it is disabled', async () => {
+  const file = join(directory, 'second.log');
+  expect(await enable('second', 'file', { file_path: file, hmac_accessor: 'false' })).toBe('enabled');
+  expect(await enable('siem', 'socket', { address })).toBe('enabled');
+  expect(await enable('second', 'file', { file_path: file })).toMatch(/path already in use/);
+  const accessor = String(
+    ((await node.call('GET', 'auth/token/lookup-self')).body['data'] as { accessor: string }).accessor,
+  );
+  // An answer needs one device that took its line: the others may have it a little later.
+  await vi.waitFor(() => expect(readFileSync(file, 'utf8')).toContain(`"accessor":"${accessor}"`));
+  expect(node.audited).not.toContain(accessor);
+  await vi.waitFor(() => expect(heard).toMatch(/"path":"auth\/token\/lookup-self"[^\n]*"response"/));
+  await node.stop();
+  await node.start();
+  await node.call('GET', 'sys/policies/acl/after-restart');
+  await vi.waitFor(() => expect(readFileSync(file, 'utf8')).toContain('after-restart'));
+  await vi.waitFor(() => expect(heard).toContain('after-restart'));
+  expect((await node.call('DELETE', 'sys/audit/second')).status).toBe(204);
+  await node.call('GET', 'sys/policies/acl/after-disabling');
+  expect(readFileSync(file, 'utf8')).not.toContain('after-disabling');
+  expect(await verifyTrail([file])).toMatchObject({ problemCount: 0, runs: [{}, {}] });
+});
+
+test('a device that hangs holds up nobody', async () => {
+  for (const socket of sockets) socket.pause();
+  // Names are shown as they are, so that the lines are long.
+  const body = Object.fromEntries(Array.from({ length: 900 }, (_, n) => [`${'x'.repeat(200)}${n}`, n]));
+  await node.call('POST', 'sys/mounts/kv', { body: { type: 'kv' } });
+  const began = performance.now();
+  // More than the connection's buffers hold.
+  for (let n = 0; n < 40; n++) expect((await node.call('POST', `kv/${n}`, { body })).status).toBe(204);
+  expect(performance.now() - began).toBeLessThan(60_000);
+  for (const socket of sockets) socket.resume();
+}, 120_000);
+
+test('headers are shown where operators want it, and credentials never in plain', async () => {
+  await node.call('POST', 'sys/config/auditing/request-headers/X-Ticket', { body: {} });
+  await node.call('POST', 'sys/config/auditing/request-headers/X-Secret', { body: { hmac: true } });
+  await node.call('POST', 'sys/config/auditing/request-headers/X-Vault-Token', { body: {} });
+  const { body } = await node.call('GET', 'sys/config/auditing/request-headers');
+  expect((body['data'] as { headers: object }).headers).toEqual({
+    'x-ticket': { hmac: false },
+    'x-secret': { hmac: true },
+    'x-vault-token': { hmac: true },
+  });
+  const before = node.audited.length;
+  await node.call('GET', 'auth/token/lookup-self', { headers: { 'X-Ticket': 'OPS-7', 'X-Secret': 'hunter2' } });
+  const [line = ''] = node.audited.slice(before).split('\n');
+  expect(JSON.parse(line).request.headers).toEqual({
+    'x-ticket': ['OPS-7'],
+    'x-secret': [expect.stringMatching(/^hmac-sha256:/)],
+    'x-vault-token': [expect.stringMatching(/^hmac-sha256:/)],
+  });
+});

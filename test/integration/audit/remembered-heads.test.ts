@@ -1,0 +1,67 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { type KnownHead, verifyTrail } from '@lockstep/audit/verify-trail';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+
+// A real node's files, held against what its cluster remembers of them.
+let node: RealNode;
+beforeAll(async () => {
+  node = await openRealNode();
+  for (let n = 0; n < 20; n++) await node.call('GET', `sys/policies/acl/p${n}`);
+});
+afterAll(() => node.close());
+
+async function heads(): Promise<readonly KnownHead[]> {
+  const { body } = await node.call('GET', 'sys/audit-heads');
+  return (body['data'] as { readonly heads: readonly KnownHead[] }).heads;
+}
+
+const linesNow = (): readonly string[] => node.audited.split(/(?<=\n)/);
+
+async function wholeFile(): Promise<{ readonly lines: readonly string[]; readonly known: readonly KnownHead[] }> {
+  const [before = ''] = linesNow().slice(-1);
+  const { sequence } = JSON.parse(before).chain;
+  const known = await vi.waitUntil(
+    async () => {
+      const found = await heads();
+      return (found.at(-1)?.sequence ?? 0) >= sequence ? found : undefined;
+    },
+    { timeout: 20_000 },
+  );
+  return { lines: linesNow(), known };
+}
+
+test('one flipped bit, one removed line, one reordered pair and one cut tail are each found', async () => {
+  const { lines, known } = await wholeFile();
+  const file = `${node.auditFile}.copy`;
+  const problems = async (content: readonly string[] | Buffer): Promise<string> => {
+    writeFileSync(file, Buffer.isBuffer(content) ? content : content.join(''));
+    const report = await verifyTrail([file], known);
+    return report.problems.map(({ line, problem }) => `${line}: ${problem}`).join('\n');
+  };
+  expect(await problems(lines)).toBe('');
+  const last = known.at(-1)?.sequence ?? 0;
+  // Of the last line that is remembered: no line after it would tell.
+  const upToLast = lines.slice(0, last);
+  const bytes = Buffer.from(upToLast.join(''));
+  const at = bytes.lastIndexOf('"path":"') + 9;
+  bytes.writeUInt8(bytes.readUInt8(at) ^ 1, at);
+  expect(await problems(bytes)).toMatch(new RegExp(`^${last}: is not the line that the cluster remembers`));
+  expect(await problems(upToLast.toSpliced(5, 1))).toMatch(/^6: comes after 1 missing: 6 to 6$/);
+  const [sixth = '', seventh = ''] = upToLast.slice(5, 7);
+  expect(await problems(upToLast.toSpliced(5, 2, seventh, sixth))).toMatch(/^7: has sequence 6 after 7/);
+  expect(await problems(upToLast.slice(0, -3))).toMatch(
+    new RegExp(`^${last - 3}: is the end, but 3 more were written until .*: lines ${last - 2} to ${last} of run`),
+  );
+});
+
+test('a clean stop leaves no line untold', async () => {
+  await node.call('GET', 'sys/policies/acl/last');
+  await node.stop();
+  const [last = ''] = readFileSync(node.auditFile, 'utf8')
+    .split(/(?<=\n)/)
+    .slice(-1);
+  const { run, sequence } = JSON.parse(last).chain;
+  await node.start();
+  expect((await heads()).find((head) => head.run === run)?.sequence).toBe(sequence);
+});

@@ -1,0 +1,122 @@
+import { spawnSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { linesOf, oldestFirst } from '@lockstep/audit/read-trail';
+import { type KnownHead, verifyTrail } from '@lockstep/audit/verify-trail';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
+import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
+
+// A real process under load, whose audit has a small disk of its own.
+const directory = mkdtempSync(join(tmpdir(), 'lockstep-trail-'));
+const disk = join(directory, 'audit');
+const withinMs = 240_000;
+const choice = { directory: join(directory, 'cluster'), nodes: 1, basePort: anyBasePort(), plainHttp: true };
+let isMounted = false;
+let cluster: DevCluster;
+
+beforeAll(async () => {
+  mkdirSync(disk);
+  isMounted = spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=64m,mode=700', 'lockstep-tests', disk]).status === 0;
+  for (const { configFile } of (await openClusterFiles(choice)).nodes) {
+    const config = JSON.parse(readFileSync(configFile, 'utf8'));
+    const audit = [{ type: 'file', path: join(disk, 'audit.log'), rotate: { max_bytes: 1024 * 1024 } }];
+    writeFileSync(configFile, JSON.stringify({ ...config, audit }));
+  }
+  cluster = await DevCluster.start(choice, { report: () => undefined });
+}, withinMs);
+
+afterAll(async () => {
+  await cluster?.stop();
+  if (isMounted) spawnSync('umount', ['--lazy', disk]);
+  rmSync(directory, { recursive: true, force: true });
+}, withinMs);
+
+const files = (): readonly string[] =>
+  readdirSync(disk)
+    .filter((name) => name.startsWith('audit.log'))
+    .map((name) => join(disk, name));
+
+/** Names are shown as they are, so that these fill files sooner. */
+const data = Object.fromEntries(Array.from({ length: 20 }, (_, n) => [`${'x'.repeat(200)}${n}`, 'y']));
+
+/** Writes secrets until it is told to stop, each under a name of its own. */
+class Load {
+  readonly answered: string[] = [];
+  refused = 0;
+  readonly #node: DevNode;
+  #isOver = false;
+  #count = 0;
+  readonly #workers: readonly Promise<void>[];
+
+  constructor(node: DevNode) {
+    this.#node = node;
+    this.#workers = Array.from({ length: 16 }, () => this.#work());
+  }
+
+  async stop(): Promise<void> {
+    this.#isOver = true;
+    await Promise.all(this.#workers);
+  }
+
+  async #work(): Promise<void> {
+    while (!this.#isOver) {
+      const path = `secret/data/n${this.#count++}`;
+      const status = await cluster.call(this.#node, 'POST', path, { data }).then(
+        (answer) => answer.status,
+        () => 0,
+      );
+      if (status === 200) this.answered.push(path);
+      else this.refused++;
+      // A node that is down refuses at once.
+      if (status === 0) await new Promise((resolve) => setTimeout(resolve, 20));
+    }
+  }
+
+  /** Until so many more were answered. */
+  async answers(more: number): Promise<void> {
+    const enough = this.answered.length + more;
+    await vi.waitUntil(() => this.answered.length >= enough, { timeout: withinMs / 3 });
+  }
+}
+
+test(
+  'through rotations, a full disk and a killed node each answered request is there twice, and the trail is whole',
+  async (context) => {
+    if (!isMounted) return context.skip('no file system can be mounted here');
+    const [node = expect.unreachable()] = cluster.nodes;
+    const load = new Load(node);
+    await vi.waitUntil(() => files().length > 3, { timeout: withinMs / 3 });
+    const filling = join(disk, 'filling');
+    spawnSync('dd', ['if=/dev/zero', `of=${filling}`, 'bs=64k']);
+    const { refused } = load;
+    await vi.waitUntil(() => load.refused > refused + 50, { timeout: withinMs / 3 });
+    rmSync(filling);
+    await load.answers(200);
+    await node.process.kill();
+    node.process.start();
+    await cluster.waitUntilReady(node);
+    await load.answers(200);
+    await load.stop();
+
+    const { body } = await cluster.call(node, 'GET', 'sys/audit-heads');
+    const { heads } = body['data'] as { readonly heads: readonly KnownHead[] };
+    await node.process.stop();
+    const trail = await oldestFirst(files());
+    const report = await verifyTrail(trail, heads);
+    expect(report.problems).toEqual([]);
+    expect(report.runs).toHaveLength(2);
+    const lines = new Map<string, number>();
+    for (const file of trail)
+      for await (const { text } of linesOf(file)) {
+        const { type, request, response } = JSON.parse(text);
+        // A refusal's second line, and that of an answer which was held back, count for nothing.
+        if (type === 'request' || response !== undefined) lines.set(request.path, (lines.get(request.path) ?? 0) + 1);
+      }
+    expect(load.answered.length).toBeGreaterThan(400);
+    expect(load.answered.filter((path) => lines.get(path) !== 2)).toEqual([]);
+  },
+  withinMs,
+);

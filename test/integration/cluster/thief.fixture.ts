@@ -1,0 +1,64 @@
+import { randomInt } from 'node:crypto';
+import { newestFactVersion } from '@lockstep/contract/fact-version';
+import type { NodeId } from '@lockstep/contract/ids';
+import { type GrpcPeers, openGrpcPeers } from '@lockstep/core/peers/grpc-peers';
+import type { PeerMessage } from '@lockstep/core/peers/peers';
+import { readConfig } from '@lockstep/server/node/config';
+import { DataDirectory } from '@lockstep/server/disk/data-directory';
+
+/** Somebody who has the files of a stopped, sealed node, and speaks in its name. */
+export class Thief {
+  readonly heard: PeerMessage[] = [];
+  /** Who has answered that nothing was appended. */
+  readonly refusedBy: Set<NodeId> = new Set();
+  readonly id: NodeId;
+  readonly others: readonly NodeId[];
+  readonly #peers: GrpcPeers;
+  readonly #run: number = randomInt(1, 2 ** 47);
+  #sequence = 0;
+
+  static async with(configFile: string): Promise<Thief> {
+    const { clusterId, node, dataDirectory, peer, members } = readConfig(configFile);
+    const incarnation = DataDirectory.whose(dataDirectory)?.incarnation ?? 0;
+    let take = (_from: NodeId, _messages: readonly PeerMessage[]): void => undefined;
+    const peers = await openGrpcPeers({
+      self: { node: node.id, clusterId, incarnation },
+      listen: { host: peer.host, port: peer.port },
+      tls: peer,
+      events: { onMessages: (from, messages) => take(from, messages), onDisconnected: () => undefined },
+      snapshot: { read: (_id, _offset, _bytesMax, done) => done(undefined) },
+      log: () => undefined,
+    });
+    const thief = new Thief(
+      node.id,
+      members.map(({ id }) => id).filter((id) => id !== node.id),
+      peers,
+    );
+    take = (from, messages) => {
+      thief.heard.push(...messages);
+      const isRefused = messages.some((said) => said.kind === 'proposed' && said.outcome.kind === 'refused');
+      if (isRefused) thief.refusedBy.add(from);
+    };
+    peers.peers.setPeers(members.map(({ id, peerAddress: address, pin }) => ({ node: id, address, pin })));
+    return thief;
+  }
+
+  private constructor(id: NodeId, others: readonly NodeId[], peers: GrpcPeers) {
+    this.id = id;
+    this.others = others;
+    this.#peers = peers;
+  }
+
+  /** To all others, after what each wants to hear first. */
+  say(message: PeerMessage): void {
+    this.#sequence++;
+    const build = { speaks: newestFactVersion, program: '' };
+    const disk = { disk: 'ok', freeBytes: 2 ** 40, stopBytes: 0, checkpoint: undefined, build } as const;
+    const report = { run: this.#run, sequence: this.#sequence, term: 0, lastIndex: 0, floor: 0, ...disk };
+    for (const to of this.others) this.#peers.peers.send(to, [{ kind: 'report', from: this.id, report }, message]);
+  }
+
+  async stop(): Promise<void> {
+    await this.#peers.peers.close();
+  }
+}

@@ -1,0 +1,39 @@
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
+import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
+import { type NodeConfig, readConfig } from '@lockstep/server/node/config';
+
+let directory: string;
+let file: string;
+beforeAll(async () => {
+  directory = mkdtempSync(join(tmpdir(), 'lockstep-config-'));
+  const cluster = await openClusterFiles({ directory, nodes: 1, basePort: anyBasePort(), plainHttp: true });
+  file = cluster.nodes[0]?.configFile ?? expect.unreachable();
+});
+afterAll(() => rmSync(directory, { recursive: true, force: true }));
+
+function read(plugins: unknown): NodeConfig['databasePlugins'] {
+  const changed = `${file}.changed.json`;
+  writeFileSync(changed, JSON.stringify({ ...JSON.parse(readFileSync(file, 'utf8')), database_plugins: plugins }));
+  return readConfig(changed).databasePlugins;
+}
+
+const ledger = { name: 'ledger', path: '/etc/lockstep/ledger.ts', sha256: 'a'.repeat(64) };
+
+test.each([
+  ['no list', {}, /database_plugins must be a list/],
+  ['without its hash', [{ ...ledger, sha256: undefined }], /database_plugins\[0\]\.sha256 must be a string/],
+  ['with another hash', [{ ...ledger, sha256: 'abc' }], /database_plugins\[0\]\.sha256 must be 64 hexadecimal digits/],
+  ['with a name for a path', [{ ...ledger, name: 'a/b' }], /database_plugins\[0\]\.name must be at most 128 letters/],
+  ['twice the same name', [ledger, ledger], /database_plugins must have different names/],
+])('%s: refused', (_name, plugins, why) => {
+  expect(() => read(plugins)).toThrow(why);
+});
+
+test('plugins are taken; without any there are none', () => {
+  expect(read([ledger])).toEqual([ledger]);
+  expect(read(undefined)).toEqual([]);
+});

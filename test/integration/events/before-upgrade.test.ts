@@ -1,0 +1,31 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { playRecording } from '../../support/play-recording.fixture.ts';
+import { readRecording, recordingsFolder } from '../../support/recording.fixture.ts';
+
+test.each([
+  [1, 'v1'],
+  [2, 'v7'],
+])('fact version %i records no event and refuses webhooks', async (version, name) => {
+  await using opened = new AsyncDisposableStack();
+  const folder = join(recordingsFolder, name);
+  const directory = mkdtempSync(join(tmpdir(), 'lockstep-events-'));
+  opened.defer(() => rmSync(directory, { recursive: true }));
+  const node = await playRecording(folder, { directory, from: 'the first entry' });
+  opened.defer(() => node.close());
+  const { host } = node;
+  const token = readRecording(folder).rootToken;
+  const path = 'sys/events/webhooks/a';
+  expect(host.factVersion).toBe(version);
+  await node.ask({
+    operation: 'write',
+    path: 'secret/data/new',
+    data: { data: { a: 'b' }, options: { cas: 0 } },
+    token,
+  });
+  await expect(node.ask({ operation: 'write', path, token })).rejects.toThrow('lockstep upgrade finish');
+  await node.ask({ operation: 'delete', path, token });
+  expect(await host.state(host.mounts.event).keys({ prefix: '', limit: 1 })).toEqual([]);
+});

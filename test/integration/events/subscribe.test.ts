@@ -1,0 +1,167 @@
+import { once } from 'node:events';
+import { connect } from 'node:net';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { subscriberBytesMax } from '@lockstep/server/listeners/limits';
+import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { type Heard, listen } from '../../support/listener.fixture.ts';
+
+let node: RealNode;
+beforeAll(async () => {
+  node = await openRealNode();
+  await node.call('POST', 'sys/mounts/secret', { body: { type: 'kv', options: { version: '2' } } });
+  await node.call('POST', 'sys/mounts/old', { body: { type: 'kv' } });
+});
+afterAll(() => node.close());
+
+const put = async (path: string, token?: string): Promise<void> => {
+  const { status } = await node.call('PUT', `secret/data/${path}`, {
+    body: { data: { password: 'hush' } },
+    ...(token === undefined ? {} : { token }),
+  });
+  expect(status).toBe(200);
+};
+
+const allowed = `
+path "sys/events/subscribe/kv*" { capabilities = ["read"] }
+path "secret/data/app/*" { capabilities = ["list", "subscribe"] subscribe_event_types = ["kv-v2/data-*"] }`;
+
+async function tokenWith(policy: string): Promise<string> {
+  const name = `p${Math.random().toString(36).slice(2)}`;
+  await node.call('PUT', `sys/policies/acl/${name}`, { body: { policy } });
+  const { body } = await node.call('POST', 'auth/token/create', { body: { policies: [name] } });
+  return (body['auth'] as { readonly client_token: string }).client_token;
+}
+
+const said = ({ data }: Heard): string => `${data.event_type} ${data.event.metadata['path']}`;
+
+test('what happens to secrets is told as Vault tells it, and never what they hold', async () => {
+  const listener = await listen(node, 'kv*');
+  await put('app/a');
+  const event = await listener.next();
+  expect(event).toEqual({
+    id: event.id,
+    source: expect.stringMatching(/^vault:\/\/lockstep-/),
+    specversion: '1.0',
+    type: '*',
+    datacontenttype: 'application/json',
+    time: expect.stringMatching(/^20\d\d-.*Z$/),
+    data: {
+      event: {
+        id: event.id,
+        metadata: {
+          current_version: '1',
+          data_path: 'secret/data/app/a',
+          modified: 'true',
+          operation: 'data-write',
+          path: 'secret/data/app/a',
+        },
+      },
+      event_type: 'kv-v2/data-write',
+      plugin_info: {
+        mount_class: 'secret',
+        mount_accessor: expect.stringMatching(/^kv_/),
+        mount_path: 'secret/',
+        plugin: 'kv',
+      },
+    },
+  });
+  await node.call('POST', 'secret/delete/app/a', { body: { versions: [1] } });
+  await node.call('PUT', 'old/x', { body: { a: 'b' } });
+  await node.call('DELETE', 'old/x');
+  expect([said(await listener.next()), said(await listener.next()), said(await listener.next())]).toEqual([
+    'kv-v2/delete secret/delete/app/a',
+    'kv-v1/write old/x',
+    'kv-v1/delete old/x',
+  ]);
+  listener.close();
+});
+
+test('who comes back hears what he missed, also after the node was restarted', async () => {
+  const first = await listen(node, 'kv*');
+  await put('gap/1');
+  const { id } = await first.next();
+  first.close();
+  for (const name of ['gap/2', 'gap/3']) await put(name);
+  await node.stop();
+  await node.start();
+  const again = await listen(node, 'kv*', undefined, `&after=${id}&path=secret/data/gap`);
+  expect([said(await again.next()), said(await again.next())]).toEqual([
+    'kv-v2/data-write secret/data/gap/2',
+    'kv-v2/data-write secret/data/gap/3',
+  ]);
+  again.close();
+});
+
+test('nobody hears of what his policies keep from him, and a policy that changes holds at once', async () => {
+  const name = 'narrow';
+  await node.call('PUT', `sys/policies/acl/${name}`, { body: { policy: allowed } });
+  const made = await node.call('POST', 'auth/token/create', { body: { policies: [name] } });
+  const token = (made.body['auth'] as { readonly client_token: string }).client_token;
+  const listener = await listen(node, 'kv*', token);
+  await put('other/a');
+  await node.call('PUT', 'secret/metadata/app/a', { body: { max_versions: 3 } });
+  await put('app/b');
+  expect(said(await listener.next())).toBe('kv-v2/data-write secret/data/app/b');
+  const policy = allowed.replace('secret/data/app/', 'secret/data/other/');
+  await node.call('PUT', `sys/policies/acl/${name}`, { body: { policy } });
+  await put('app/c');
+  await put('other/d');
+  expect(said(await listener.next())).toBe('kv-v2/data-write secret/data/other/d');
+  await node.call('PUT', `sys/policies/acl/${name}`, {
+    body: { policy: policy.replace('subscribe/kv', 'subscribe/pki') },
+  });
+  expect(await listener.ended()).toMatch(/^1008 permission denied.*; after=\d+-\d+$/);
+});
+
+test('a token that is revoked hears nothing more, and is sent away', async () => {
+  const token = await tokenWith(allowed);
+  const listener = await listen(node, 'kv*', token);
+  await node.call('POST', 'auth/token/revoke', { body: { token } });
+  await put('app/late');
+  expect(await listener.ended()).toMatch(/^1008 permission denied/);
+  await expect(listener.next()).rejects.toThrow('ended');
+});
+
+test('strangers, and who may not, open nothing', async () => {
+  await expect(listen(node, 'kv*', '')).rejects.toThrow('403');
+  await expect(listen(node, 'kv*', 'hvs.none')).rejects.toThrow('403');
+  await expect(listen(node, 'database*', await tokenWith(allowed))).rejects.toThrow('403');
+  const plain = await node.call('GET', 'sys/events/subscribe/kv*?json=true');
+  expect(plain.status).toBe(426);
+});
+
+test.each([
+  ['&after=yesterday', 'after must be the id of an event'],
+  ['&after=999999999-1', 'still to come'],
+  ['&filter=a', 'filter is no option of a subscription'],
+  ['&namespaces=team', 'there is no other'],
+])('%s is refused with its rule', async (more, message) => {
+  await expect(listen(node, 'kv*', undefined, more)).rejects.toThrow(message);
+});
+
+test('a client that talks is sent away', async () => {
+  const listener = await listen(node, 'kv*');
+  listener.socket.send('hello');
+  expect(await listener.ended()).toBe('1003 this node only tells');
+});
+
+test.each(['GET', 'LIST'])(
+  'an upgrade pipelined behind a %s closes the connection, not the process',
+  async (method) => {
+    const socket = connect(node.config.http.port, '127.0.0.1').resume();
+    const upgrade =
+      'GET /v1/sys/events/subscribe/* HTTP/1.1\r\nHost: a\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n\r\n';
+    socket.write(`${method} /v1/sys/mounts HTTP/1.1\r\nHost: a\r\n\r\n${upgrade}`);
+    await once(socket, 'close');
+    await put('app/still');
+    expect(node.logged).not.toContain('-fault');
+  },
+);
+
+test.each(['ping', 'pong'] as const)('a flood of %s frames closes the connection', async (kind) => {
+  const { socket, ended } = await listen(node, 'kv*');
+  socket.ping();
+  await once(socket, 'pong');
+  for (let bytes = 0; bytes <= subscriberBytesMax; bytes += 100) socket[kind](Buffer.alloc(100));
+  expect(await ended()).toBe('1006 ');
+});

@@ -1,0 +1,44 @@
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { openRealNode, type RealNode, until } from '../../support/real-node.fixture.ts';
+import { subscriptionsPerClientMax, subscriptionsPerTokenMax } from '@lockstep/server/features/events/limits';
+import { listen } from '../../support/listener.fixture.ts';
+
+const password = 'a long password';
+const policy = `
+path "sys/events/subscribe/*" { capabilities = ["read"] }
+path "auth/token/create" { capabilities = ["update"] }`;
+
+let node: RealNode;
+beforeAll(async () => {
+  node = await openRealNode();
+  await node.call('PUT', 'sys/policies/acl/events', { body: { policy } });
+  await node.call('POST', 'sys/auth/userpass', { body: { type: 'userpass' } });
+  await node.call('POST', 'auth/userpass/users/a', { body: { password, token_policies: 'events' } });
+});
+afterAll(() => node.close());
+
+async function tokenFrom(path: string, body: { readonly [name: string]: unknown }, token: string): Promise<string> {
+  const answer = await node.call('POST', `auth/${path}`, { body, token });
+  return (answer.body['auth'] as { readonly client_token: string }).client_token;
+}
+
+const logIn = (): Promise<string> => tokenFrom('userpass/login/a', { password }, '');
+const orphan = (): Promise<string> => tokenFrom('token/create-orphan', { policies: ['events'] }, node.rootToken);
+
+test.each([
+  ['the logins of one user', logIn, logIn],
+  ['the descendants of one token', orphan, (parent: string) => tokenFrom('token/create', { type: 'batch' }, parent)],
+])('%s share a limit that leaves subscriptions for other clients', async (_, first, another) => {
+  let token = await first();
+  const open = [];
+  while (open.length < subscriptionsPerClientMax) {
+    token = await tokenFrom('token/create', {}, token);
+    for (let n = 0; n < subscriptionsPerTokenMax; n++) open.push(await listen(node, '*', token));
+    await expect(listen(node, '*', token)).rejects.toThrow(/^429 .*a token may have/);
+  }
+  const last = await another(token);
+  await expect(listen(node, '*', last)).rejects.toThrow(/^429 .*one entity or token tree/);
+  open.push(await listen(node, '*', await orphan()));
+  for (const listener of open) listener.close();
+  await until(() => listen(node, '*', last).then(Boolean, () => false));
+});

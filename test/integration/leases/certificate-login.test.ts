@@ -1,0 +1,108 @@
+import { Agent, request } from 'node:https';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+// Who holds a certificate of an authority that is trusted logs in by the TLS handshake alone.
+const directory = mkdtempSync(join(tmpdir(), 'lockstep-cert-login-'));
+let cluster: DevCluster;
+let node: DevNode;
+beforeAll(async () => {
+  cluster = await DevCluster.start(
+    { directory, nodes: 1, basePort: 24_700, plainHttp: false },
+    { report: () => undefined },
+  );
+  node = await cluster.waitForLeader();
+}, 120_000);
+afterAll(async () => {
+  await cluster.stop();
+  rmSync(directory, { recursive: true, force: true });
+});
+
+interface Pair {
+  readonly certificate: string;
+  readonly private_key: string;
+}
+
+async function issue(mount: string, commonName: string): Promise<Pair & { readonly issuing_ca: string }> {
+  const { body } = await cluster.call(node, 'POST', `${mount}/issue/client`, { common_name: commonName });
+  return body['data'] as Pair & { readonly issuing_ca: string };
+}
+
+async function logIn(
+  shown?: Pair,
+  agent: Agent | false = false,
+  mount = 'cert',
+): Promise<{ readonly status: number; readonly text: string }> {
+  const url = new URL(`/v1/auth/${mount}/login`, node.http);
+  return await new Promise((resolve, reject) => {
+    const asked = request(
+      url,
+      {
+        method: 'POST',
+        ca: readFileSync(cluster.files.caFile),
+        agent,
+        ...(shown === undefined ? {} : { cert: shown.certificate, key: shown.private_key }),
+      },
+      (answer) => {
+        let text = '';
+        answer.setEncoding('utf8').on('data', (piece: string) => (text += piece));
+        answer.on('end', () => resolve({ status: answer.statusCode ?? 0, text }));
+      },
+    );
+    asked.on('error', reject).end('{}');
+  });
+}
+
+test('a login by certificate: the right authority and name, and nobody else', async () => {
+  const post = async (path: string, body: { readonly [name: string]: unknown }): Promise<void> => {
+    const { status, text } = await cluster.call(node, 'POST', path, body);
+    expect([path, status, text]).toEqual([path, expect.any(Number), expect.not.stringContaining('"errors":["')]);
+  };
+  for (const mount of ['pki-own', 'pki-foreign']) {
+    await post(`sys/mounts/${mount}`, { type: 'pki' });
+    await post(`${mount}/root/generate/internal`, { common_name: mount, key_type: 'ec', ttl: '24h' });
+    await post(`${mount}/roles/client`, { allow_any_name: true, key_type: 'ec', client_flag: true });
+  }
+  const own = await issue('pki-own', 'web.example.com');
+  await post('sys/auth/cert', { type: 'cert' });
+  await post('auth/cert/certs/web', {
+    certificate: own.issuing_ca,
+    allowed_common_names: '*.example.com',
+    token_policies: 'web',
+  });
+  const good = await logIn(own);
+  expect([good.status, JSON.parse(good.text).auth]).toEqual([
+    200,
+    expect.objectContaining({ policies: ['default', 'web'] }),
+  ]);
+  expect(await logIn()).toEqual({ status: 400, text: expect.stringContaining('must be supplied') });
+  for (const other of [await issue('pki-foreign', 'web.example.com'), await issue('pki-own', 'web.example.org')])
+    expect(await logIn(other)).toEqual({ status: 400, text: expect.stringContaining('invalid certificate') });
+}, 60_000);
+
+test('a client that supplies its intermediate CA logs in repeatedly, on one connection or on several', async () => {
+  const post = async (path: string, body: { readonly [name: string]: unknown }) =>
+    (await cluster.call(node, 'POST', path, body)).body['data'] as { readonly [name: string]: string };
+  for (const mount of ['upper', 'lower']) await post(`sys/mounts/${mount}`, { type: 'pki' });
+  const root = await post('upper/root/generate/internal', { common_name: 'upper', key_type: 'ec', ttl: '24h' });
+  const { csr } = await post('lower/intermediate/generate/internal', { common_name: 'lower', key_type: 'ec' });
+  const { certificate } = await post('upper/root/sign-intermediate', { csr, common_name: 'lower', ttl: '12h' });
+  await post('lower/intermediate/set-signed', { certificate });
+  await post('lower/roles/client', { allow_any_name: true, key_type: 'ec', ttl: '1h' });
+  await post('sys/auth/chain', { type: 'cert' });
+  await post('auth/chain/certs/web', { certificate: root['certificate'] });
+  const leaf = await issue('lower', 'web.example.com');
+  expect((await logIn(leaf, false, 'chain')).status).toBe(400);
+  for (const maxVersion of ['TLSv1.2', 'TLSv1.3'] as const)
+    for (const keepAlive of [true, false]) {
+      // An agent resumes its TLS session if the server allows that.
+      const agent = new Agent({ maxVersion, keepAlive });
+      onTestFinished(() => agent.destroy());
+      const shown = { ...leaf, certificate: [leaf.certificate, certificate, root['certificate']].join('\n') };
+      const statuses = [(await logIn(shown, agent, 'chain')).status, (await logIn(shown, agent, 'chain')).status];
+      expect({ maxVersion, keepAlive, statuses }).toEqual({ maxVersion, keepAlive, statuses: [200, 200] });
+    }
+}, 60_000);

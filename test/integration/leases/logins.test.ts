@@ -1,0 +1,144 @@
+import { startApiServer } from '@lockstep/auth/kubernetes/api-server.fixture';
+import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { openRealNode, type RealCall, type RealNode, until } from '../../support/real-node.fixture.ts';
+
+// A program logs in, is renewed by the method that it logged in by, and ends with it.
+let node: RealNode;
+beforeAll(async () => {
+  node = await openRealNode();
+  await node.call('POST', 'sys/auth/approle', { body: { type: 'approle' } });
+  await node.call('POST', 'auth/approle/role/web', { body: { token_ttl: '1h', token_policies: 'web' } });
+});
+afterAll(() => node.close());
+
+interface Auth {
+  readonly client_token: string;
+  readonly lease_duration: number;
+  readonly policies: readonly string[];
+}
+
+async function dataOf(
+  method: string,
+  path: string,
+  call: RealCall = {},
+): Promise<{ readonly [name: string]: unknown }> {
+  return (await node.call(method, path, call)).body['data'] as { readonly [name: string]: unknown };
+}
+
+async function logIn(call: Pick<RealCall, 'token'> = { token: '' }): Promise<Auth> {
+  const { role_id } = await dataOf('GET', 'auth/approle/role/web/role-id');
+  const { secret_id } = await dataOf('POST', 'auth/approle/role/web/secret-id', { body: {} });
+  const answer = await node.call('POST', 'auth/approle/login', { ...call, body: { role_id, secret_id } });
+  expect([answer.status, answer.text]).toEqual([200, expect.any(String)]);
+  return answer.body['auth'] as Auth;
+}
+
+test('a login gives a token with the policies and the time of its role', async () => {
+  const auth = await logIn();
+  expect(auth).toMatchObject({ lease_duration: 3600, policies: ['default', 'web'], renewable: true });
+  expect(await dataOf('GET', 'auth/token/lookup-self', { token: auth.client_token })).toMatchObject({
+    path: 'auth/approle/login',
+    display_name: 'approle',
+    orphan: true,
+  });
+});
+
+test('a login with a dead token in its header works', async () => {
+  expect((await logIn({ token: 'hvs.gone' })).policies).toContain('web');
+});
+
+test('services that log in by one role at once, each with what its secret id says of it, all come in', async () => {
+  await node.call('POST', 'auth/approle/role/fleet', { body: { role_id: 'fleet', token_policies: 'default' } });
+  const comeIn = async (service: number): Promise<readonly unknown[]> => {
+    const metadata = JSON.stringify({ service: `${service}` });
+    const { secret_id } = await dataOf('POST', 'auth/approle/role/fleet/secret-id', { body: { metadata } });
+    const answer = await node.call('POST', 'auth/approle/login', { token: '', body: { role_id: 'fleet', secret_id } });
+    const { client_token: token } = (answer.body['auth'] ?? {}) as Auth;
+    const kept = await node.call('POST', 'cubbyhole/mine', {
+      ...(token === undefined ? {} : { token }),
+      body: { a: 1 },
+    });
+    return [answer.status, kept.status];
+  };
+  const answers = await Promise.all(Array.from({ length: 64 }, async (_, service) => await comeIn(service)));
+  expect(answers.filter(([login, write]) => login !== 200 || write !== 204)).toEqual([]);
+});
+
+test('a renewal asks the role, which may have changed, or be gone', async () => {
+  const { client_token: token } = await logIn();
+  await node.call('POST', 'auth/approle/role/web', { body: { token_ttl: '30m' } });
+  const renewed = await node.call('POST', 'auth/token/renew-self', { token, body: {} });
+  expect(renewed.body['auth']).toMatchObject({ lease_duration: 1800 });
+  await node.call('POST', 'auth/approle/role/other', { body: { token_ttl: '1h' } });
+  await node.call('DELETE', 'auth/approle/role/web');
+  expect((await node.call('POST', 'auth/token/renew-self', { token, body: {} })).status).toBeGreaterThanOrEqual(400);
+  await node.call('POST', 'auth/approle/role/web', { body: { token_ttl: '1h', token_policies: 'web' } });
+});
+
+test('a method that is disabled ends all that logged in by it at once, with what they issued', async () => {
+  await node.call('POST', 'sys/auth/gone', { body: { type: 'approle' } });
+  await node.call('POST', 'auth/gone/role/web', { body: { token_policies: 'issuer' } });
+  const policy = 'path "auth/token/create" { capabilities = ["update"] }';
+  await node.call('POST', 'sys/policies/acl/issuer', { body: { policy } });
+  const { role_id } = await dataOf('GET', 'auth/gone/role/web/role-id');
+  const { secret_id } = await dataOf('POST', 'auth/gone/role/web/secret-id', { body: {} });
+  const answer = await node.call('POST', 'auth/gone/login', { token: '', body: { role_id, secret_id } });
+  const { client_token: token } = answer.body['auth'] as Auth;
+  const made = await node.call('POST', 'auth/token/create', { token, body: {} });
+  const { client_token: child } = made.body['auth'] as Auth;
+  const look = async (): Promise<readonly number[]> =>
+    await Promise.all(
+      [token, child].map(async (one) => (await node.call('GET', 'auth/token/lookup-self', { token: one })).status),
+    );
+  expect(await look()).toEqual([200, 200]);
+  expect((await node.call('DELETE', 'sys/auth/gone')).status).toBe(204);
+  expect(await look()).toEqual([403, 403]);
+  expect((await node.call('POST', 'sys/auth/gone', { body: { type: 'approle' } })).status).toBe(204);
+  expect(await look()).toEqual([403, 403]);
+  await until(async () => (await node.call('POST', 'auth/token/lookup', { body: { token: child } })).status === 403);
+});
+
+test.each([
+  ['POST', 'sys/leases/revoke-prefix/auth/own'],
+  ['DELETE', 'sys/auth/own'],
+])('who ends his own login with all others, by %s %s, is told that it is done', async (method, path) => {
+  await node.call('POST', 'sys/auth/own', { body: { type: 'approle' } });
+  const ids = { role_id: 'own', bind_secret_id: false, secret_id_bound_cidrs: '127.0.0.0/8' };
+  await node.call('POST', 'auth/own/role/web', { body: { ...ids, token_policies: 'ender' } });
+  const policy = 'path "sys/*" { capabilities = ["update", "delete", "sudo"] }';
+  await node.call('POST', 'sys/policies/acl/ender', { body: { policy } });
+  const answer = await node.call('POST', 'auth/own/login', { token: '', body: { role_id: 'own' } });
+  const { client_token: token } = answer.body['auth'] as Auth;
+  expect((await node.call(method, path, { token })).status).toBe(204);
+  expect((await node.call('GET', 'auth/token/lookup-self', { token })).status).toBe(403);
+});
+
+test('an API server that hangs holds up the logins that wait for it, and nothing else', async () => {
+  const api = await startApiServer(() => Date.now());
+  const jwt = await api.accounts.token('shop/web');
+  await node.call('POST', 'sys/auth/kubernetes', { body: { type: 'kubernetes' } });
+  const reviewer = await api.accounts.token('kube-system/reviewer');
+  const config = { kubernetes_host: api.url, kubernetes_ca_cert: certificate, token_reviewer_jwt: reviewer };
+  await node.call('POST', 'auth/kubernetes/config', { body: config });
+  const role = { bound_service_account_names: 'web', bound_service_account_namespaces: 'shop' };
+  await node.call('POST', 'auth/kubernetes/role/web', { body: role });
+  const byPod = async (): Promise<number> =>
+    (await node.call('POST', 'auth/kubernetes/login', { token: '', body: { role: 'web', jwt } })).status;
+  expect(await byPod()).toBe(200);
+
+  api.hang();
+  const before = api.asked.length;
+  let ended = 0;
+  const waiting = Array.from({ length: 100 }, async () => {
+    const status = await byPod();
+    ended += 1;
+    return status;
+  });
+  await until(async () => api.asked.length === before + waiting.length);
+  expect((await logIn()).policies).toContain('web');
+  expect((await node.call('GET', 'auth/kubernetes/role/web')).status).toBe(200);
+  expect(ended).toBe(0);
+  await api.close();
+  expect(new Set(await Promise.all(waiting))).toEqual(new Set([503]));
+});

@@ -1,0 +1,45 @@
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+
+let node: RealNode;
+beforeAll(async () => {
+  node = await openRealNode();
+});
+afterAll(() => node.close());
+
+async function ask(method: string, index?: string, body?: string): Promise<Response> {
+  const headers = { 'X-Vault-Token': node.rootToken, ...(index === undefined ? {} : { 'X-Vault-Index': index }) };
+  return await fetch(`${node.files.http}/v1/secret/data/a`, {
+    method,
+    headers,
+    ...(body === undefined ? {} : { body }),
+  });
+}
+
+test('a write tells its place, which the next read is given; a place that was never there is 412', async () => {
+  await node.call('POST', 'sys/mounts/secret', { body: { type: 'kv-v2' } });
+  const written = await ask('POST', undefined, '{"data":{"a":"b"}}');
+  const index = written.headers.get('x-vault-index') ?? '';
+  const pieces = Buffer.from(index, 'base64').toString().split(':');
+  // What HashiCorp's ParseReplicationState takes: four pieces, and a MAC in hexadecimal, which may be empty.
+  expect(pieces).toEqual(['v1', expect.stringMatching(/^[0-9a-f]{32}$/), expect.stringMatching(/^[1-9]\d*$/), '0', '']);
+  expect((await ask('GET', index)).status).toBe(200);
+
+  const [, cluster] = pieces;
+  const later = Buffer.from(`v1:${cluster}:999999999:0:`).toString('base64');
+  const refused = await ask('GET', later);
+  expect([refused.status, await refused.json()]).toEqual([412, { errors: ['required index state not present'] }]);
+  expect((await ask('GET', `${index}, ${later}`)).status).toBe(412);
+  const elsewhere = Buffer.from(`v1:${'0'.repeat(32)}:999999999:0:`).toString('base64');
+  for (const odd of [elsewhere, 'AAAA', '%%']) expect((await ask('GET', odd)).status).toBe(200);
+});
+
+test('a sealed node says how it is, and is unsealed, whatever index a client knows of', async () => {
+  const { body } = await node.call('GET', 'sys/seal-status');
+  const later = Buffer.from(`v1:${String(body['cluster_id'])}:999999999:0:`).toString('base64');
+  await node.call('PUT', 'sys/seal');
+  for (const path of ['sys/seal-status', 'sys/health?sealedcode=200', 'sys/leader']) {
+    const { status } = await fetch(`${node.files.http}/v1/${path}`, { headers: { 'X-Vault-Index': later } });
+    expect([path, status]).toEqual([path, 200]);
+  }
+});

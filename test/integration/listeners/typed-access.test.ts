@@ -1,0 +1,301 @@
+import { generateKeyPairSync, sign } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { startApiServer } from '@lockstep/auth/kubernetes/api-server.fixture';
+import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
+import { ChannelCredentials, Client, Metadata, type ServiceError, status } from '@grpc/grpc-js';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { type DevPostgresql, startDevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
+import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { loadProtos, serviceOf } from '@lockstep/server/listeners/grpc/protos';
+
+// Logins, tokens, leases and accounts of databases by typed messages, on a real connection: the same handlers as over HTTP.
+const protos = loadProtos();
+const login = 'lockstep.auth.v1.LoginService';
+const tokens = 'lockstep.auth.v1.TokenService';
+const leases = 'lockstep.sys.v1.LeaseService';
+const databases = 'lockstep.database.v1.DatabaseService';
+const startedWithinMs = 120_000;
+
+let node: RealNode;
+let stranger: Client;
+let postgresql: DevPostgresql | { readonly missing: string };
+const opened: Client[] = [];
+
+beforeAll(async () => {
+  [node, postgresql] = await Promise.all([
+    openRealNode({
+      change: ({ peer, ...config }) => ({
+        ...config,
+        peer,
+        grpc: { ...config.grpc, tls: { certPem: peer.certPem, keyPem: peer.keyPem } },
+      }),
+    }),
+    startDevPostgresql(24_900),
+  ]);
+  stranger = open();
+  await write('sys/policies/acl/web', { policy: 'path "database/creds/reader" { capabilities = ["read"] }' });
+}, startedWithinMs);
+afterAll(async () => {
+  for (const client of opened) client.close();
+  await node.close();
+  if ('port' in postgresql) await postgresql.stop();
+});
+
+function open(shown?: { readonly certificate: string; readonly private_key: string }): Client {
+  const authority = readFileSync(join(dirname(dirname(node.files.configFile)), 'ca.pem'));
+  const own = shown === undefined ? [null, null] : [Buffer.from(shown.private_key), Buffer.from(shown.certificate)];
+  const client = new Client(node.files.grpc, ChannelCredentials.createSsl(authority, ...own));
+  opened.push(client);
+  return client;
+}
+
+interface Message {
+  readonly [field: string]: unknown;
+}
+interface Auth {
+  readonly client_token: string;
+  readonly accessor: string;
+}
+
+async function write(path: string, body: Message): Promise<Message> {
+  const answer = await node.call('POST', path, { body });
+  expect([path, answer.status, answer.text]).toEqual([path, expect.toSatisfy((code) => code < 300), answer.text]);
+  return answer.body['data'] as Message;
+}
+
+/** By the root token unless told otherwise; '' is none. */
+async function call(
+  name: string,
+  message: Message,
+  { token = node.rootToken, over = stranger, key }: { token?: string; over?: Client; key?: string } = {},
+): Promise<Message> {
+  const [service = '', method = ''] = name.split('/');
+  const definition = serviceOf(protos, service)[method];
+  if (definition === undefined) throw new Error(`no ${name}`);
+  const metadata = new Metadata();
+  if (token !== '') metadata.set('authorization', `Bearer ${token}`);
+  if (key !== undefined) metadata.set('idempotency-key', key);
+  return await new Promise((resolve, reject) => {
+    over.makeUnaryRequest(
+      definition.path,
+      definition.requestSerialize,
+      definition.responseDeserialize,
+      message,
+      metadata,
+      (fault, got) => (fault === null ? resolve({ ...got }) : reject(fault)),
+    );
+  });
+}
+
+async function refusal(...asked: Parameters<typeof call>): Promise<Pick<ServiceError, 'code' | 'details'>> {
+  return await call(...asked).then(
+    (got) => expect.fail(`was not refused: ${JSON.stringify(got)}`),
+    ({ code, details }: ServiceError) => ({ code, details }),
+  );
+}
+
+async function logIn(name: string, message: Message, over = stranger): Promise<Auth> {
+  const { auth } = await call(`${login}/${name}`, message, { token: '', over });
+  return auth as Auth;
+}
+
+const lookUp = (token: string): Promise<Message> => call(`${tokens}/LookupSelf`, {}, { token });
+const denied = { code: status.PERMISSION_DENIED, details: expect.any(String) };
+
+describe('logins', () => {
+  test('AppRole: in the usual mount and in another; a repeat with the same key takes the first token back', async () => {
+    for (const mount of ['approle', 'ci/builds']) {
+      await write(`sys/auth/${mount}`, { type: 'approle' });
+      await write(`auth/${mount}/role/web`, { role_id: 'web', token_policies: 'web', token_ttl: '1h' });
+      await write(`auth/${mount}/role/web/custom-secret-id`, { secret_id: 'known-to-one', num_uses: 2 });
+      const message = { role_id: 'web', secret_id: 'known-to-one', ...(mount === 'approle' ? {} : { mount }) };
+      expect(await logIn('AppRoleLogin', message)).toMatchObject({
+        policies: ['default', 'web'],
+        lease_duration: 3600,
+        renewable: true,
+        metadata: { role_name: 'web' },
+      });
+      const again = { token: '', key: `once-${mount}` };
+      const first = (await call(`${login}/AppRoleLogin`, message, again))['auth'] as Auth;
+      const second = (await call(`${login}/AppRoleLogin`, message, again))['auth'] as Auth;
+      expect(await refusal(`${tokens}/LookupSelf`, {}, { token: first.client_token })).toEqual(denied);
+      expect(await lookUp(second.client_token)).toMatchObject({ token: { accessor: second.accessor } });
+    }
+    expect(await refusal(`${login}/AppRoleLogin`, { role_id: 'web', secret_id: 'x' }, { token: '' })).toEqual({
+      code: status.INVALID_ARGUMENT,
+      details: 'invalid role or secret ID',
+    });
+    expect(await refusal(`${login}/AppRoleLogin`, { mount: 'nowhere' }, { token: '' })).toEqual(denied);
+  });
+
+  test('Kubernetes: by the token of a service account', async () => {
+    const api = await startApiServer(() => Date.now());
+    try {
+      await write('sys/auth/kubernetes', { type: 'kubernetes' });
+      const reviewer = await api.accounts.token('kube-system/reviewer');
+      const config = { kubernetes_host: api.url, kubernetes_ca_cert: certificate, token_reviewer_jwt: reviewer };
+      await write('auth/kubernetes/config', config);
+      const bound = { bound_service_account_names: 'web', bound_service_account_namespaces: 'shop' };
+      await write('auth/kubernetes/role/web', { ...bound, token_policies: 'web' });
+      const message = { role: 'web', jwt: await api.accounts.token('shop/web') };
+      expect(await logIn('KubernetesLogin', message)).toMatchObject({ policies: ['default', 'web'] });
+      const other = { role: 'web', jwt: await api.accounts.token('shop/db') };
+      expect(await refusal(`${login}/KubernetesLogin`, other, { token: '' })).toEqual(denied);
+    } finally {
+      await api.close();
+    }
+  });
+
+  test('JWT: by what an issuer has signed', async () => {
+    const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
+    const pem = publicKey.export({ type: 'spki', format: 'pem' }).toString();
+    await write('sys/auth/jwt', { type: 'jwt' });
+    await write('auth/jwt/config', { jwt_validation_pubkeys: pem, bound_issuer: 'https://ci.example' });
+    const role = { role_type: 'jwt', user_claim: 'sub', bound_audiences: 'lockstep', token_policies: 'web' };
+    await write('auth/jwt/role/web', role);
+    const seconds = Math.floor(Date.now() / 1000);
+    const claims = { iss: 'https://ci.example', aud: 'lockstep', sub: 'a', iat: seconds, exp: seconds + 600 };
+    const said = [{ alg: 'ES256' }, claims].map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'));
+    const signature = sign('sha256', Buffer.from(said.join('.')), { key: privateKey, dsaEncoding: 'ieee-p1363' });
+    const jwt = [...said, signature.toString('base64url')].join('.');
+    expect(await logIn('JwtLogin', { role: 'web', jwt })).toMatchObject({ policies: ['default', 'web'] });
+    const forged = { role: 'web', jwt: [...said, Buffer.alloc(64, 1).toString('base64url')].join('.') };
+    expect((await refusal(`${login}/JwtLogin`, forged, { token: '' })).code).toBe(status.INVALID_ARGUMENT);
+  });
+
+  test('a name and a password; an unknown name and a wrong password are refused alike', async () => {
+    await write('sys/auth/userpass', { type: 'userpass' });
+    await write('auth/userpass/users/ada', { password: 'right', token_policies: 'web' });
+    expect(await logIn('UserpassLogin', { username: 'ada', password: 'right' })).toMatchObject({
+      metadata: { username: 'ada' },
+    });
+    const wrong = await refusal(`${login}/UserpassLogin`, { username: 'ada', password: 'no' }, { token: '' });
+    const unknown = await refusal(`${login}/UserpassLogin`, { username: 'bob', password: 'no' }, { token: '' });
+    expect([wrong, wrong.code]).toEqual([unknown, status.INVALID_ARGUMENT]);
+  });
+
+  test('the certificate of the connection', async () => {
+    await write('sys/mounts/pki', { type: 'pki' });
+    await write('pki/root/generate/internal', { common_name: 'clients', key_type: 'ec', ttl: '24h' });
+    await write('pki/roles/client', { allow_any_name: true, key_type: 'ec', client_flag: true });
+    const own = await write('pki/issue/client', { common_name: 'web.example.com' });
+    await write('sys/auth/cert', { type: 'cert' });
+    const trusted = { certificate: own['issuing_ca'], allowed_common_names: '*.example.com', token_policies: 'web' };
+    await write('auth/cert/certs/web', trusted);
+    const shows = open({ certificate: String(own['certificate']), private_key: String(own['private_key']) });
+    expect(await logIn('CertificateLogin', {}, shows)).toMatchObject({ policies: ['default', 'web'] });
+    expect(await refusal(`${login}/CertificateLogin`, {}, { token: '' })).toEqual({
+      code: status.INVALID_ARGUMENT,
+      details: 'client certificate must be supplied',
+    });
+  });
+});
+
+describe('tokens', () => {
+  const create = async (message: Message, options?: Parameters<typeof call>[2]): Promise<Auth> =>
+    (await call(`${tokens}/Create`, message, options))['auth'] as Auth;
+
+  test('are renewed and revoked by themselves, by whoever knows them, and by their accessors', async () => {
+    const parent = await create({ policies: ['default'], ttl: '1h', meta: { team: 'a' } });
+    expect(await lookUp(parent.client_token)).toMatchObject({ token: { meta: { team: 'a' }, creation_ttl: 3600 } });
+    const renewed = { auth: { lease_duration: 7200 } };
+    const asked = { increment: '2h' };
+    expect(await call(`${tokens}/RenewSelf`, asked, { token: parent.client_token })).toMatchObject(renewed);
+    expect(await call(`${tokens}/Renew`, { ...asked, token: parent.client_token })).toMatchObject(renewed);
+    expect(await call(`${tokens}/RenewAccessor`, { ...asked, accessor: parent.accessor })).toMatchObject(renewed);
+    const { keys } = await call(`${tokens}/ListAccessors`, {});
+    expect(keys).toContain(parent.accessor);
+    await call(`${tokens}/RevokeAccessor`, { accessor: parent.accessor });
+    expect(await refusal(`${tokens}/LookupSelf`, {}, { token: parent.client_token })).toEqual(denied);
+    expect((await refusal(`${tokens}/LookupAccessor`, { accessor: parent.accessor })).code).not.toBe(status.OK);
+  });
+
+  test('end with the one that issued them, unless that was revoked alone', async () => {
+    const policy = 'path "auth/token/create" { capabilities = ["update"] }';
+    await write('sys/policies/acl/issuer', { policy });
+    for (const method of ['Revoke', 'RevokeOrphan']) {
+      const parent = await create({ policies: ['issuer'] });
+      const child = await create({ policies: ['default'] }, { token: parent.client_token });
+      await call(`${tokens}/${method}`, { token: parent.client_token });
+      expect(await refusal(`${tokens}/LookupSelf`, {}, { token: parent.client_token })).toEqual(denied);
+      const asked = lookUp(child.client_token);
+      if (method === 'Revoke') await expect(asked).rejects.toMatchObject(denied);
+      else expect(await asked).toMatchObject({ token: { orphan: true } });
+    }
+  });
+
+  test('are made by roles', async () => {
+    const role = { role_name: 'ci', allowed_policies: ['web'], orphan: true, token_period: '1h' };
+    await call(`${tokens}/PutTokenRole`, role);
+    expect(await call(`${tokens}/GetTokenRole`, { role_name: 'ci' })).toMatchObject({
+      name: 'ci',
+      allowed_policies: ['web'],
+      token_period: 3600,
+    });
+    expect(await call(`${tokens}/ListTokenRoles`, {})).toEqual({ keys: ['ci'] });
+    const { auth } = await call(`${tokens}/CreateByRole`, { role_name: 'ci', policies: ['web'] });
+    expect(await lookUp((auth as Auth).client_token)).toMatchObject({ token: { role: 'ci', period: 3600 } });
+    const refused = await refusal(`${tokens}/CreateByRole`, { role_name: 'ci', policies: ['issuer'] });
+    expect(refused.code).toBe(status.INVALID_ARGUMENT);
+    await call(`${tokens}/DeleteTokenRole`, { role_name: 'ci' });
+    expect((await refusal(`${tokens}/GetTokenRole`, { role_name: 'ci' })).code).toBe(status.NOT_FOUND);
+  });
+});
+
+test('accounts of a database, and their leases', { timeout: startedWithinMs }, async (context) => {
+  if (!('port' in postgresql)) return context.skip(postgresql.missing);
+  await write('sys/mounts/database', { type: 'database' });
+  await write('database/config/shop', {
+    plugin_name: 'postgresql-database-plugin',
+    connection_url: `postgresql://{{username}}:{{password}}@127.0.0.1:${postgresql.port}/postgres`,
+    ...postgresql.login,
+    allowed_roles: '*',
+  });
+  const statements = [`CREATE ROLE "{{name}}" LOGIN PASSWORD '{{password}}' VALID UNTIL '{{expiration}}'`];
+  await write('database/roles/reader', { db_name: 'shop', creation_statements: statements, default_ttl: '1h' });
+  const { client_token: token } = (await call(`${tokens}/Create`, { policies: ['web'] }))['auth'] as Auth;
+  const get = async (): Promise<Message> => await call(`${databases}/GetCredentials`, { role: 'reader' }, { token });
+
+  const first = await get();
+  const { lease_id } = first;
+  expect(first).toMatchObject({ username: expect.stringMatching(/^v-/), lease_duration: 3600, renewable: true });
+  expect(first['password']).toEqual(expect.any(String));
+  expect(await refusal(`${databases}/GetCredentials`, { role: 'writer' }, { token })).toEqual(denied);
+  expect(await call(`${leases}/LookupLease`, { lease_id })).toMatchObject({ lease: { id: lease_id, renewable: true } });
+  expect(await call(`${leases}/RenewLease`, { lease_id, increment: '2h' })).toMatchObject({
+    lease_id,
+    lease_duration: 7200,
+  });
+  const below = { prefix: 'database/creds/reader' };
+  expect(await call(`${leases}/ListLeases`, below)).toEqual({ keys: [String(lease_id).split('/').at(-1)] });
+  expect(await call(`${leases}/ListLeases`, {})).toEqual({ keys: ['auth/', 'database/'] });
+  expect(await call(`${leases}/CountLeases`, {})).toEqual({ lease_count: 1 });
+  expect(await call(`${leases}/ListStuckLeases`, {})).toMatchObject({ lease_count: 0 });
+
+  await call(`${leases}/RevokeLease`, { lease_id, sync: true });
+  const gone = { code: status.INVALID_ARGUMENT, details: 'invalid lease' };
+  expect(await refusal(`${leases}/LookupLease`, { lease_id })).toEqual(gone);
+  const many = await Promise.all([get(), get()]);
+  await call(`${leases}/RevokeLeases`, { ...below, sync: true });
+  for (const one of many) expect(await refusal(`${leases}/LookupLease`, { lease_id: one['lease_id'] })).toEqual(gone);
+  const last = await get();
+  await call(`${leases}/ForgetLeases`, below);
+  expect(await refusal(`${leases}/LookupLease`, { lease_id: last['lease_id'] })).toEqual(gone);
+
+  // What a batch token leases ends with it, however it is renewed.
+  const batch = (await call(`${tokens}/Create`, { policies: ['web'], type: 'batch', ttl: '60s' }))['auth'] as Auth;
+  const brief = await call(`${databases}/GetCredentials`, { role: 'reader' }, { token: batch.client_token });
+  const renewed = await call(`${leases}/RenewLease`, { lease_id: brief['lease_id'], increment: '2h' });
+  for (const { lease_duration } of [brief, renewed]) expect(Number(lease_duration)).toBeLessThanOrEqual(60);
+
+  await write('database/static-roles/app', {
+    db_name: 'shop',
+    username: last['username'],
+    rotation_period: '1h',
+  });
+  const kept = await call(`${databases}/GetStaticCredentials`, { role: 'app' });
+  expect(kept).toMatchObject({ username: last['username'], rotation_period: 3600 });
+  await call(`${databases}/RotateStaticCredentials`, { role: 'app' });
+  expect((await call(`${databases}/GetStaticCredentials`, { role: 'app' }))['password']).not.toBe(kept['password']);
+});

@@ -1,0 +1,69 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { TrialDns } from '@lockstep/engine-pki/acme/acme-client.fixture';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+
+// A client that is no work of ours, against a whole node. Its challenges answer at ports below 1024, on an address of this test's own.
+const host = '127.0.88.1';
+let node: RealNode;
+let dns: TrialDns;
+let folder: string;
+
+beforeAll(async () => {
+  folder = mkdtempSync(join(tmpdir(), 'lockstep-acme-'));
+  dns = new TrialDns();
+  const resolver = await dns.open();
+  node = await openRealNode();
+  const write = async (path: string, body: { readonly [name: string]: unknown }): Promise<void> => {
+    const answer = await node.call('POST', path, { body });
+    expect(answer.status, JSON.stringify(answer.body)).toBeLessThan(300);
+  };
+  await write('sys/mounts/pki', { type: 'pki' });
+  await write('pki/root/generate/internal', { common_name: 'Root', key_type: 'ec', ttl: '700h' });
+  await write('pki/roles/web', {
+    allowed_domains: 'example.test',
+    allow_subdomains: true,
+    key_type: 'any',
+    ttl: '24h',
+  });
+  await write('pki/config/cluster', { path: `${node.files.http}/v1/pki` });
+  await write('pki/config/acme', { enabled: true, dns_resolver: resolver, challenge_networks: `${host}/32` });
+});
+afterAll(async () => {
+  await node.close();
+  dns.close();
+  rmSync(folder, { recursive: true });
+});
+
+async function lego(kind: string, domain: string, ...command: readonly string[]): Promise<string> {
+  const server = `${node.files.http}/v1/pki/roles/web/acme/directory`;
+  const port = { http: 80, tls: 443 }[kind];
+  const how = [`--${kind}`, `--${kind}.port`, `${host}:${port}`];
+  const args = ['--path', folder, '--accept-tos', '--email', 'me@example.com', '--server', server, '--domains', domain];
+  const client = spawn('lego', [...args, ...how, ...command], { timeout: 60_000 });
+  let output = '';
+  client.stdout.on('data', (chunk: Buffer) => (output += chunk.toString()));
+  client.stderr.on('data', (chunk: Buffer) => (output += chunk.toString()));
+  const [code] = await once(client, 'close').catch(() => [127]);
+  return `${output}\nexit ${code}`;
+}
+
+test.for(['http', 'tls'])(
+  'lego obtains, renews and revokes a certificate by %s',
+  { timeout: 90_000 },
+  async (kind, { skip }) => {
+    if ((await lego(kind, 'x.example.test', '--version')).includes('exit 127')) skip('lego is not installed');
+    if (process.getuid?.() !== 0) skip('ports below 1024 are for root');
+    const domain = `${kind}.example.test`;
+    dns.addresses.set(domain, host);
+    expect(await lego(kind, domain, 'run')).toContain('Server responded with a certificate');
+    const first = readFileSync(join(folder, 'certificates', `${domain}.crt`), 'utf8');
+    expect(await lego(kind, domain, 'renew', '--days', '90', '--no-random-sleep')).toContain('exit 0');
+    expect(readFileSync(join(folder, 'certificates', `${domain}.crt`), 'utf8')).not.toBe(first);
+    expect(await lego(kind, domain, 'revoke')).toContain('Certificate was revoked');
+  },
+);

@@ -1,0 +1,78 @@
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
+
+// A process of its own, which is told to write Node's report of itself, and then meets an error that nobody caught.
+const directory = mkdtempSync(join(tmpdir(), 'lockstep-crash-'));
+const reports = join(directory, 'reports');
+const withinMs = 180_000;
+/** As an operator may have them there. */
+const variable = 'AWS_SECRET_ACCESS_KEY';
+/** As a parser or a driver may throw it. */
+const crash = `process.once('SIGUSR2', () => {
+  process.report.writeReport();
+  const secret = process.env.${variable};
+  throw new Error(secret, { cause: new Error(secret, { cause: secret }) });
+})`;
+let cluster: DevCluster;
+
+beforeAll(async () => {
+  mkdirSync(reports);
+  process.env[variable] = 'canary-environment';
+  const choice = { directory: join(directory, 'cluster'), nodes: 1, basePort: anyBasePort(), plainHttp: true };
+  cluster = await DevCluster.start(choice, {
+    report: () => undefined,
+    nodeArguments: [
+      '--import',
+      `data:text/javascript,${encodeURIComponent(crash)}`,
+      `--report-directory=${reports}`,
+      '--report-uncaught-exception',
+    ],
+  });
+}, withinMs);
+
+afterAll(async () => {
+  delete process.env[variable];
+  await cluster?.stop();
+  rmSync(directory, { recursive: true, force: true });
+}, withinMs);
+
+test(
+  'SIGUSR1 opens no debugger',
+  async () => {
+    const [node] = cluster.nodes;
+    if (node === undefined) return expect.unreachable();
+    process.kill(node.process.pid ?? 0, 'SIGUSR1');
+    const logged = await vi.waitUntil(
+      () => /signal-ignored|Debugger listening/.exec(readFileSync(node.logFile, 'utf8')),
+      {
+        timeout: withinMs / 2,
+      },
+    );
+    expect(logged[0]).toBe('signal-ignored');
+  },
+  withinMs,
+);
+
+test(
+  'a node that crashes leaves no secret: not in its last line, not in a report of Node, nor in any other file',
+  async () => {
+    const [node] = cluster.nodes;
+    if (node === undefined) return expect.unreachable();
+    await cluster.call(node, 'PUT', 'sys/mounts/kept', { type: 'kv' });
+    expect((await cluster.call(node, 'PUT', 'kept/a', { a: 'canary-value' })).status).toBe(204);
+    const ended = new Promise((resolve) => node.process.onUnexpectedExit(resolve));
+    process.kill(node.process.pid ?? 0, 'SIGUSR2');
+    expect(await ended).toBe(74);
+    expect(readFileSync(node.logFile, 'utf8')).toMatch(/"event":"fatal","error":"Error","stack":" {4}at /);
+    expect(readdirSync(reports)).toHaveLength(1);
+    const files = readdirSync(directory, { recursive: true, withFileTypes: true })
+      .filter((entry) => entry.isFile())
+      .map(({ parentPath, name }) => join(parentPath, name));
+    expect(files.filter((file) => readFileSync(file, 'latin1').includes('canary'))).toEqual([]);
+  },
+  withinMs,
+);

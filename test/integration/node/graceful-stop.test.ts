@@ -1,0 +1,65 @@
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import { request } from 'node:https';
+import { afterAll, expect, test } from 'vitest';
+import { type KeptNode, KeptNodes } from '../../support/kept-nodes.fixture.ts';
+
+const cluster = new KeptNodes();
+afterAll(() => cluster.close());
+
+/** Starts a write and holds its body back. The returned function sends the body and resolves with the status. */
+async function beginWrite(node: KeptNode, key: string): Promise<() => Promise<unknown>> {
+  const sent = request(`${node.address}/v1/load/${key}`, {
+    method: 'POST',
+    ca: readFileSync(node.caFile),
+    headers: { 'X-Vault-Token': cluster.rootToken, Expect: '100-continue' },
+    agent: false,
+  });
+  const status = once(sent, 'response').then(([response]) => response.resume().statusCode, String);
+  await once(sent, 'continue');
+  return async () => {
+    sent.end('{"a":"b"}');
+    return await status;
+  };
+}
+
+test('on SIGTERM a loaded leader hands over first, then finishes its requests', { timeout: 180_000 }, async () => {
+  const leader = await cluster.found('node-1');
+  const followers = [await cluster.make('node-2'), await cluster.make('node-3')] as const;
+  await Promise.all(followers.map((node) => node.joinBy(leader)));
+  for (const node of followers) await node.untilVoter(leader);
+  await leader.data('POST', 'sys/mounts/load', { type: 'kv' });
+  const leads = async (node: KeptNode): Promise<boolean> =>
+    (await node.call('GET', 'sys/leader')).body['is_self'] === true;
+  await leader.until('it leads', async () => {
+    if (await leads(leader)) return true;
+    await leader.call('POST', 'sys/step-down');
+    return false;
+  });
+
+  const written: string[] = [];
+  const refused: string[] = [];
+  const load = new AbortController();
+  const writers = [...followers, ...followers, ...followers, ...followers].map(async (node, writer) => {
+    for (let n = 0; !load.signal.aborted; n++) {
+      const { status, text } = await node.call('POST', `load/${writer}-${n}`, { a: 'b' });
+      if (status === 204) written.push(`${writer}-${n}`);
+      else refused.push(text);
+    }
+  });
+  const [survivor] = followers;
+  const untilWritten = (count: number): Promise<void> => survivor.until('writes', async () => written.length >= count);
+  await untilWritten(50);
+
+  const finishWrite = await beginWrite(leader, 'slow');
+  const stopped = leader.process.stop();
+  await survivor.until('a follower leads', async () => (await Promise.all(followers.map(leads))).includes(true));
+  const slowStatus = await finishWrite();
+  await stopped;
+  await untilWritten(written.length + 50);
+  load.abort();
+  await Promise.all(writers);
+
+  expect({ slowStatus, refused }).toEqual({ slowStatus: 204, refused: [] });
+  expect((await survivor.data('GET', 'load/?list=true'))['keys']).toEqual([...written, 'slow'].toSorted());
+});

@@ -1,0 +1,99 @@
+import { X509Certificate } from 'node:crypto';
+import { csrPem, type TrialKey, trialKey } from '@lockstep/x509/trial-csr.fixture';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+
+// What cert-manager's Vault issuer sends, request for request: its set-up, a health check, and for every certificate a login and a
+// signature, with every field as text.
+let node: RealNode;
+let key: TrialKey;
+let login: { readonly role_id: string; readonly secret_id: string };
+type Answer = { readonly [name: string]: unknown };
+
+async function send(path: string, body: Answer, token?: string): Promise<Answer> {
+  const { status, body: answer } = await node.call('POST', path, { body, ...(token === undefined ? {} : { token }) });
+  expect(status, JSON.stringify(answer)).toBeLessThan(300);
+  return answer;
+}
+const textOf = (answer: Answer, part: string, name: string): string => {
+  const found = answer[part];
+  const value: unknown =
+    typeof found === 'object' && found !== null ? Object.entries(found).find(([at]) => at === name)?.[1] : '';
+  return typeof value === 'string' ? value : '';
+};
+
+beforeAll(async () => {
+  node = await openRealNode();
+  key = await trialKey({ type: 'ec', bits: 256 });
+  for (const mount of ['company', 'pki'])
+    await send(`sys/mounts/${mount}`, { type: 'pki', config: { max_lease_ttl: '87600h' } });
+  await send('company/root/generate/internal', {
+    common_name: 'Root',
+    ttl: '87600h',
+    key_type: 'ec',
+    exclude_cn_from_sans: 'true',
+  });
+  const made = await send('pki/intermediate/generate/internal', {
+    common_name: 'Below',
+    ttl: '43800h',
+    key_type: 'ec',
+  });
+  const csr = textOf(made, 'data', 'csr');
+  const signed = await send('company/root/sign-intermediate', {
+    csr,
+    use_csr_values: 'true',
+    ttl: '43800h',
+    exclude_cn_from_sans: 'true',
+  });
+  await send('pki/intermediate/set-signed', { certificate: textOf(signed, 'data', 'certificate') });
+  await send('pki/config/urls', {
+    issuing_certificates: 'http://v/v1/pki/ca',
+    crl_distribution_points: 'http://v/v1/pki/crl',
+  });
+  await send('pki/roles/certs', { allow_any_name: 'true', max_ttl: '2160h', key_type: 'any', require_cn: 'false' });
+  await send('sys/policies/acl/sign', { policy: 'path "pki/sign/certs" { capabilities = ["create", "update"] }' });
+  await send('sys/auth/approle', { type: 'approle' });
+  await send('auth/approle/role/issuer', { period: '24h', policies: 'sign' });
+  const role = await node.call('GET', 'auth/approle/role/issuer/role-id');
+  const secret = await send('auth/approle/role/issuer/secret-id', {});
+  login = { role_id: textOf(role.body, 'data', 'role_id'), secret_id: textOf(secret, 'data', 'secret_id') };
+}, 60_000);
+afterAll(() => node.close());
+
+async function signed(at: number): Promise<Answer> {
+  const name = `app-${at}.ns.svc.cluster.local`;
+  const token = textOf(await send('auth/approle/login', login, ''), 'auth', 'client_token');
+  return await send(
+    'pki/sign/certs',
+    {
+      common_name: '',
+      alt_names: `${name},*.${name}`,
+      ip_sans: '10.0.0.1',
+      uri_sans: '',
+      ttl: '2160h0m0s',
+      csr: csrPem({ key, names: { dns: [name, `*.${name}`], ips: [Buffer.from([10, 0, 0, 1])] } }),
+      exclude_cn_from_sans: 'true',
+    },
+    token,
+  );
+}
+
+test('a thousand certificate requests of cert-manager are all served', { timeout: 120_000 }, async () => {
+  expect((await node.call('GET', 'sys/health', { token: '' })).status).toBe(200);
+  const serials = new Set<string>();
+  let next = 0;
+  // As many at once as cert-manager's workers.
+  const worker = async (): Promise<void> => {
+    for (let at = next++; at < 1000; at = next++) {
+      const answer = await signed(at);
+      serials.add(textOf(answer, 'data', 'serial_number'));
+      if (at > 0) continue;
+      const leaf = new X509Certificate(textOf(answer, 'data', 'certificate'));
+      const issuer = new X509Certificate(textOf(answer, 'data', 'issuing_ca'));
+      expect(leaf.checkIssued(issuer) && leaf.verify(issuer.publicKey)).toBe(true);
+      expect(leaf.checkHost('app-0.ns.svc.cluster.local')).toBeDefined();
+    }
+  };
+  await Promise.all(Array.from({ length: 5 }, worker));
+  expect(serials.size).toBe(1000);
+});

@@ -1,0 +1,67 @@
+import { generateKeyPairSync } from 'node:crypto';
+import { mkdtempSync } from 'node:fs';
+import type { ServerResponse } from 'node:http';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
+import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
+import { openReceiver } from '../events/receiver.fixture.ts';
+import { requestDeadlineMs, stoppingWaitMs, stopMsMax } from '@lockstep/server/limits';
+import { RealNode, until } from '../../support/real-node.fixture.ts';
+
+// A node that is sealed during a background write is in the same position: it never applies that write.
+test('a node stops without waiting out a background write that is never applied', { timeout: 120_000 }, async () => {
+  const { leader, token, stopFollowers } = await openCluster();
+  await stopFollowers();
+  // This refusal needs no quorum. The node then tries to record its audit line in the log.
+  expect((await leader.call('OPTIONS', 'sys/mounts', { token })).status).toBe(405);
+  const started = performance.now();
+  await leader.stop();
+  expect(performance.now() - started).toBeLessThan(requestDeadlineMs / 2);
+});
+
+test('a stopping node answers a write that cannot reach a quorum', { timeout: 120_000 }, async () => {
+  const { leader, token, stopFollowers } = await openCluster();
+  // The handler fetches these keys after its read and before its write. The quorum is lost in between.
+  const fetched = Promise.withResolvers<ServerResponse>();
+  await using issuer = await openReceiver(fetched.resolve);
+  await leader.call('POST', 'sys/auth/jwt', { token, body: { type: 'jwt' } });
+  const body = { jwks_url: issuer.fields.url, jwks_ca_pem: issuer.fields.ca_cert };
+  const written = leader.call('POST', 'auth/jwt/config', { token, body });
+  const response = await fetched.promise;
+  await stopFollowers();
+  response.end(JSON.stringify({ keys: [generateKeyPairSync('ed25519').publicKey.export({ format: 'jwk' })] }));
+  const started = performance.now();
+  const [{ status }] = await Promise.all([written, leader.stop()]);
+  expect(performance.now() - started).toBeLessThan(stopMsMax - stoppingWaitMs);
+  // 503 if the leader noticed the loss before it appended the write.
+  expect([409, 503]).toContain(status);
+});
+
+async function openCluster(): Promise<{ leader: RealNode; token: string; stopFollowers: () => Promise<unknown> }> {
+  const directory = mkdtempSync(join(tmpdir(), 'lockstep-stop-'));
+  const cluster = await openClusterFiles({ directory, nodes: 3, basePort: anyBasePort(), plainHttp: true });
+  const nodes = cluster.nodes.map((files) => new RealNode({ ...cluster, nodes: [files] }, {}));
+  onTestFinished(async () => {
+    await Promise.all(nodes.map((node) => node.stop()));
+    await nodes[0]?.close();
+  });
+  await Promise.all(nodes.map((node) => node.open()));
+  const founder = await leaderOf(nodes);
+  const token = String((await founder.call('PUT', 'sys/init', { body: {} })).body['root_token']);
+  for (const node of nodes) await until(async () => (await node.call('GET', 'sys/mounts', { token })).status === 200);
+  const leader = await leaderOf(nodes);
+  const followers = nodes.filter((node) => node !== leader);
+  return { leader, token, stopFollowers: () => Promise.all(followers.map((node) => node.stop())) };
+}
+
+async function leaderOf(nodes: readonly RealNode[]): Promise<RealNode> {
+  let leader: RealNode | undefined;
+  await until(async () => {
+    for (const node of nodes) if ((await node.call('GET', 'sys/leader')).body['is_self'] === true) leader = node;
+    return leader !== undefined;
+  });
+  if (leader === undefined) throw new Error('no leader');
+  return leader;
+}

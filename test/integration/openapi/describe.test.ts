@@ -1,0 +1,117 @@
+import { isObject } from '@lockstep/contract/fields';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { nodeRoute } from '@lockstep/server/node/node-routes';
+import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { nodePaths } from '@lockstep/server/request/describe/node-paths';
+import { serializeOpenApi } from '@lockstep/server/request/describe/openapi';
+
+let node: RealNode;
+let token: string;
+const withinMs = 60_000;
+
+beforeAll(async () => {
+  node = await openRealNode();
+  await node.call('POST', 'sys/mounts/team/pki', { body: { type: 'pki' } });
+  await node.call('POST', 'sys/mounts/plain', { body: { type: 'kv' } });
+  await node.call('POST', 'sys/policies/acl/team', {
+    body: { policy: 'path "team/pki/*" { capabilities = ["read"] }' },
+  });
+  const made = await node.call('POST', 'auth/token/create', { body: { policies: ['team'], no_default_policy: true } });
+  token = isObject(made.body['auth']) ? String(made.body['auth']['client_token']) : '';
+}, withinMs);
+afterAll(async () => await node?.close(), withinMs);
+
+const pathsFor = async (asker?: string): Promise<{ readonly [path: string]: unknown }> => {
+  const { body } = await node.call('GET', 'sys/internal/specs/openapi', asker === undefined ? {} : { token: asker });
+  expect(body).toMatchObject({ openapi: '3.0.2', info: { title: 'Lockstep API' } });
+  return isObject(body['paths']) ? body['paths'] : {};
+};
+
+describe('the OpenAPI document', () => {
+  it('has each path with its fields', async () => {
+    expect((await pathsFor())['/team/pki/issue/{role}']).toMatchObject({
+      parameters: [{ name: 'role', in: 'path', required: true }],
+      post: {
+        operationId: 'team-pki-write-issue-role',
+        requestBody: {
+          content: { 'application/json': { schema: { properties: { common_name: { type: 'string' } } } } },
+        },
+      },
+    });
+  });
+
+  it('has the paths of the version that a kv mount has', async () => {
+    const paths = Object.keys(await pathsFor()).filter((path) => path.startsWith('/plain/'));
+    expect(paths).toEqual(['/plain/{path}']);
+  });
+
+  it('tells of a path that is read, listed and scanned as one GET', async () => {
+    const { get } = (await pathsFor())['/plain/{path}'] as { readonly get: { readonly parameters: readonly object[] } };
+    expect(get).toMatchObject({ summary: 'Read a secret' });
+    expect(get).not.toHaveProperty('x-vault-list');
+    expect(get.parameters).toEqual(
+      expect.arrayContaining(['list', 'scan'].map((name) => expect.objectContaining({ name, required: false }))),
+    );
+  });
+
+  it('names each operation once', async () => {
+    const ids = Object.values(await pathsFor())
+      .filter(isObject)
+      .flatMap((path) => Object.values(path).filter(isObject))
+      .map((operation) => operation['operationId'])
+      .filter((id) => id !== undefined);
+    expect(ids.length).toBeGreaterThan(300);
+    expect(ids.filter((id, at) => ids.indexOf(id) !== at)).toEqual([]);
+  });
+
+  it('shows the mounts that the caller may use, and a stranger none', async () => {
+    const seen = Object.keys(await pathsFor(token));
+    expect(seen.length).toBeGreaterThan(50);
+    expect(seen.filter((path) => !path.startsWith('/team/pki/'))).toEqual([]);
+    expect(await pathsFor('')).toEqual({});
+  });
+});
+
+it.each(nodePaths.engine.routes.map(({ operation, path }) => [operation, `sys/${path}`] as const))(
+  'a node answers %s %s itself',
+  (operation, path) => expect(nodeRoute({ operation, path: path.replace(':', '') })).toBeDefined(),
+);
+
+describe('help', () => {
+  it('on a path tells what it does and what it takes', async () => {
+    const { body } = await node.call('GET', 'team/pki/roles/web?help=1', { token });
+    expect(body['help']).toContain('team/pki/roles/{name}');
+    expect(body['help']).toMatch(/allowed_domains \(list\)/);
+  });
+
+  it('on a mount describes every operation of a path', async () => {
+    const { body } = await node.call('GET', 'team/pki/?help=1');
+    expect(body['help']).toMatch(/roles\/\{name\}\n( +(read|write|patch|delete) .*\n){4}/);
+  });
+
+  it('on a mount lists its paths', async () => {
+    expect((await node.call('GET', 'team/pki/?help=1')).body['help']).toContain('team/pki/issue/{role}');
+  });
+
+  it.each([
+    ['team/pki/roles/web?help=1', '', 403],
+    ['secret/x?help=1', undefined, 404],
+    ['sys/mounts?help=maybe', undefined, 400],
+  ])('%s, asked by "%s", is refused with %i', async (path, asker, status) => {
+    expect((await node.call('GET', path, asker === undefined ? {} : { token: asker })).status).toBe(status);
+  });
+});
+
+it('describes more mounts than one step of the work budget allows', { timeout: withinMs }, async () => {
+  for (let index = 0; index < 30; index++) await node.call('POST', `sys/mounts/ca${index}`, { body: { type: 'pki' } });
+  const paths = Object.keys(await pathsFor());
+  expect(paths.filter((path) => /^\/ca\d+\/issue\/\{role\}$/.test(path))).toHaveLength(30);
+  expect(paths).toEqual(paths.toSorted());
+});
+
+it('rejects an OpenAPI document above 16 MiB', async () => {
+  const routes = nodePaths.engine.routes.slice(0, 1).map((route) => ({ ...route, summary: 'x'.repeat(2 ** 19) }));
+  const engine = { ...nodePaths.engine, routes };
+  const mounts = Array.from({ length: 17 }, (_, index) => ({ path: `m${index}/`, engine }));
+  await expect(serializeOpenApi(mounts, '1')).rejects.toThrow('exceeds 16 MiB');
+});

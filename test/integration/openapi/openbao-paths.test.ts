@@ -1,0 +1,82 @@
+import { readFileSync } from 'node:fs';
+import type { Operation } from '@lockstep/contract/engine';
+import { RouteTable } from '@lockstep/contract/route-table';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { engineFor } from '@lockstep/server/request/resolve-mount';
+
+interface Endpoint {
+  readonly operation: Operation;
+  readonly path: string;
+}
+
+const read = (path: string): string => readFileSync(new URL(path, import.meta.url), 'utf8');
+const methods = { read: 'GET', list: 'LIST', scan: 'SCAN', write: 'POST', patch: 'PATCH', delete: 'DELETE' } as const;
+const named = ({ operation, path }: Endpoint): string => `${operation} ${path}`;
+const example = (path: string): string => path.replaceAll(/\{\w+\}/g, 'x');
+const isBuiltIn = ({ path }: Endpoint): boolean => /^(sys|identity|cubbyhole|auth\/token)\//.test(path);
+
+const endpoints: readonly Endpoint[] = read('./testdata/openbao-paths.txt')
+  .split('\n')
+  .filter((line) => !line.startsWith('#'))
+  .flatMap((line) => {
+    const [path = '', ...operations] = line.split(' ');
+    return operations.map((operation) => ({ operation: operation as Operation, path }));
+  });
+
+/** The first column of the page's table, from rows that give a reason: `[operation ]path`, where `*` is any text. */
+const table =
+  read('../../../docs/compatibility.md')
+    .split('\n## ')
+    .find((part) => part.startsWith('Absent paths')) ?? '';
+const absent = [...table.matchAll(/^\| `(.+?)` \| \w.+ \|$/gm)].flatMap(([, cell = '']) => cell.split('`, `'));
+
+function matches(pattern: string, endpoint: Endpoint): boolean {
+  const source = pattern.replaceAll(/[.{}]/g, '\\$&').replaceAll('*', '.*');
+  return new RegExp(`(^| )${source}$`).test(named(endpoint));
+}
+const isListed = (endpoint: Endpoint): boolean => absent.some((pattern) => matches(pattern, endpoint));
+
+let node: RealNode;
+beforeAll(async () => {
+  node = await openRealNode();
+}, 60_000);
+afterAll(async () => await node?.close(), 60_000);
+
+async function unrouted(): Promise<readonly Endpoint[]> {
+  const asked = ({ operation, path }: Endpoint): string =>
+    `${operation} system ${example(path).replace(/^(auth\/)?[^/]+\//, '$& ')}`;
+  const { body } = await node.call('POST', 'sys/internal/unserved', {
+    body: { requests: endpoints.filter(isBuiltIn).map(asked) },
+  });
+  const { requests } = body['data'] as { readonly requests: readonly string[] };
+  return endpoints.filter((one) => (isBuiltIn(one) ? requests.includes(asked(one)) : !isInEngine(one)));
+}
+
+function isInEngine({ operation, path }: Endpoint): boolean {
+  const [, auth, kind = '', rest = ''] = /^(auth\/)?([^/]+)\/(.*)$/.exec(example(path)) ?? [];
+  const routes = engineFor({ class: auth === undefined ? 'secret' : 'auth', kind })?.routes ?? [];
+  return new RouteTable(routes.filter((route) => !route.isSignpost)).find(operation, rest).kind === 'found';
+}
+
+it("docs/compatibility.md lists exactly those of OpenBao's operations that are not routed", async () => {
+  expect(endpoints.length).toBeGreaterThan(800);
+  expect(endpoints.filter(isListed).map(named)).toEqual((await unrouted()).map(named));
+});
+
+it('every absent path is one that OpenBao has', () => {
+  expect(absent.filter((pattern) => !endpoints.some((one) => matches(pattern, one)))).toEqual([]);
+});
+
+it('an absent path answers like a Vault without the feature', async () => {
+  for (const pattern of absent) {
+    const endpoint = endpoints.filter(isBuiltIn).find((one) => matches(pattern, one));
+    if (endpoint === undefined) continue;
+    const { status, body } = await node.call(
+      methods[endpoint.operation],
+      example(endpoint.path),
+      endpoint.operation === 'patch' ? { body: {}, headers: { 'content-type': 'application/merge-patch+json' } } : {},
+    );
+    expect(`${status} ${String(body['errors'])}`, pattern).toMatch(/^(404 unsupported path|405 unsupported operation)/);
+  }
+});

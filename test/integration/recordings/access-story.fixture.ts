@@ -1,0 +1,221 @@
+import { type TokenFact, tokenFacts } from '@lockstep/auth/token/facts';
+import type { Reply } from '@lockstep/contract/engine';
+import type { MountId } from '@lockstep/contract/ids';
+import type { JsonObject } from '@lockstep/contract/json';
+import { type ForwardingFact, forwardingFacts } from '@lockstep/engine-system/forwarding/facts';
+import { auditFacts } from '@lockstep/engine-system/audit/facts';
+import { type CubbyholeFact, cubbyholeFacts } from '@lockstep/engine-system/cubbyhole/facts';
+import { type SystemFact, systemFacts } from '@lockstep/engine-system/facts';
+import { type Lease, type LeaseFact, leaseFacts } from '@lockstep/engine-system/leases/facts';
+import { type HostFact, hostFacts } from '@lockstep/server/apply/host-facts';
+import { hostMount, rootMounts } from '@lockstep/storage/mounts';
+import type { Asked } from '../../support/recorded-node.fixture.ts';
+import { webhookFacts } from '@lockstep/server/apply/webhooks/facts';
+
+interface Told {
+  readonly ask: (asked: Asked) => Promise<Reply>;
+  readonly record: (mount: MountId, facts: readonly Uint8Array[]) => Promise<void>;
+  readonly mountId: (path: string) => MountId;
+  readonly certificate: string;
+}
+
+/** Every kind of fact about people, what they are allowed, and what was given out to them. */
+export async function tellAccess(told: Told): Promise<void> {
+  const write = async (path: string, data: { readonly [name: string]: unknown }): Promise<JsonObject> =>
+    (await told.ask({ operation: 'write', path, data })).data ?? {};
+  await people(told, write);
+  const entity = await write('identity/entity', { name: 'mia', policies: ['reader'], metadata: { team: 'web' } });
+  const other = await write('identity/entity', { name: 'gone' });
+  const { data: mounts = {} } = await told.ask({ operation: 'read', path: 'sys/auth' });
+  const { accessor } = mounts['people/'] as { readonly accessor: string };
+  const alias = { mount_accessor: accessor, canonical_id: entity['id'] };
+  await write('identity/entity-alias', { name: 'mia@example.com', ...alias });
+  const { id: spare } = await write('identity/entity-alias', { name: 'spare', ...alias, canonical_id: other['id'] });
+  await told.ask({ operation: 'delete', path: `identity/entity-alias/id/${spare as string}` });
+  await write('identity/group', { name: 'web', policies: ['reader'], member_entity_ids: [entity['id'], other['id']] });
+  await write('identity/group', { name: 'gone' });
+  await told.ask({ operation: 'delete', path: 'identity/group/name/gone' });
+  await told.ask({ operation: 'delete', path: 'identity/entity/name/gone' });
+  for (const role of ['nomad', 'gone'])
+    await write(`auth/token/roles/${role}`, { allowed_policies: ['reader'], token_period: '1h' });
+  await told.ask({ operation: 'delete', path: 'auth/token/roles/gone' });
+  for (const name of ['all', 'gone']) {
+    await write(`sys/quotas/rate-limit/${name}`, { rate: 100_000, path: name === 'all' ? '' : 'secret/' });
+    await told.ask({ operation: 'read', path: `sys/quotas/rate-limit/${name}` });
+  }
+  await told.ask({ operation: 'delete', path: 'sys/quotas/rate-limit/gone' });
+  await write('sys/quotas/config', { rate_limit_exempt_paths: ['sys/health', 'secret/free'] });
+  await backedUp(told);
+  await audited(told, write);
+  await forwarded(told);
+  await webhooks(told);
+  await givenOut(told);
+}
+
+async function webhooks({ ask, record }: Told): Promise<void> {
+  const data = { url: 'https://127.0.0.1:1/', secret: `whsec_${'A'.repeat(32)}`, event_types: 'none' };
+  for (const name of ['kept', 'gone', 'kept'])
+    await ask({ operation: 'write', path: `sys/events/webhooks/${name}`, data });
+  await ask({ operation: 'delete', path: 'sys/events/webhooks/gone' });
+  const counts = { index: 1, count: 2, restoredMs: 0, delivered: 3, dropped: 4, gaps: 5, attempts: 6 };
+  const progress = { ...counts, retryAtMs: 9, deliveredMs: 7, failedMs: 8, error: 'no answer' };
+  await record(rootMounts.event, [webhookFacts.encode({ type: 'webhookAdvanced', name: 'kept', progress })]);
+}
+
+async function backedUp({ record }: Told): Promise<void> {
+  const shares = [{ fingerprint: 'ab'.repeat(20), encrypted: Buffer.from('a share') }];
+  const kept = systemFacts.encode({ type: 'sharesBackedUp', nonce: 'a-rekey', shares });
+  await record(rootMounts.system, [kept, systemFacts.encode({ type: 'shareBackupForgotten' }), kept]);
+}
+
+async function forwarded({ record }: Told): Promise<void> {
+  const vault = { address: 'https://old.example.com', ca: 'PEM', token: 'old', timeoutSeconds: 30, isTrusted: true };
+  const facts: readonly ForwardingFact[] = [
+    { type: 'oldVaultNamed', ...vault },
+    { type: 'mountForwarded', path: 'first/', isHeld: false, heldUntilMs: 0 },
+    { type: 'oldVaultForgotten' },
+    { type: 'mountForwarded', path: 'second/', isHeld: true, heldUntilMs: 0 },
+    { type: 'mountForwarded', path: 'third/', isHeld: false, heldUntilMs: 0 },
+    { type: 'mountMoved', path: 'third/' },
+    // Far from now: nothing of the story falls due by itself.
+    { type: 'mountForwarded', path: 'fourth/', isHeld: true, heldUntilMs: 9_000_000_000_000 },
+    { type: 'journalStarted', mount: 'fourth/', id: 'first' },
+    { type: 'writeNoted', mount: 'fourth/', path: 'data/a' },
+    { type: 'journalEnded', mount: 'fourth/' },
+    { type: 'journalStarted', mount: 'fourth/', id: 'second' },
+    { type: 'writeNoted', mount: 'fourth/', path: 'data/b' },
+  ];
+  await record(
+    rootMounts.forwarding,
+    facts.map((fact) => forwardingFacts.encode(fact)),
+  );
+}
+
+async function audited(
+  { ask, record }: Told,
+  write: (path: string, data: { readonly [name: string]: unknown }) => Promise<JsonObject>,
+): Promise<void> {
+  for (const name of ['collector', 'gone']) {
+    const options = { address: 'audit.example.com:514', socket_type: 'udp' };
+    await write(`sys/audit/${name}`, { type: 'socket', description: 'off this machine', options });
+    await write(`sys/config/auditing/request-headers/x-${name}`, { hmac: name === 'gone' });
+  }
+  await ask({ operation: 'delete', path: 'sys/audit/gone' });
+  await ask({ operation: 'delete', path: 'sys/config/auditing/request-headers/x-gone' });
+  const head = { device: 'file', run: 'a-run', sequence: 7, hash: 'a-hash', timeMs: 1_770_000_000_000 };
+  await record(rootMounts.audit, [auditFacts.encode({ type: 'headsTold', node: 1, heads: [head] })]);
+}
+/** By an authority that nobody has; it names one certificate. */
+const crl = `-----BEGIN X509 CRL-----
+MIG6MGICAQEwCgYIKoZIzj0EAwIwDTELMAkGA1UEAwwCY2EXDTI2MTIxOTAyMTUy
+MloXDTM1MDMwNzAyMTUyMlowFDASAgEBFw0yNjEyMTkwMjE1MjJaoA4wDDAKBgNV
+HRQEAwIBAjAKBggqhkjOPQQDAgNIADBFAiEAh5omuejbDbN72Edge15SsOJa6UL7
+1Z/yzLj7YtjyA8QCIHF62mA0Cpvuo76FOiBecSF8/Hw88wDnZfG/4+ZRXcjX
+-----END X509 CRL-----
+`;
+
+async function people(
+  { ask, certificate }: Told,
+  write: (path: string, data: { readonly [name: string]: unknown }) => Promise<JsonObject>,
+): Promise<void> {
+  await write('sys/auth/people', { type: 'userpass' });
+  for (const user of ['ada', 'gone']) await write(`auth/people/users/${user}`, { password: 'recorded' });
+  await ask({ operation: 'delete', path: 'auth/people/users/gone' });
+  const refused = await write('auth/people/login/ada', { password: 'wrong' }).then(
+    () => false,
+    () => true,
+  );
+  if (!refused) throw new Error('a wrong password was taken');
+  await write('auth/people/login/ada', { password: 'recorded' });
+  await write('sys/auth/cert', { type: 'cert' });
+  for (const name of ['web', 'gone']) await write(`auth/cert/certs/${name}`, { certificate, allowed_names: 'web' });
+  await ask({ operation: 'delete', path: 'auth/cert/certs/gone' });
+  await write('auth/cert/config', { disable_binding: true });
+  for (const name of ['kept', 'gone']) await write(`auth/cert/crls/${name}`, { crl });
+  await ask({ operation: 'delete', path: 'auth/cert/crls/gone' });
+}
+
+/** Facts alone: a recorded cluster has no engine that gives something out, and nobody whom it could fall due for. */
+async function givenOut({ ask, record, mountId }: Told): Promise<void> {
+  const tokenId = 'ab'.repeat(32);
+  const token: readonly TokenFact[] = [
+    { type: 'tokenHeld', id: tokenId },
+    { type: 'dependentsGone', ids: [tokenId] },
+  ];
+  await record(rootMounts.token, token.map(tokenFacts.encode));
+  const value = Buffer.from('{"a":1}');
+  const cubbyhole: readonly CubbyholeFact[] = [
+    ...['kept', 'dropped'].map((path) => ({ type: 'valueKept', tokenId, path, value }) as const),
+    { type: 'valueDropped', tokenId, path: 'dropped' },
+    { type: 'cubbyholesCleared', keys: [`${tokenId}/none`] },
+  ];
+  await record(rootMounts.cubbyhole, cubbyhole.map(cubbyholeFacts.encode));
+
+  await ask({ operation: 'write', path: 'sys/mounts/closing', data: { type: 'kv' } });
+  const mount = mountId('closing/');
+  const farMs = 2 ** 42;
+  const lease: Omit<Lease, 'id'> = {
+    mount,
+    tokenId,
+    issuedMs: 1,
+    expiresMs: farMs,
+    ttlSeconds: 60,
+    maxTtlSeconds: 0,
+    isRenewable: true,
+    payload: Buffer.from('who'),
+    renewedMs: 0,
+    isEnding: false,
+    latestMs: farMs + 10,
+  };
+  const ids = ['kept', 'ending', 'ended'].map((name) => `secret/creds/${name}`);
+  const [kept = '', ending = '', ended = ''] = ids;
+  const leases: readonly LeaseFact[] = [
+    ...ids.map((id) => ({ type: 'leaseMade', id, ...lease }) as const),
+    { type: 'leaseRenewed', id: kept, expiresMs: farMs + 1, renewedMs: 2, payload: Buffer.from('who else') },
+    { type: 'leasesEnding', ids: [ending, ended] },
+    { type: 'leasesEnded', ids: [ended] },
+  ];
+  await record(rootMounts.lease, leases.map(leaseFacts.encode));
+  const closed: readonly SystemFact[] = [
+    { type: 'mountClosed', id: mount },
+    { type: 'mountLeft', id: 'recorded' },
+  ];
+  const moved: readonly SystemFact[] = [
+    { type: 'mountMoved', id: mount, path: 'moved/', migration: 'recorded' },
+    { type: 'mountSettled', id: mount },
+  ];
+  await record(rootMounts.system, [...moved, ...closed, ...plugins].map(systemFacts.encode));
+  const due = { mount: rootMounts.lease, key: `lease/${kept}`, atMs: farMs + 2 };
+  const host: readonly HostFact[] = [
+    { type: 'dueDeferred', ...due, attempts: 1, cause: 'the database is down', firstMs: 1 },
+    { type: 'dueDone', ...due },
+    { type: 'outsideCallsAllowed', restoredIndex: 1, clusterId: 'recorded' },
+  ];
+  await record(hostMount, host.map(hostFacts.encode));
+}
+
+const registered = { command: 'recorded', sha256: 'ab'.repeat(32), args: ['--quiet'], env: ['LEVEL=1'] };
+const plugins: readonly SystemFact[] = [
+  { type: 'pluginRegistered', name: 'recorded', version: '', ...registered },
+  { type: 'pluginRegistered', name: 'recorded', version: 'v1.2.3', ...registered },
+  { type: 'pluginReloaded', name: 'recorded' },
+  { type: 'pluginDeregistered', name: 'recorded', version: 'v1.2.3' },
+];
+
+/** What later versions must answer as this one does. */
+export const accessQuestions: readonly Asked[] = [
+  'sys/plugins/catalog/database/recorded',
+  'auth/people/users/ada',
+  'auth/cert/certs/web',
+  'auth/cert/config',
+  'auth/cert/crls/kept',
+  'identity/entity/name/mia',
+  'identity/group/name/web',
+  'auth/token/roles/nomad',
+  'sys/quotas/rate-limit/all',
+  'sys/quotas/config',
+  'sys/audit',
+  'sys/audit-heads',
+  'sys/rekey/backup',
+  'sys/config/auditing/request-headers',
+].map((path): Asked => ({ operation: 'read', path }));

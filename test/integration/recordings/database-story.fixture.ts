@@ -1,0 +1,76 @@
+import { type DatabaseFact, databaseFacts } from '@lockstep/engine-database/facts';
+import type { Asked } from '../../support/recorded-node.fixture.ts';
+
+const credential = { rotation: 1, username: 'billing', secret: Buffer.from('static-password'), sinceMs: 1 };
+
+/** What only a database brings about, which a recording has none of. */
+const facts: readonly DatabaseFact[] = [
+  { type: 'connectionReset', name: 'shop' },
+  { type: 'rootPasswordDrawn', connection: 'shop', password: Buffer.from('next-password') },
+  { type: 'rootPasswordChanged', connection: 'shop', password: Buffer.from('next-password'), rotateAtMs: 0 },
+  { type: 'rootRotationPostponed', connection: 'shop', rotateAtMs: 0 },
+  { type: 'userLeased', username: 'v-root-reader-1' },
+  { type: 'userLeased', username: 'v-root-reader-2' },
+  { type: 'userDropped', username: 'v-root-reader-2', connection: 'shop', sweepAtMs: 4_102_444_800_000 },
+  { type: 'userNamed', username: 'v-root-reader-1', given: 'V_ROOT_READER_1' },
+  { type: 'sweepBegun', connection: 'shop' },
+  { type: 'orphansFound', connection: 'shop', usernames: ['v-root-reader-3'] },
+  ...['billing', 'gone'].map(
+    (name): DatabaseFact => ({
+      type: 'staticRoleWritten',
+      name,
+      connection: 'shop',
+      username: name,
+      secondUsername: '',
+      rotationPeriodSeconds: 0,
+      rotationSchedule: '0 3 * * SAT',
+      rotationWindowSeconds: 3_600,
+      rotationStatements: [],
+      credentialType: 'password',
+      credentialConfig: [],
+      current: undefined,
+      next: undefined,
+      rotateAtMs: 0,
+    }),
+  ),
+  { type: 'staticCredentialDrawn', role: 'billing', credential },
+  { type: 'staticCredentialChanged', role: 'billing', rotation: 1, rotateAtMs: 4_102_444_800_000 },
+  { type: 'staticRotationPostponed', role: 'billing', rotateAtMs: 4_102_448_400_000 },
+  { type: 'staticRoleDeleted', name: 'gone' },
+];
+
+export async function tellDatabases(
+  ask: (asked: Asked) => Promise<unknown>,
+  record: (path: string, facts: readonly Uint8Array[]) => Promise<unknown>,
+): Promise<void> {
+  const write = async (path: string, data: { readonly [name: string]: unknown }): Promise<void> =>
+    void (await ask({ operation: 'write', path, data }));
+  const policy = 'length = 24\nrule "charset" { charset = "abc" min-chars = 1 }';
+  for (const name of ['long', 'gone']) await write(`sys/policies/password/${name}`, { policy });
+  await ask({ operation: 'delete', path: 'sys/policies/password/gone' });
+  await write('sys/mounts/database', { type: 'database' });
+  for (const name of ['shop', 'gone']) {
+    await write(`database/config/${name}`, {
+      plugin_name: 'postgresql-database-plugin',
+      connection_url: 'postgresql://{{username}}:{{password}}@db.example.com/shop',
+      username: 'lockstep',
+      password: 'admin-password',
+      allowed_roles: '*',
+      verify_connection: false,
+    });
+    await write(`database/roles/${name}`, { db_name: 'shop', creation_statements: 'CREATE ROLE "{{name}}"' });
+  }
+  await ask({ operation: 'delete', path: 'database/config/gone' });
+  await ask({ operation: 'delete', path: 'database/roles/gone' });
+  await record(
+    'database/',
+    facts.map((fact) => databaseFacts.encode(fact)),
+  );
+}
+
+export const databaseQuestions: readonly Asked[] = [
+  'database/config/shop',
+  'database/roles/shop',
+  'database/static-roles/billing',
+  'sys/policies/password/long',
+].map((path): Asked => ({ operation: 'read', path }));

@@ -1,0 +1,90 @@
+import { type JwtFact, jwtFacts } from '@lockstep/auth/jwt/facts';
+import type { JsonObject } from '@lockstep/contract/json';
+import type { Asked } from '../../support/recorded-node.fixture.ts';
+
+type Ask = (asked: Asked) => Promise<{ readonly data?: JsonObject }>;
+
+const publicKey = `-----BEGIN PUBLIC KEY-----
+MFkwEwYHKoZIzj0CAQYIKoZIzj0DAQcDQgAEYRVADj6wTdHGx3P2yq9YOeoA1Jxg
+wwctbKlY3d2zgr6Z9CaDlFGeDP34QaHw2M2tyovEz3Bg9Yll3kJNEqTQsg==
+-----END PUBLIC KEY-----
+`;
+
+export const certificate = `-----BEGIN CERTIFICATE-----
+MIIBtzCCAV2gAwIBAgIUFx2iyBoC46CUksM07mMFh7epUZYwCgYIKoZIzj0EAwIw
+GjEYMBYGA1UEAwwPdGVzdCBhcGkgc2VydmVyMCAXDTI2MTIxNzE1NDUzMloYDzIx
+MjYxMTIzMTU0NTMyWjAaMRgwFgYDVQQDDA90ZXN0IGFwaSBzZXJ2ZXIwWTATBgcq
+hkjOPQIBBggqhkjOPQMBBwNCAARhFUAOPrBN0cbHc/bKr1g56gDUnGDDBy1sqVjd
+3bOCvpn0JoOUUZ4M/fhBofDYza3Ki8TPcGD1iWXeQk0SpNCyo38wfTAdBgNVHQ4E
+FgQU6mNf7YQdUf4eLv2c9xxxYtS2T0gwHwYDVR0jBBgwFoAU6mNf7YQdUf4eLv2c
+9xxxYtS2T0gwDwYDVR0TAQH/BAUwAwEB/zAaBgNVHREEEzARhwR/AAABgglsb2Nh
+bGhvc3QwDgYDVR0PAQH/BAQDAgKEMAoGCCqGSM49BAMCA0gAMEUCIDRzlMqum2az
+N4Z7s/u7alAqgKlha7HNqT5g+zgSgdPmAiEA5UOuW/KVuzwBLUG1vAecDpjwDzdh
+RIirvCCNdgi7Mtk=
+-----END CERTIFICATE-----
+`;
+
+/** Every kind of fact of the login methods. `record` is for those that need a provider. */
+export async function tellLogins(
+  ask: Ask,
+  record: (mount: string, facts: readonly Uint8Array[]) => Promise<void>,
+): Promise<void> {
+  const write = async (path: string, data: { readonly [name: string]: unknown }): Promise<JsonObject> =>
+    (await ask({ operation: 'write', path, data })).data ?? {};
+  for (const type of ['approle', 'kubernetes', 'jwt', 'oidc']) await write(`sys/auth/${type}`, { type });
+
+  await write('auth/approle/role/web', { role_id: 'recorded', secret_id_num_uses: 2, token_policies: ['reader'] });
+  await write('auth/approle/role/gone', {});
+  for (const role of ['web', 'gone']) await write(`auth/approle/role/${role}/custom-secret-id`, { secret_id: 'kept' });
+  await write('auth/approle/login', { role_id: 'recorded', secret_id: 'kept' });
+  const { secret_id: spare } = await write('auth/approle/role/web/secret-id', {
+    ttl: '1h',
+    metadata: { of: 'a story' },
+  });
+  await write('auth/approle/login', { role_id: 'recorded', secret_id: spare });
+  await write('auth/approle/role/web/secret-id/destroy', { secret_id: spare });
+  await ask({ operation: 'delete', path: 'auth/approle/role/gone' });
+
+  const reached = {
+    kubernetes_host: 'https://10.96.0.1',
+    kubernetes_ca_cert: certificate,
+    token_reviewer_jwt: 'shown',
+  };
+  await write('auth/kubernetes/config', reached);
+  const accounts = { bound_service_account_names: 'web', bound_service_account_namespaces: 'shop', ttl: '1h' };
+  for (const role of ['web', 'gone']) await write(`auth/kubernetes/role/${role}`, accounts);
+  await ask({ operation: 'delete', path: 'auth/kubernetes/role/gone' });
+
+  for (const mount of ['jwt', 'oidc']) {
+    await write(`auth/${mount}/config`, { jwt_validation_pubkeys: [publicKey], bound_issuer: 'recorded' });
+    const role = {
+      role_type: 'jwt',
+      user_claim: 'sub',
+      bound_claims: { team: ['web'] },
+      claim_mappings: { team: 'team' },
+    };
+    for (const name of ['web', 'gone']) await write(`auth/${mount}/role/${name}`, role);
+    await ask({ operation: 'delete', path: `auth/${mount}/role/gone` });
+    const agreed = { login: Buffer.from('a login'), expiresMs: 2 ** 42 };
+    const facts: readonly JwtFact[] = [
+      { type: 'loginAgreed', id: 'waiting', ...agreed },
+      { type: 'loginAgreed', id: 'fetched', ...agreed },
+      { type: 'agreedLoginEnded', id: 'fetched' },
+    ];
+    await record(
+      `auth/${mount}/`,
+      facts.map((fact) => jwtFacts.encode(fact)),
+    );
+  }
+}
+
+/** What later versions must answer as this one does. */
+export const loginQuestions: readonly Asked[] = [
+  'auth/approle/role/web',
+  'auth/approle/role/web/role-id',
+  'auth/kubernetes/config',
+  'auth/kubernetes/role/web',
+  'auth/jwt/config',
+  'auth/jwt/role/web',
+  'auth/oidc/role/web',
+].map((path): Asked => ({ operation: 'read', path }));

@@ -1,0 +1,25 @@
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+
+let node: RealNode;
+beforeAll(async () => {
+  node = await openRealNode();
+}, 60_000);
+afterAll(async () => await node.close());
+
+test('an alias is of a login mount that is there, the tokens’ own among them', async () => {
+  const { body } = await node.call('GET', 'sys/auth/token');
+  const alias = { name: 'ann', mount_accessor: body['accessor'] };
+  const made = await node.call('POST', 'identity/entity-alias', { body: alias });
+  expect(made.status).toBe(200);
+  const { id } = made.body['data'] as { readonly id: string };
+  const shown = await node.call('GET', `identity/entity-alias/id/${id}`);
+  expect(shown.body['data']).toMatchObject({ mount_path: 'auth/token/', mount_type: 'token' });
+  const unknown = await node.call('POST', 'identity/entity-alias', { body: { ...alias, mount_accessor: 'kv_1' } });
+  expect([unknown.status, unknown.body['errors']]).toEqual([400, ['invalid mount accessor "kv_1"']]);
+});
+
+test('signed tokens are issued by the cluster’s own address unless somebody says otherwise', async () => {
+  const { body } = await node.call('GET', 'identity/oidc/.well-known/openid-configuration', { token: '' });
+  expect(body['issuer']).toBe(`${node.files.http}/v1/identity/oidc`);
+});

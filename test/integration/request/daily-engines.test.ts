@@ -1,0 +1,67 @@
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+
+let node: RealNode;
+
+beforeAll(async () => {
+  node = await openRealNode();
+});
+afterAll(() => node.close());
+
+test('an upgrade to versions loses no write that was acknowledged, and replaces none that has versions', async () => {
+  await node.call('POST', 'sys/mounts/kv', { body: { type: 'kv' } });
+  const paths = Array.from({ length: 40 }, (_, i) => `app/${i}`);
+  const write = async (path: string, value: number): Promise<boolean> =>
+    (await node.call('POST', `kv/${path}`, { body: { value } })).status === 204;
+  await Promise.all(paths.map((path) => write(path, 0)));
+  // Writers of both forms go on while the mount is upgraded.
+  const unversioned = Promise.all(paths.map((path) => write(path, 1)));
+  const upgraded = node.call('POST', 'sys/mounts/kv/tune', { body: { options: { version: '2' } } });
+  const taken = await unversioned;
+  expect((await upgraded).status).toBe(204);
+  for (const [i, path] of paths.entries()) {
+    const { status, body } = await node.call('GET', `kv/data/${path}`);
+    expect(status).toBe(200);
+    expect(body['data']).toMatchObject({ data: { value: taken[i] === true ? 1 : 0 }, metadata: { version: 1 } });
+  }
+  expect((await node.call('GET', 'kv/app/0')).status).toBe(404);
+  expect((await node.call('POST', 'sys/mounts/kv/tune', { body: { options: { version: '1' } } })).status).toBe(400);
+});
+
+test('transit signs with slow keys in threads of their own, and tells by the status that a part of a batch failed', async () => {
+  await node.call('POST', 'sys/mounts/transit', { body: { type: 'transit' } });
+  await node.call('POST', 'transit/keys/slow', { body: { type: 'ecdsa-p521' } });
+  for (const scheme of [{}, { prehashed: true }]) {
+    const asked = { input: 'aGVsbG8=', ...scheme };
+    const signed = await node.call('POST', 'transit/sign/slow', { body: asked });
+    expect(signed.status).toBe(200);
+    const { signature } = signed.body['data'] as { readonly signature: string };
+    const checked = await node.call('POST', 'transit/verify/slow', { body: { ...asked, signature } });
+    expect(checked.body['data']).toEqual({ valid: true });
+  }
+  const batch_input = [{ input: 'aGVsbG8=', signature: 'vault:v1:AAAA' }];
+  expect((await node.call('POST', 'transit/verify/slow', { body: { batch_input } })).status).toBe(200);
+  const items = { batch_input: [{ plaintext: 'YQ==' }, { plaintext: '!' }] };
+  expect((await node.call('POST', 'transit/encrypt/app', { body: items })).status).toBe(400);
+  const tolerant = { ...items, partial_failure_response_code: 207 };
+  expect((await node.call('POST', 'transit/encrypt/app', { body: tolerant })).status).toBe(207);
+});
+
+test('transit writes nothing on its way', async () => {
+  await node.call('POST', 'transit/keys/quick', { body: {} });
+  const lastIndex = async (): Promise<number> =>
+    Number((await node.call('GET', 'sys/leader')).body['raft_committed_index']);
+  const before = await lastIndex();
+  const requests = 30;
+  for (let at = 0; at < requests; at++)
+    expect((await node.call('POST', 'transit/encrypt/quick', { body: { plaintext: 'YQ==' } })).status).toBe(200);
+  // Some entries there are: the cluster remembers the audit's newest lines, twice a second.
+  expect((await lastIndex()) - before).toBeLessThan(requests);
+});
+
+test('hashes and random bytes are to be had without any mount', async () => {
+  const hashed = await node.call('POST', 'sys/tools/hash/sha2-256', { body: { input: 'aGVsbG8=' } });
+  expect(hashed.body['data']).toEqual({ sum: '2cf24dba5fb0a30e26e83b2ac5b9e29e1b161e5c1fa7425e73043362938b9824' });
+  const drawn = await node.call('POST', 'sys/tools/random/16', { body: { format: 'hex' } });
+  expect(drawn.body['data']).toEqual({ random_bytes: expect.stringMatching(/^[0-9a-f]{32}$/) });
+});

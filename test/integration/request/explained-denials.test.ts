@@ -1,0 +1,108 @@
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { statusMessageBytesMax } from '@lockstep/server/listeners/limits';
+import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+
+let node: RealNode;
+/** Has the policy `web` alone. */
+let token: string;
+beforeAll(async () => {
+  node = await openRealNode();
+  await node.call('POST', 'sys/mounts/kv', { body: { type: 'kv' } });
+  await setPolicy('path "kv/*" { capabilities = ["read", "list"] }');
+  token = await newToken(['web']);
+});
+afterAll(() => node.close());
+
+async function setPolicy(policy: string): Promise<void> {
+  expect((await node.call('PUT', 'sys/policies/acl/web', { body: { policy } })).status).toBe(204);
+}
+
+async function newToken(policies: readonly string[]): Promise<string> {
+  const body = { policies, ttl: '1h', no_default_policy: true };
+  const made = await node.call('POST', 'auth/token/create', { body });
+  return String((made.body['auth'] as { readonly client_token: string }).client_token);
+}
+
+/** The id in a refusal. */
+async function refusedId(path: string, body?: { readonly [name: string]: unknown }): Promise<string> {
+  const refused = await node.call(body === undefined ? 'DELETE' : 'POST', path, { token, ...(body && { body }) });
+  expect(refused.status).toBe(403);
+  const errors = refused.body['errors'] as readonly string[];
+  expect(errors).toEqual([expect.stringMatching(/^permission denied\n\* to see why: lockstep policy explain [\w-]+$/)]);
+  return errors[0]?.split(' ').at(-1) ?? '';
+}
+
+async function explained(id: string): Promise<{ readonly [name: string]: unknown }> {
+  const answer = await node.call('POST', 'sys/policies/explain', { body: { id } });
+  expect(answer.status).toBe(200);
+  return answer.body['data'] as { readonly [name: string]: unknown };
+}
+
+describe('the id of a refusal', () => {
+  test('says who lacked what, and the rule that it suggests is enough', async () => {
+    const id = await refusedId('kv/a', { secret: 'CANARY' });
+    const found = await explained(id);
+    expect(found).toMatchObject({
+      allowed_now: false,
+      reason: 'the rule for "kv/*" (in web) grants read, list, but not create',
+      path: 'kv/a',
+      needed_capabilities: ['create'],
+      missing_capabilities: ['create'],
+      matched_rules: [{ policy: 'web', path: 'kv/*', capabilities: ['read', 'list'], decides: true }],
+      suggested_rule: 'path "kv/a" {\n  capabilities = ["create", "read", "list"]\n}',
+      policies: ['web'],
+      token_is_alive: true,
+    });
+    expect(JSON.stringify(found)).not.toContain('CANARY');
+    await setPolicy(`path "kv/*" { capabilities = ["read", "list"] }\n${String(found['suggested_rule'])}`);
+    expect((await node.call('POST', 'kv/a', { token, body: { secret: 'x' } })).status).toBe(204);
+    expect(await explained(id)).toMatchObject({ allowed_now: true, suggested_rule: '' });
+  });
+
+  test('tells of parameters by name, and never their values', async () => {
+    await setPolicy('path "kv/*" { capabilities = ["create", "update"] allowed_parameters = { "a" = ["x"] } }');
+    const id = await refusedId('kv/a', { a: 'CANARY' });
+    const found = await explained(id);
+    expect(found['reason']).toBe('the value of the parameter "a" is not allowed, says the rule for "kv/*"');
+    expect(JSON.stringify(found)).not.toContain('CANARY');
+  });
+
+  test('says nothing to its holder, and is refused when it was changed or made up', async () => {
+    const id = await refusedId('db/names-of-things');
+    expect(Buffer.from(id, 'base64url').toString('latin1')).not.toMatch(/names|web/);
+    const changed = `${id.slice(0, -2)}${id.endsWith('AA') ? 'BB' : 'AA'}`;
+    for (const other of [changed, id.slice(0, 40), 'x', '💥', 'A'.repeat(2048)]) {
+      const refused = await node.call('POST', 'sys/policies/explain', { body: { id: other } });
+      expect([refused.status, refused.text]).toEqual([
+        400,
+        expect.stringContaining('id is incomplete, or was not issued by this cluster'),
+      ]);
+    }
+    expect((await node.call('POST', 'sys/policies/explain', { token, body: { id } })).status).toBe(403);
+  });
+
+  test('fits into a gRPC status with the longest path that it keeps; of a longer one it says so', async () => {
+    const id = await refusedId(`db/${'x'.repeat(310)}`);
+    expect(`permission denied; to see why: lockstep policy explain ${id}`.length).toBeLessThan(statusMessageBytesMax);
+    const longer = await refusedId(`db/${'x'.repeat(400)}`);
+    const refused = await node.call('POST', 'sys/policies/explain', { body: { id: longer } });
+    expect([refused.status, refused.text]).toEqual([400, expect.stringContaining('the path was too long')]);
+  });
+
+  test('opens after a restart, and when its token has ended', async () => {
+    const id = await refusedId('db/a');
+    await node.call('POST', 'auth/token/revoke', { body: { token } });
+    await node.stop();
+    await node.start();
+    expect(await explained(id)).toMatchObject({
+      reason: 'no rule is for "db/a"',
+      policies: ['web'],
+      token_is_alive: false,
+    });
+  });
+});
+
+test('strangers get none, since there is nothing to explain', async () => {
+  const refused = await node.call('GET', 'kv/a', { token: 'hvs.stranger' });
+  expect([refused.status, refused.body['errors']]).toEqual([403, ['permission denied']]);
+});

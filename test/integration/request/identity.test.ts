@@ -1,0 +1,101 @@
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { openRealNode, type RealCall, type RealNode } from '../../support/real-node.fixture.ts';
+
+// What somebody may do depends on who he is, by whatever login, and changes at once.
+let node: RealNode;
+let accessor = '';
+beforeAll(async () => {
+  node = await openRealNode();
+  await node.call('POST', 'sys/auth/approle', { body: { type: 'approle' } });
+  accessor = String((await dataOf('GET', 'sys/auth/approle'))['accessor']);
+  await node.call('POST', 'auth/approle/role/web', { body: { token_ttl: '1h' } });
+  await node.call('POST', 'sys/mounts/secret', { body: { type: 'kv-v1' } });
+  const mine = 'path "secret/{{identity.entity.name}}/*" { capabilities = ["create", "update", "read"] }';
+  await node.call('POST', 'sys/policies/acl/mine', { body: { policy: mine } });
+  const ops = 'path "secret/ops" { capabilities = ["create", "update", "read"] }';
+  await node.call('POST', 'sys/policies/acl/ops', { body: { policy: ops } });
+});
+afterAll(() => node.close());
+
+async function dataOf(
+  method: string,
+  path: string,
+  call: RealCall = {},
+): Promise<{ readonly [name: string]: unknown }> {
+  return (await node.call(method, path, call)).body['data'] as { readonly [name: string]: unknown };
+}
+
+async function logIn(): Promise<{ readonly client_token: string; readonly entity_id: string }> {
+  const { role_id } = await dataOf('GET', 'auth/approle/role/web/role-id');
+  const { secret_id } = await dataOf('POST', 'auth/approle/role/web/secret-id', { body: {} });
+  const answer = await node.call('POST', 'auth/approle/login', { token: '', body: { role_id, secret_id } });
+  return answer.body['auth'] as { readonly client_token: string; readonly entity_id: string };
+}
+
+const write = async (token: string, path: string): Promise<number> =>
+  (await node.call('POST', path, { token, body: { a: '1' } })).status;
+
+test('each login of one role is the same entity, which is found by its alias', async () => {
+  const [first, second] = [await logIn(), await logIn()];
+  expect(first.entity_id).toMatch(/^[0-9a-f-]{36}$/);
+  expect(second.entity_id).toBe(first.entity_id);
+  const { role_id } = await dataOf('GET', 'auth/approle/role/web/role-id');
+  const found = await dataOf('POST', 'identity/lookup/entity', {
+    body: { alias_name: role_id, alias_mount_accessor: accessor },
+  });
+  expect(found['id']).toBe(first.entity_id);
+});
+
+test('policies of the entity and of its groups count for tokens that are out already, templates filled in', async () => {
+  const { client_token: token, entity_id } = await logIn();
+  expect(await write(token, 'secret/alice/x')).toBe(403);
+  await node.call('POST', `identity/entity/id/${entity_id}`, { body: { name: 'alice', policies: ['mine'] } });
+  expect([await write(token, 'secret/alice/x'), await write(token, 'secret/bob/x')]).toEqual([204, 403]);
+  const inner = await dataOf('POST', 'identity/group', { body: { name: 'team', member_entity_ids: [entity_id] } });
+  await node.call('POST', 'identity/group', {
+    body: { name: 'ops', policies: ['ops'], member_group_ids: [inner['id']] },
+  });
+  expect(await write(token, 'secret/ops')).toBe(204);
+  const shown = await dataOf('GET', 'auth/token/lookup-self', { token });
+  expect([shown['policies'], shown['identity_policies']]).toEqual([['default'], ['mine', 'ops']]);
+  const { body } = await node.call('POST', 'auth/token/renew-self', { token });
+  expect(body['auth']).toMatchObject({ policies: ['default', 'mine', 'ops'], identity_policies: ['mine', 'ops'] });
+  const may = await dataOf('POST', 'sys/capabilities-self', { token, body: { paths: ['secret/ops'] } });
+  expect(may['capabilities']).toEqual(['create', 'read', 'update']);
+  await node.call('POST', 'identity/group/name/team', { body: { member_entity_ids: [] } });
+  expect(await write(token, 'secret/ops')).toBe(403);
+});
+
+test('a role makes tokens for the names that it allows: each is one entity, whose rights they have', async () => {
+  await node.call('POST', 'auth/token/roles/jobs', { body: { allowed_entity_aliases: 'job-*', orphan: true } });
+  const make = async (entity_alias: string) =>
+    (await node.call('POST', 'auth/token/create/jobs', { body: { entity_alias, policies: ['default'] } })).body[
+      'auth'
+    ] as { readonly client_token: string; readonly entity_id: string };
+  const [first, second, other] = [await make('job-1'), await make('job-1'), await make('job-2')];
+  expect(second.entity_id).toBe(first.entity_id);
+  expect(other.entity_id).not.toBe(first.entity_id);
+  await node.call('POST', `identity/entity/id/${first.entity_id}`, { body: { policies: ['ops'] } });
+  expect([await write(first.client_token, 'secret/ops'), await write(other.client_token, 'secret/ops')]).toEqual([
+    204, 403,
+  ]);
+  await node.call('POST', `identity/entity/id/${other.entity_id}`, { body: { disabled: true } });
+  const refused = await node.call('POST', 'auth/token/create/jobs', { body: { entity_alias: 'job-2' } });
+  expect(refused.status).toBe(403);
+});
+
+test('a disabled entity may do nothing, not even log in, until it is enabled', async () => {
+  const { client_token: token, entity_id } = await logIn();
+  await node.call('POST', `identity/entity/id/${entity_id}`, { body: { disabled: true } });
+  expect((await node.call('GET', 'auth/token/lookup-self', { token })).status).toBe(403);
+  expect(await logIn()).toBeUndefined();
+  await node.call('POST', `identity/entity/id/${entity_id}`, { body: { disabled: false } });
+  expect((await node.call('GET', 'auth/token/lookup-self', { token })).status).toBe(200);
+});
+
+test('groups may not hold each other', async () => {
+  const a = await dataOf('POST', 'identity/group', { body: { name: 'a' } });
+  const b = await dataOf('POST', 'identity/group', { body: { name: 'b', member_group_ids: [a['id']] } });
+  const answer = await node.call('POST', 'identity/group/name/a', { body: { member_group_ids: [b['id']] } });
+  expect([answer.status, answer.text]).toEqual([400, expect.stringContaining('cyclic relationship')]);
+});

@@ -1,0 +1,98 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
+
+// What operators have set to keep a cluster safe, on three real processes. The tests go on from each other.
+const directory = mkdtempSync(join(tmpdir(), 'lockstep-settings-'));
+const withinMs = 240_000;
+const choice = { directory, nodes: 3, basePort: anyBasePort(), plainHttp: true };
+let cluster: DevCluster;
+let before: object;
+
+/** Each with what is set. */
+const settings: readonly (readonly [path: string, body: object])[] = [
+  ['sys/policies/acl/reader', { policy: 'path "secret/data/*" { capabilities = ["read"] }' }],
+  ['sys/policies/password/long', { policy: 'length = 32\nrule "charset" { charset = "abcdef0123456789" }' }],
+  ['sys/auth/people', { type: 'userpass' }],
+  [
+    'sys/auth/people/tune',
+    { user_lockout_config: { lockout_threshold: 3, lockout_duration: '1h' }, max_lease_ttl: '2h' },
+  ],
+  ['auth/people/users/ada', { password: 'correct horse', token_policies: 'reader' }],
+  ['sys/quotas/rate-limit/people', { rate: 1000, path: 'auth/people/' }],
+  ['sys/quotas/lease-count/all', { max_leases: 1000 }],
+  ['sys/quotas/config', { rate_limit_exempt_paths: ['sys/health'] }],
+  ['sys/rotate/config', { interval: '2160h', max_operations: 2_000_000 }],
+  ['sys/config/auditing/request-headers/x-ticket', { hmac: true }],
+  ['sys/storage/raft/autopilot/configuration', { cleanup_dead_servers: true, min_quorum: 3 }],
+  ['sys/mounts/secret/tune', { max_lease_ttl: '3h' }],
+];
+
+beforeAll(async () => {
+  cluster = await DevCluster.start(choice, { report: () => undefined });
+  const leader = await cluster.waitForLeader();
+  for (const [path, body] of settings) {
+    const { status, text } = await cluster.call(leader, 'POST', path, { ...body });
+    expect([path, status < 300 ? '' : text]).toEqual([path, '']);
+  }
+  before = await allOf(leader);
+}, withinMs);
+
+afterAll(async () => {
+  await cluster?.stop();
+  rmSync(directory, { recursive: true, force: true });
+}, withinMs);
+
+async function allOf(node: DevNode): Promise<object> {
+  const read: { [path: string]: unknown } = {};
+  for (const [path] of settings) {
+    const { status, body } = await cluster.call(node, 'GET', path);
+    expect([path, status]).toEqual([path, 200]);
+    read[path] = body['data'];
+  }
+  return read;
+}
+
+/** What they are for: after three wrong passwords the right one is refused too, wherever it is tried. */
+async function lockedOutAfterThree(name: string): Promise<readonly number[]> {
+  await cluster.call(await cluster.waitForLeader(), 'POST', `auth/people/users/${name}`, { password: 'correct horse' });
+  const statuses: number[] = [];
+  for (const [at, password] of ['correct horse', 'a', 'b', 'c', 'correct horse'].entries()) {
+    const node = cluster.nodes[at % cluster.nodes.length] ?? expect.unreachable();
+    statuses.push((await cluster.call(node, 'POST', `auth/people/login/${name}`, { password })).status);
+  }
+  return statuses;
+}
+
+test(
+  'every security setting holds on the next leader, without being set again',
+  async () => {
+    const first = await cluster.waitForLeader();
+    expect((await cluster.call(first, 'PUT', 'sys/step-down')).status).toBe(204);
+    const next = await vi.waitUntil(
+      async () => {
+        const leader = await cluster.leader();
+        return leader === undefined || leader.name === first.name ? undefined : leader;
+      },
+      { timeout: withinMs / 2, interval: 50 },
+    );
+    expect(await allOf(next)).toEqual(before);
+    expect(await lockedOutAfterThree('bob')).toEqual([200, 400, 400, 400, 400]);
+  },
+  withinMs,
+);
+
+test(
+  'and after all nodes were killed',
+  async () => {
+    await Promise.all(cluster.nodes.map(({ process }) => process.kill()));
+    for (const { process } of cluster.nodes) process.start();
+    for (const node of cluster.nodes) await cluster.waitUntilReady(node);
+    for (const node of cluster.nodes) expect(await allOf(node)).toEqual(before);
+    expect(await lockedOutAfterThree('eve')).toEqual([200, 400, 400, 400, 400]);
+  },
+  withinMs,
+);

@@ -1,0 +1,114 @@
+import { readFileSync } from 'node:fs';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+
+// Canaries go in wherever a secret may, in requests that are done and in such as are refused, and must come out nowhere but in answers.
+const withinMs = 120_000;
+let node: RealNode;
+let count = 0;
+const canaries: string[] = [];
+/** What refusals said. */
+const refusals: string[] = [];
+
+function canary(): string {
+  const made = `canary-${String(count++).padStart(3, '0')}-Zq7`;
+  canaries.push(made);
+  return made;
+}
+
+async function send(
+  method: string,
+  path: string,
+  body?: object | string,
+  token = node.rootToken,
+): Promise<{ readonly [name: string]: unknown }> {
+  const sent = body === undefined ? {} : { body: typeof body === 'string' ? body : JSON.stringify(body) };
+  const answer = await fetch(`${node.files.http}/v1/${path}`, { method, headers: { 'X-Vault-Token': token }, ...sent });
+  const text = await answer.text();
+  if (!answer.ok) refusals.push(`${answer.status} ${method} ${path.split('?')[0]}: ${text}`);
+  return answer.ok && text !== '' ? JSON.parse(text) : {};
+}
+
+beforeAll(async () => {
+  node = await openRealNode();
+}, withinMs);
+afterAll(() => node.close());
+
+/** Each mount with a path that takes secrets, and a body of them. */
+const taking: readonly (readonly [path: string, body: () => object])[] = [
+  ['secret/data/a', () => ({ data: { password: canary(), nested: [{ deep: canary() }] } })],
+  ['cubbyhole/a', () => ({ password: canary() })],
+  ['auth/userpass/users/ada', () => ({ password: canary(), token_policies: 'default' })],
+  ['auth/userpass/login/ada', () => ({ password: canary() })],
+  ['auth/approle/role/web/custom-secret-id', () => ({ secret_id: canary() })],
+  ['auth/approle/login', () => ({ role_id: canary(), secret_id: canary() })],
+  [
+    'auth/jwt/config',
+    () => ({ oidc_discovery_url: 'https://127.0.0.1:1', oidc_client_id: 'x', oidc_client_secret: canary() }),
+  ],
+  ['auth/jwt/login', () => ({ role: 'web', jwt: canary() })],
+  ['auth/kubernetes/config', () => ({ kubernetes_host: 'https://127.0.0.1:1', token_reviewer_jwt: canary() })],
+  ['auth/token/lookup', () => ({ token: canary() })],
+  ['auth/token/create', () => ({ id: canary(), policies: ['default'] })],
+  ['transit/encrypt/key', () => ({ plaintext: Buffer.from(canary()).toString('base64') })],
+  ['transit/encrypt/key', () => ({ plaintext: canary() })],
+  ['transit/decrypt/key', () => ({ ciphertext: `vault:v1:${canary()}` })],
+  ['totp/keys/ada', () => ({ key: canary() })],
+  ['pki/config/ca', () => ({ pem_bundle: `-----BEGIN PRIVATE KEY-----\n${canary()}\n-----END PRIVATE KEY-----` })],
+  ['ssh/config/ca', () => ({ private_key: canary(), public_key: 'x' })],
+  [
+    'database/config/pg',
+    () => ({
+      plugin_name: 'postgresql-database-plugin',
+      connection_url: `postgresql://{{username}}:${canary()}@127.0.0.1:1/x`,
+      username: 'x',
+      password: canary(),
+    }),
+  ],
+  ['sys/unseal', () => ({ key: canary() })],
+  ['sys/rekey/update', () => ({ key: canary(), nonce: 'x' })],
+  ['sys/generate-root/update', () => ({ key: canary(), nonce: 'x' })],
+  ['sys/wrapping/unwrap', () => ({ token: canary() })],
+  ['sys/wrapping/wrap', () => ({ password: canary() })],
+  ['sys/tools/hash', () => ({ input: canary() })],
+];
+
+test(
+  'no secret is in a log, an error, a metric or the audit',
+  async () => {
+    const engines = ['kv-v2', 'transit', 'totp', 'pki', 'ssh', 'database'];
+    for (const type of engines) await send('POST', `sys/mounts/${type === 'kv-v2' ? 'secret' : type}`, { type });
+    for (const type of ['userpass', 'approle', 'jwt', 'kubernetes']) await send('POST', `sys/auth/${type}`, { type });
+    await send('POST', 'transit/keys/key', {});
+    await send('POST', 'auth/approle/role/web', {});
+    refusals.length = 0;
+    for (const [path, body] of taking) {
+      await send('POST', path, body());
+      // A parser may quote what it could not read.
+      await send('POST', path, `{"password": "${canary()}", ${canary()}}`);
+      await send('POST', path, JSON.stringify(canary()));
+      await send('POST', path, { ...body(), ttl: canary() });
+      await send('POST', path, body(), canary());
+    }
+    const wrapped = await send('GET', 'secret/data/a');
+    expect(JSON.stringify(wrapped)).toContain('canary-');
+    const metrics = await fetch(`${node.files.http}/v1/sys/metrics`, { headers: { 'X-Vault-Token': node.rootToken } });
+    const told = {
+      log: node.logged,
+      audit: readFileSync(node.auditFile, 'utf8'),
+      metrics: await metrics.text(),
+      errors: refusals.join('\n'),
+    };
+    expect(refusals.length).toBeGreaterThan(taking.length);
+    const leaks = Object.entries(told).flatMap(([where, text]) =>
+      text
+        .split('\n')
+        .filter((line) =>
+          canaries.some((one) => line.includes(one) || line.includes(Buffer.from(one).toString('base64'))),
+        )
+        .map((line) => `${where}: ${line.slice(0, 400)}`),
+    );
+    expect(leaks).toEqual([]);
+  },
+  withinMs,
+);

@@ -1,0 +1,60 @@
+import { TimeMs } from '@lockstep/contract/ids';
+import { afterAll, assert, expect, test } from 'vitest';
+import { requestDeadlineMs, slowOffloadQueueMax } from '@lockstep/server/limits';
+import { openRestoringNode } from '../../support/restoring-node.fixture.ts';
+import { Offload } from '@lockstep/server/request/offload';
+import { resolveMount } from '@lockstep/server/request/resolve-mount';
+
+const offload = new Offload();
+afterAll(() => offload.close());
+const { signal } = new AbortController();
+const module = new URL('data:text/javascript,export const pass = (gate) => gate && Atomics.wait(gate, 0, 0)');
+const closedGate = (): Int32Array => new Int32Array(new SharedArrayBuffer(4));
+const quick = { module, exportName: 'pass', argument: undefined };
+
+test('slow tasks leave a worker for other work', async () => {
+  const gate = closedGate();
+  const slow = ['a', 'b'].map((client) => offload.runSlow({ ...quick, argument: gate }, client, signal));
+  await offload.run(quick);
+  expect(offload.waitingCount).toBe(1);
+  Atomics.store(gate, 0, 1);
+  Atomics.notify(gate, 0);
+  await Promise.all(slow);
+});
+
+test('a client that fills the slow queue is refused, and another client gets its turn', async () => {
+  const order: string[] = [];
+  const ask = (client: string): Promise<number> =>
+    offload.runSlow(quick, client, signal).then(
+      () => order.push(client),
+      () => order.push(`${client} refused`),
+    );
+  await Promise.all([...Array.from({ length: slowOffloadQueueMax + 1 }, () => ask('greedy')), ask('other')]);
+  expect(order.slice(0, 4)).toEqual(['greedy refused', 'greedy', 'greedy', 'other']);
+});
+
+test('a waiting slow task is dropped when its client has gone', async () => {
+  const client = new AbortController();
+  const tasks = [1, 2].map(() => offload.runSlow(quick, 'a', client.signal));
+  client.abort();
+  expect(await Promise.allSettled(tasks)).toMatchObject([
+    { status: 'fulfilled' },
+    { reason: { code: 'deadline-exceeded' } },
+  ]);
+});
+
+test('a waiting slow task is refused at its deadline, and never runs', async ({ onTestFinished }) => {
+  const { node, close } = await openRestoringNode();
+  onTestFinished(close);
+  const mount = resolveMount(node.host, 'read', 'secret/data/a');
+  assert(mount !== undefined);
+  const parts = { mount, signal, now: TimeMs(0), caller: undefined, presentedToken: undefined, from: undefined };
+  const run = (ms: number, argument?: Int32Array): Promise<unknown> =>
+    node.host.callFor({ ...parts, deadline: performance.now() + ms }).offload({ ...quick, argument, isSlow: true });
+  const [gate, neverOpened] = [closedGate(), closedGate()];
+  const running = run(requestDeadlineMs, gate);
+  await expect(run(0, neverOpened)).rejects.toMatchObject({ code: 'deadline-exceeded' });
+  Atomics.store(gate, 0, 1);
+  Atomics.notify(gate, 0);
+  await Promise.all([running, run(requestDeadlineMs)]);
+});

@@ -1,0 +1,95 @@
+import { generateKeyPairSync } from 'node:crypto';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { openStepsPerMinute } from '@lockstep/server/limits';
+import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+
+let node: RealNode;
+beforeAll(async () => {
+  node = await openRealNode({
+    change: (config) => ({ ...config, http: { ...config.http, allowsUnauthenticatedGenerateRoot: true } }),
+  });
+  await node.call('POST', 'sys/mounts/secret', { body: { type: 'kv-v1' } });
+});
+afterAll(() => node.close());
+
+test('an address that asks for more than its share is told to wait, and only where the quota is', async () => {
+  await node.call('POST', 'sys/quotas/rate-limit/few', { body: { rate: 2, interval: '1h', path: 'secret/' } });
+  expect((await node.call('GET', 'sys/quotas/rate-limit/few')).body['data']).toMatchObject({ rate: 2, interval: 3600 });
+  const statuses: number[] = [];
+  for (let n = 0; n < 4; n++) statuses.push((await node.call('GET', 'secret/none')).status);
+  expect(statuses).toEqual([404, 404, 429, 429]);
+  expect((await node.call('GET', 'sys/mounts')).status).toBe(200);
+  await node.call('DELETE', 'sys/quotas/rate-limit/few');
+  expect((await node.call('GET', 'secret/none')).status).toBe(404);
+});
+
+test('a role that logs in too often is told to wait, and no other', async () => {
+  await node.call('POST', 'sys/auth/approle', { body: { type: 'approle' } });
+  const ids: string[] = [];
+  for (const name of ['busy', 'calm']) {
+    await node.call('POST', `auth/approle/role/${name}`, {
+      body: { bind_secret_id: false, token_bound_cidrs: '127.0.0.1/32' },
+    });
+    const { body } = await node.call('GET', `auth/approle/role/${name}/role-id`);
+    ids.push((body['data'] as { readonly role_id: string }).role_id);
+  }
+  const quota = { rate: 1, interval: '1h', path: 'auth/approle/', role: 'busy' };
+  expect((await node.call('POST', 'sys/quotas/rate-limit/busy', { body: quota })).status).toBe(204);
+  const [busy, calm] = ids;
+  const statuses: number[] = [];
+  for (const id of [busy, busy, calm, calm])
+    statuses.push((await node.call('POST', 'auth/approle/login', { token: '', body: { role_id: id } })).status);
+  expect(statuses).toEqual([200, 429, 200, 200]);
+  await node.call('POST', 'auth/approle/role/busy/role-id', { body: { role_id: '123' } });
+  expect((await node.call('POST', 'auth/approle/login', { token: '', body: { role_id: 123 } })).status).toBe(429);
+});
+
+test('a role that a login leaves to the mount, or spells otherwise, is counted all the same', async () => {
+  const { publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
+  const jwt_validation_pubkeys = [publicKey.export({ type: 'spki', format: 'pem' })];
+  await node.call('POST', 'sys/auth/jwt', { body: { type: 'jwt' } });
+  const config = { jwt_validation_pubkeys, default_role: 'web' };
+  expect((await node.call('POST', 'auth/jwt/config', { body: config })).status).toBe(204);
+  const quota = { rate: 1, interval: '1h', path: 'auth/jwt/', role: 'web' };
+  expect((await node.call('POST', 'sys/quotas/rate-limit/web', { body: quota })).status).toBe(204);
+  const statuses: number[] = [];
+  for (const role of [{}, {}, { role: 'WEB' }, { role: 'other' }])
+    statuses.push((await node.call('POST', 'auth/jwt/login', { token: '', body: { jwt: 'x', ...role } })).status);
+  expect(statuses).toEqual([400, 429, 429, 400]);
+});
+
+test('what a node answers by itself is counted too', async () => {
+  await node.call('POST', 'sys/quotas/rate-limit/leader', { body: { rate: 1, interval: '1h', path: 'sys/leader' } });
+  const statuses: number[] = [];
+  for (const path of ['leader', 'leader', 'seal-status']) statuses.push((await node.call('GET', `sys/${path}`)).status);
+  expect(statuses).toEqual([200, 429, 200]);
+});
+
+test('who has no token takes a bounded number of steps towards a root token, each of which is audited', async () => {
+  const asked = Array.from({ length: openStepsPerMinute + 5 }, async () => {
+    const body = { nonce: 'x', key: 'y' };
+    return (await node.call('PUT', 'sys/generate-root/update', { token: '', body })).status;
+  });
+  const statuses = await Promise.all(asked);
+  expect(statuses.filter((status) => status === 429).length).toBeGreaterThanOrEqual(5);
+  expect((await node.call('GET', 'sys/generate-root-token/attempt')).status).toBe(200);
+});
+
+test('paths that are exempt are not counted', async () => {
+  await node.call('POST', 'sys/quotas/config', { body: { rate_limit_exempt_paths: ['secret/free'] } });
+  await node.call('POST', 'sys/quotas/rate-limit/one', { body: { rate: 1, interval: '1h', path: 'secret/' } });
+  const statuses: number[] = [];
+  for (const name of ['free/a', 'free/b', 'a', 'b']) statuses.push((await node.call('GET', `secret/${name}`)).status);
+  expect(statuses).toEqual([404, 404, 404, 429]);
+});
+
+test.each([
+  [{ rate: 0 }, "'rate' is invalid"],
+  [{ rate: 'x' }, "'rate' is invalid"],
+  [{ path: 'secret/' }, "'rate' is invalid"],
+  [{ rate: 1, path: 'nowhere/' }, 'invalid mount path'],
+  [{ rate: 1, path: 'secret/', role: 'web' }, 'is not a valid auth method'],
+])('a quota of %j is refused', async (body, says) => {
+  const answer = await node.call('POST', 'sys/quotas/rate-limit/bad', { body });
+  expect([answer.status, answer.text]).toEqual([400, expect.stringContaining(says)]);
+});

@@ -1,0 +1,127 @@
+import { tokenEngineOf } from '@lockstep/auth/token/engine';
+import type { Engine, Operation } from '@lockstep/contract/engine';
+import { systemEngineOf } from '@lockstep/engine-system/engine';
+import { policyEngine } from '@lockstep/policy/engine';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { leaseRoutes } from '@lockstep/server/features/leases/lease-routes';
+import { memberRoutes } from '@lockstep/server/features/cluster/member-routes';
+import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { pluginRoutes } from '@lockstep/server/features/plugins/plugin-routes';
+import { capabilityRoutes } from '@lockstep/server/request/capability-routes';
+
+/** Vault's root-protected paths: `x-vault-sudo` in its OpenAPI document, and what its handlers ask for besides. `+` is one segment, `*` any rest. */
+const vaults = [
+  'auth/token/accessors',
+  'auth/token/revoke-orphan',
+  'sys/audit',
+  'sys/audit/*',
+  'sys/auth/*',
+  'sys/config/auditing/*',
+  'sys/config/cors',
+  'sys/config/ui/headers/*',
+  'sys/internal/inspect/*',
+  'sys/leases',
+  'sys/leases/lookup/*',
+  'sys/leases/revoke-force/*',
+  'sys/leases/revoke-prefix/*',
+  'sys/plugins/catalog/*',
+  'sys/raw',
+  'sys/raw/*',
+  'sys/remount',
+  'sys/revoke-force/*',
+  'sys/revoke-prefix/*',
+  'sys/rotate',
+  'sys/rotate/*',
+  'sys/seal',
+  'sys/step-down',
+];
+
+/** Besides: whoever changes members, or reads and replaces the whole state, rules the cluster. Only reads need no sudo there. */
+const ours = ['sys/cluster/*', 'sys/leases/resume', 'sys/rekey/*', 'sys/storage/raft/*'];
+/** What tells too much. */
+const secretive = [
+  'list sys/cluster/invites',
+  'read sys/storage/raft/snapshot',
+  'write sys/policies/explain',
+  'read sys/rekey/backup',
+  'read sys/rekey/recovery-key-backup',
+];
+
+function needsSudo(operation: Operation, path: string): boolean {
+  // Policies see lists with their trailing slash.
+  const asked = operation === 'list' ? `${path}/` : path;
+  if (vaults.some((pattern) => matches(pattern, path) || matches(pattern, asked))) return true;
+  if (secretive.includes(`${operation} ${path}`)) return true;
+  return operation !== 'read' && operation !== 'list' && ours.some((pattern) => matches(pattern, path));
+}
+
+function matches(pattern: string, path: string): boolean {
+  return pattern.endsWith('*') ? path.startsWith(pattern.slice(0, -1)) : path === pattern;
+}
+
+interface Row {
+  readonly operation: Operation;
+  readonly path: string;
+  readonly needsSudo: boolean;
+  readonly isPublic: boolean;
+}
+
+function rowsOf(prefix: string, engine: Engine): readonly Row[] {
+  return engine.routes.map((row) => ({ ...row, path: `${prefix}${row.path}` }));
+}
+
+// Only the rows are looked at: no handler runs, so the routes that a node makes need no node.
+const rows: readonly Row[] = [
+  ...rowsOf('auth/token/', tokenEngineOf({} as Parameters<typeof tokenEngineOf>[0])),
+  ...rowsOf('sys/', policyEngine),
+  ...rowsOf('sys/', systemEngineOf([])),
+  ...rowsOf('sys/', leaseRoutes({} as Parameters<typeof leaseRoutes>[0])),
+  ...rowsOf('sys/', capabilityRoutes({} as Parameters<typeof capabilityRoutes>[0])),
+  ...rowsOf('sys/', memberRoutes({} as Parameters<typeof memberRoutes>[0])),
+  ...rowsOf('sys/', pluginRoutes({} as Parameters<typeof pluginRoutes>[0])),
+].filter((row) => !row.isPublic);
+
+/** What a node answers by itself has no rows. */
+const local: readonly (readonly [Operation, string])[] = [
+  ['write', 'sys/seal'],
+  ['write', 'sys/generate-root/attempt'],
+  ['write', 'sys/generate-root/update'],
+  ['delete', 'sys/generate-root/attempt'],
+  ['read', 'sys/audit'],
+  ['write', 'sys/audit/x'],
+  ['delete', 'sys/audit/x'],
+  ['write', 'sys/storage/raft/compact'],
+  ['read', 'sys/storage/raft/snapshot'],
+  ['write', 'sys/storage/raft/snapshot'],
+  ['write', 'sys/storage/raft/snapshot-force'],
+];
+
+const guarded = [...rows.filter((row) => row.needsSudo).map((row) => [row.operation, row.path] as const), ...local];
+
+test.each(rows.map((row) => [row.operation, row.path, row] as const))(
+  '%s %s asks for sudo where it must',
+  (...asked) => {
+    const [operation, path, row] = asked;
+    expect(row.needsSudo).toBe(needsSudo(operation, path));
+  },
+);
+
+describe('whoever may do everything but sudo', () => {
+  let node: RealNode;
+  let token: string;
+  beforeAll(async () => {
+    node = await openRealNode();
+    const policy = 'path "*" { capabilities = ["create", "read", "update", "patch", "delete", "list", "scan"] }';
+    await node.call('PUT', 'sys/policies/acl/all', { body: { policy } });
+    const made = await node.call('POST', 'auth/token/create', { body: { policies: ['all'], ttl: '1h' } });
+    token = String((made.body['auth'] as { readonly client_token: string }).client_token);
+  });
+  afterAll(() => node.close());
+
+  const methods = { read: 'GET', list: 'LIST', scan: 'SCAN', write: 'POST', patch: 'PATCH', delete: 'DELETE' } as const;
+  test.each(guarded)('is refused %s %s', async (operation, path) => {
+    const at = path.replaceAll(/:\w+\*?/g, 'x');
+    const body = operation === 'write' ? { body: {} } : {};
+    expect((await node.call(methods[operation], at, { token, ...body })).status).toBe(403);
+  });
+});

@@ -1,0 +1,88 @@
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { openRealNode, type RealCall, type RealNode } from '../../support/real-node.fixture.ts';
+
+let node: RealNode;
+beforeAll(async () => {
+  node = await openRealNode();
+  await node.call('POST', 'sys/mounts/secret', { body: { type: 'kv-v1' } });
+  const policy = 'path "secret/*" { capabilities = ["create", "update", "read"] }';
+  await node.call('POST', 'sys/policies/acl/web', { body: { policy } });
+});
+afterAll(() => node.close());
+
+interface Auth {
+  readonly client_token: string;
+  readonly accessor: string;
+  readonly policies: readonly string[];
+  readonly lease_duration: number;
+  readonly orphan: boolean;
+}
+
+async function made(path: string, call: RealCall): Promise<Auth> {
+  const answer = await node.call('POST', path, call);
+  expect([answer.status, answer.text]).toEqual([200, expect.any(String)]);
+  return answer.body['auth'] as Auth;
+}
+const create = async (body: object, token?: string): Promise<Auth> =>
+  await made('auth/token/create', { body: { ...body }, ...(token === undefined ? {} : { token }) });
+
+describe('a batch token', () => {
+  test('works like another, on its own record, until its time is over', async () => {
+    const { client_token: token, accessor } = await create({ type: 'batch', policies: ['web'], ttl: '1h' });
+    expect([token, accessor]).toEqual([expect.stringMatching(/^hvb\./), '']);
+    expect((await node.call('POST', 'secret/a', { token, body: { a: '1' } })).status).toBe(204);
+    const { body } = await node.call('GET', 'auth/token/lookup-self', { token });
+    expect(body['data']).toMatchObject({ type: 'batch', id: token, renewable: false, policies: ['default', 'web'] });
+    expect((await node.call('GET', 'secret/a', { token: `${token.slice(0, -2)}xx` })).status).toBe(403);
+  });
+
+  test.each([
+    ['auth/token/renew-self', {}, 'batch tokens cannot be renewed'],
+    ['auth/token/revoke-self', {}, 'batch tokens cannot be revoked'],
+    ['auth/token/create', {}, 'batch tokens cannot create more tokens'],
+    ['cubbyhole/x', { a: '1' }, 'only supported by'],
+  ])('is refused %s', async (path, body, says) => {
+    const { client_token: token } = await create({ type: 'batch', policies: ['root'], ttl: '1h' }).catch(
+      async () => await create({ type: 'batch', policies: ['web', 'make'], ttl: '1h' }),
+    );
+    await node.call('POST', 'sys/policies/acl/make', {
+      body: { policy: 'path "auth/token/create" { capabilities = ["update"] }' },
+    });
+    const answer = await node.call('POST', path, { token, body });
+    expect([answer.status, answer.text]).toEqual([400, expect.stringContaining(says)]);
+  });
+
+  test('ends with the token that made it', async () => {
+    const parent = await create({ policies: ['web', 'make'], ttl: '1h' });
+    const { client_token: token } = await create({ type: 'batch', ttl: '1h' }, parent.client_token);
+    expect((await node.call('GET', 'secret/a', { token })).status).toBe(200);
+    await node.call('POST', 'auth/token/revoke', { body: { token: parent.client_token } });
+    expect((await node.call('GET', 'secret/a', { token })).status).toBe(403);
+  });
+});
+
+test('a role says what its tokens are', async () => {
+  await node.call('POST', 'auth/token/roles/ci', {
+    body: {
+      allowed_policies: 'web',
+      disallowed_policies: 'ops',
+      orphan: true,
+      token_period: '30m',
+      path_suffix: 'builds',
+    },
+  });
+  const { body } = await node.call('GET', 'auth/token/roles/ci');
+  expect(body['data']).toMatchObject({ allowed_policies: ['web'], orphan: true, token_period: 1800, renewable: true });
+  const token = await made('auth/token/create/ci', { body: {} });
+  expect(token).toMatchObject({ policies: ['default', 'web'], orphan: true, lease_duration: 1800 });
+  const refused = await node.call('POST', 'auth/token/create/ci', { body: { policies: ['ops'] } });
+  expect([refused.status, refused.text]).toEqual([400, expect.stringContaining('does not allow its tokens')]);
+  expect((await node.call('LIST', 'auth/token/roles')).body['data']).toEqual({ keys: ['ci'] });
+});
+
+test('a token is good only from the networks that it is bound to', async () => {
+  const near = await create({ policies: ['web'], bound_cidrs: ['127.0.0.0/8', '::1'] });
+  const far = await create({ policies: ['web'], bound_cidrs: ['192.0.2.0/24'] });
+  const read = async (token: string): Promise<number> => (await node.call('GET', 'secret/a', { token })).status;
+  expect([await read(near.client_token), await read(far.client_token)]).toEqual([200, 403]);
+});

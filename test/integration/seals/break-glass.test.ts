@@ -1,0 +1,60 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { readConfig } from '@lockstep/server/node/config';
+import { ConfigReader } from '@lockstep/server/node/config-reader';
+import { openRealNode, type RealNode, until } from '../../support/real-node.fixture.ts';
+
+const option = 'disable_unauthed_generate_root_endpoints';
+const attempt = 'sys/generate-root/attempt';
+const update = 'sys/generate-root/update';
+
+let node: RealNode;
+beforeAll(async () => {
+  node = await openRealNode({ init: { recovery_shares: 1, recovery_threshold: 1 } });
+}, 60_000);
+afterAll(() => node.close());
+
+test('generate-root and rekey require a permitted token by default', async () => {
+  const created = await node.call('POST', 'auth/token/create', { body: { policies: ['default'] } });
+  const requests = [
+    ['GET', attempt],
+    ['PUT', attempt],
+    ['PUT', update],
+    ['DELETE', attempt],
+    ['PUT', 'sys/rekey/init'],
+  ] as const;
+  for (const token of ['', 'unknown', Object(created.body['auth'])['client_token']])
+    for (const [method, path] of requests) expect((await node.call(method, path, { token })).status).toBe(403);
+  expect((await node.call('PUT', attempt, { token: '' })).text).toContain(option);
+});
+
+test('the option is a boolean of the HTTP listener', () => {
+  const read = (name: string, value: unknown) =>
+    new ConfigReader('node.json', {}).keptListener({ address: '127.0.0.1:1', [option]: value }, name, false).listener;
+  expect(read('http', false).allowsUnauthenticatedGenerateRoot).toBe(true);
+  expect(read('http', true).allowsUnauthenticatedGenerateRoot).toBe(false);
+  expect(() => read('http', 'no')).toThrow(`http.${option}`);
+  expect(() => read('grpc', false)).toThrow(`grpc.${option}`);
+});
+
+test('an operator without any token restarts a node with the option and generates a root token', async () => {
+  await node.call('POST', 'auth/token/revoke-self');
+  await node.stop();
+  const { configFile } = node.files;
+  const config = JSON.parse(readFileSync(configFile, 'utf8'));
+  writeFileSync(configFile, JSON.stringify({ ...config, http: { ...config.http, [option]: false } }));
+  Object.assign(node.config, readConfig(configFile));
+  await node.open();
+  await until(async () => (await node.call('GET', attempt, { token: '' })).status === 200);
+  expect(node.logged).toContain('unauthenticated-generate-root');
+
+  const { nonce, otp } = (await node.call('PUT', attempt, { token: '', body: {} })).body;
+  const [key] = Object(node.initialised['recovery_keys']);
+  const { body } = await node.call('PUT', update, { token: '', body: { nonce, key } });
+  const encoded = Buffer.from(String(body['encoded_token']), 'base64');
+  const token = Buffer.from(encoded.map((byte, at) => byte ^ String(otp).charCodeAt(at))).toString();
+  expect((await node.call('GET', 'auth/token/lookup-self', { token })).body).toMatchObject({
+    data: { policies: ['root'] },
+  });
+  expect((await node.call('PUT', 'sys/rekey/init', { token: '' })).status).toBe(403);
+}, 60_000);

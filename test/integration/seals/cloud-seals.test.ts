@@ -1,0 +1,214 @@
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { findMoto, type Moto, startMoto } from '@lockstep/seal/aws-kms/moto.fixture';
+import { type AzureOfTests, startAzure } from '@lockstep/seal/azure-key-vault/azure.fixture';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { type AdminAnswer, adminCall } from '@lockstep/dev-cluster/admin-call';
+import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
+import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
+
+// Three real processes that open by keys in two clouds. The tests go on from each other; the clouds go one after the other.
+const directory = mkdtempSync(join(tmpdir(), 'lockstep-clouds-'));
+const startWithinMs = 240_000;
+const choice = { directory, nodes: 3, basePort: anyBasePort(), plainHttp: false };
+let azure: AzureOfTests;
+/** Without it Azure alone is asked. */
+let moto: Moto | undefined;
+let cluster: DevCluster;
+
+beforeAll(async () => {
+  const program = findMoto();
+  moto = program === undefined ? undefined : await startMoto(program);
+  azure = await startAzure();
+  const seal = [...(moto === undefined ? [] : [await awsSeal(moto)]), azureSeal()];
+  for (const { configFile } of (await openClusterFiles(choice)).nodes) {
+    const { dev: _, ...config } = JSON.parse(readFileSync(configFile, 'utf8'));
+    writeFileSync(configFile, JSON.stringify({ ...config, seal }));
+  }
+  const init = { recovery_shares: 5, recovery_threshold: 3 };
+  cluster = await DevCluster.start(choice, { report: () => undefined, init });
+}, startWithinMs);
+
+afterAll(async () => {
+  await cluster?.stop();
+  await Promise.all([moto?.close(), azure?.close()]);
+  rmSync(directory, { recursive: true, force: true });
+}, startWithinMs);
+
+async function awsSeal({ endpoint, createKey }: Moto): Promise<object> {
+  const keys = { access_key: 'test', secret_key: 'canary-secret-key' };
+  return { type: 'awskms', region: 'eu-central-1', endpoint, kms_key_id: await createKey(), ...keys };
+}
+
+function azureSeal(): object {
+  const { vaultUrl, keyName, tenantId, clientId, clientSecret, authorityHost, caPem } = azure.settings;
+  writeFileSync(join(directory, 'azure-ca.pem'), caPem);
+  return {
+    type: 'azurekeyvault',
+    vault_url: vaultUrl,
+    key_name: keyName,
+    tenant_id: tenantId,
+    client_id: clientId,
+    client_secret: clientSecret,
+    authority_host: authorityHost,
+    ca_file: '../azure-ca.pem',
+  };
+}
+
+function anyNode(): DevNode {
+  return cluster.nodes[0] ?? expect.unreachable();
+}
+
+async function killAll(): Promise<void> {
+  await Promise.all(cluster.nodes.map(({ process }) => process.kill()));
+}
+
+async function startAll(): Promise<void> {
+  for (const { process } of cluster.nodes) process.start();
+  await Promise.all(cluster.nodes.map((node) => cluster.waitUntilReady(node)));
+  await cluster.waitForLeader();
+}
+
+test('init gives recovery keys, and tells which seal there is', async () => {
+  expect(cluster.initialised).toMatchObject({ keys: [], keys_base64: [] });
+  expect(cluster.initialised['recovery_keys']).toHaveLength(5);
+  expect((await cluster.call(anyNode(), 'GET', 'sys/seal-status')).body).toMatchObject({
+    type: moto === undefined ? 'azurekeyvault' : 'awskms',
+    sealed: false,
+    recovery_seal: true,
+    n: 5,
+    t: 3,
+  });
+});
+
+test(
+  'three nodes that were killed at once serve again by themselves',
+  async () => {
+    const written = await cluster.call(anyNode(), 'POST', 'secret/data/kept', { data: { a: '1' } });
+    expect(written.status).toBe(200);
+    await killAll();
+    await startAll();
+    expect((await cluster.call(anyNode(), 'GET', 'secret/data/kept')).body).toMatchObject({
+      data: { data: { a: '1' } },
+    });
+  },
+  startWithinMs,
+);
+
+test(
+  'with one of the two keys destroyed they do as well',
+  async (context) => {
+    if (moto === undefined) return context.skip('moto_server is not installed');
+    await killAll();
+    await moto.close();
+    await startAll();
+    expect((await cluster.call(anyNode(), 'GET', 'secret/data/kept')).status).toBe(200);
+    await ask('DELETE', 'sys/seals/awskms');
+    expect(await ask('GET', 'sys/seals')).toMatchObject({ data: { keys: ['azurekeyvault', 'shamir'] } });
+  },
+  startWithinMs,
+);
+
+/** What a step answered; fails where it was refused. */
+async function ask(
+  method: string,
+  path: string,
+  body?: { readonly [name: string]: unknown },
+): Promise<AdminAnswer['body']> {
+  // Any node does: they take turns.
+  const node = cluster.nodes[asked++ % cluster.nodes.length] ?? expect.unreachable();
+  const { status, text, body: answer } = await cluster.call(node, method, path, body);
+  expect([path, status < 300 ? text.slice(0, 0) : text]).toEqual([path, '']);
+  return answer;
+}
+let asked = 0;
+
+test(
+  'the keyring turns ten times under load, and no request is lost',
+  async () => {
+    const isOver = new AbortController();
+    const statuses = new Map<number, number>();
+    const load = cluster.nodes.map(async (node) => {
+      for (let at = 0; !isOver.signal.aborted; at++) {
+        const path = `secret/data/load/${node.name}-${at % 50}`;
+        for (const [method, body] of [
+          ['POST', { data: { at } }],
+          ['GET', undefined],
+        ] as const) {
+          const { status } = await cluster.call(node, method, path, body);
+          statuses.set(status, (statuses.get(status) ?? 0) + 1);
+        }
+      }
+    });
+    for (let turn = 0; turn < 10; turn++) await ask('PUT', 'sys/rotate');
+    isOver.abort();
+    await Promise.all(load);
+    expect([...statuses.keys()]).toEqual([200]);
+    expect(statuses.get(200)).toBeGreaterThan(20);
+    expect(await ask('GET', 'sys/key-status')).toMatchObject({ data: { term: 11 } });
+    expect(await ask('GET', 'secret/data/kept')).toMatchObject({ data: { data: { a: '1' } } });
+  },
+  startWithinMs,
+);
+
+test('a quorum of the keys makes a root token, through any node', async () => {
+  const keys: readonly string[] = Object(cluster.initialised)['recovery_keys'];
+  const { nonce, otp } = await ask('PUT', 'sys/generate-root/attempt', {});
+  await ask('PUT', 'sys/generate-root/update', { nonce, key: keys[4] });
+  await ask('PUT', 'sys/generate-root/update', { nonce, key: keys[0] });
+  const done = await ask('PUT', 'sys/generate-root/update', { nonce, key: keys[2] });
+  expect(done).toMatchObject({ complete: true, progress: 3, required: 3 });
+  const encoded = Buffer.from(String(done['encoded_token']), 'base64');
+  const token = Buffer.from(encoded.map((byte, at) => byte ^ String(otp).charCodeAt(at))).toString();
+  const { http: address } = anyNode();
+  const call = { address, caFile: cluster.files.caFile, method: 'GET', path: 'auth/token/lookup-self', token };
+  expect((await adminCall(call)).body).toMatchObject({ data: { policies: ['root'] } });
+});
+
+test(
+  'a quorum of the keys replaces them, once the new ones were given',
+  async () => {
+    const old: readonly string[] = Object(cluster.initialised)['recovery_keys'];
+    const wanted = { secret_shares: 3, secret_threshold: 2, require_verification: true };
+    const { nonce } = await ask('PUT', 'sys/rekey-recovery-key/init', wanted);
+    for (const key of old.slice(0, 2)) await ask('PUT', 'sys/rekey-recovery-key/update', { nonce, key });
+    const made = await ask('PUT', 'sys/rekey-recovery-key/update', { nonce, key: old[2] });
+    const keys: readonly string[] = Object(made)['keys'];
+    const verification = made['verification_nonce'];
+    await ask('PUT', 'sys/rekey-recovery-key/verify', { nonce: verification, key: keys[2] });
+    expect(await ask('PUT', 'sys/rekey-recovery-key/verify', { nonce: verification, key: keys[0] })).toMatchObject({
+      complete: true,
+    });
+    expect(await ask('GET', 'sys/seal-status')).toMatchObject({ sealed: false, n: 3, t: 2 });
+    // Every node has followed: each still opens what the others write.
+    for (const _ of cluster.nodes) await ask('POST', 'secret/data/after', { data: { a: '2' } });
+    expect(await ask('GET', 'secret/data/kept')).toMatchObject({ data: { data: { a: '1' } } });
+    newKeys = keys;
+  },
+  startWithinMs,
+);
+let newKeys: readonly string[] = [];
+
+test(
+  'with both keys destroyed the shares open it',
+  async () => {
+    await azure.close();
+    await killAll();
+    for (const { process } of cluster.nodes) process.start();
+    for (const node of cluster.nodes) {
+      await cluster.waitUntilAnswers(node);
+      for (const key of [newKeys[1], newKeys[2]])
+        expect((await cluster.call(node, 'PUT', 'sys/unseal', { key })).status).toBe(200);
+      await cluster.waitUntilReady(node);
+    }
+    await cluster.waitForLeader();
+    expect(await ask('GET', 'secret/data/kept')).toMatchObject({ data: { data: { a: '1' } } });
+  },
+  startWithinMs,
+);
+
+test('no secret of a seal is in a log', () => {
+  for (const { logFile } of cluster.nodes) expect(readFileSync(logFile, 'utf8')).not.toContain('canary');
+});

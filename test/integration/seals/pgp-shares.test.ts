@@ -1,0 +1,101 @@
+import { type Gpg, openGpg } from '@lockstep/seal/gpg.fixture';
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
+import type { AdminAnswer } from '@lockstep/dev-cluster/admin-call';
+import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+
+// Shares and tokens that only the holders of PGP keys can read, as GnuPG reads them. The tests go on from each other.
+const startWithinMs = 60_000;
+const gpg: Gpg | undefined = openGpg();
+let publicKeys: readonly string[] = [];
+let node: RealNode;
+/** In hexadecimal, as their holders have decrypted them. */
+let shares: readonly string[];
+
+const textsIn = (body: AdminAnswer['body'], name: string): readonly string[] => {
+  const value = body[name];
+  return Array.isArray(value) ? value.map(String) : [];
+};
+const decrypted = (encoded: string, encoding: 'hex' | 'base64' = 'base64'): string =>
+  gpg?.decrypt(Buffer.from(encoded, encoding)) ?? '';
+
+async function ask(
+  method: string,
+  path: string,
+  body?: { readonly [name: string]: unknown },
+): Promise<AdminAnswer['body']> {
+  const answer = await node.call(method, path, body === undefined ? {} : { body });
+  if (answer.status > 204) throw new Error(`${method} ${path}: ${answer.status} ${answer.text}`);
+  return answer.body;
+}
+
+beforeAll(async () => {
+  if (gpg === undefined) return;
+  publicKeys = [gpg.createKey('ann'), gpg.createKey('rsa-bob')];
+  const [ann = ''] = publicKeys;
+  const init = { recovery_shares: 2, recovery_threshold: 2, recovery_pgp_keys: publicKeys, root_token_pgp_key: ann };
+  node = await openRealNode({ init, readToken: decrypted });
+  shares = textsIn(node.initialised, 'recovery_keys').map((share) => decrypted(share, 'hex'));
+}, startWithinMs);
+
+afterAll(async () => {
+  await node?.close();
+  gpg?.close();
+}, startWithinMs);
+
+beforeEach((context) => {
+  if (gpg === undefined) context.skip('gpg is not installed');
+});
+
+test('init shows them encrypted', async () => {
+  expect(shares).toEqual([expect.stringMatching(/^[0-9a-f]{74}$/), expect.stringMatching(/^[0-9a-f]{74}$/)]);
+  expect(await ask('GET', 'auth/token/lookup-self')).toMatchObject({ data: { policies: ['root'] } });
+});
+
+test('a rekey makes shares for each of them, and keeps the encrypted ones where it is told to', async () => {
+  const wanted = { secret_shares: 2, secret_threshold: 2, pgp_keys: publicKeys, backup: true };
+  const begun = await ask('PUT', 'sys/rekey/init', wanted);
+  const fingerprints = textsIn(begun, 'pgp_fingerprints');
+  expect(fingerprints).toEqual([expect.stringMatching(/^[0-9a-f]{40}$/), expect.stringMatching(/^[0-9a-f]{40}$/)]);
+  const { nonce } = begun;
+  await ask('PUT', 'sys/rekey/update', { nonce, key: shares[0] });
+  const done = await ask('PUT', 'sys/rekey/update', { nonce, key: shares[1] });
+  expect(done).toMatchObject({ complete: true, backup: true, pgp_fingerprints: fingerprints });
+  shares = textsIn(done, 'keys_base64').map((share) => decrypted(share));
+  const keys = textsIn(done, 'keys');
+  const kept = { nonce, keys: Object.fromEntries(fingerprints.map((name, at) => [name, [keys[at]]])) };
+  expect(await ask('GET', 'sys/rekey/backup')).toMatchObject({ data: kept });
+  await ask('DELETE', 'sys/rekey/backup');
+  const gone = await node.call('GET', 'sys/rekey/backup');
+  expect([gone.status, gone.body['errors']]).toEqual([400, ['no backed-up keys found']]);
+});
+
+test('a new root token is for one of them', async () => {
+  const { nonce, otp } = await ask('PUT', 'sys/generate-root/attempt', { pgp_key: publicKeys[1] });
+  expect(otp).toBe('');
+  await ask('PUT', 'sys/generate-root/update', { nonce, key: shares[0] });
+  const done = await ask('PUT', 'sys/generate-root/update', { nonce, key: shares[1] });
+  const token = decrypted(String(done['encoded_token']));
+  expect((await node.call('GET', 'auth/token/lookup-self', { token })).status).toBe(200);
+});
+
+test("OpenBao's paths lead to the same, with an envelope", async () => {
+  const begun = await ask('PUT', 'sys/rotate/root/init', { secret_shares: 1, secret_threshold: 1 });
+  const { nonce } = begun['data'] as { readonly nonce: string };
+  await ask('PUT', 'sys/rotate/root/update', { nonce, key: shares[0] });
+  const done = await ask('PUT', 'sys/rotate/root/update', { nonce, key: shares[1] });
+  expect(done).toMatchObject({ data: { complete: true, keys: [expect.any(String)] } });
+  expect(await ask('GET', 'sys/seal-status')).toMatchObject({ n: 1, t: 1 });
+});
+
+test('where seals alone guard the root key, it is replaced without shares', async () => {
+  const refused = await node.call('POST', 'sys/rotate/root');
+  expect([refused.status, refused.text]).toEqual([
+    400,
+    expect.stringContaining('key shares also protect the root key'),
+  ]);
+  await ask('DELETE', 'sys/seals/shamir');
+  await ask('POST', 'sys/rotate/root');
+  await node.stop();
+  await node.start();
+  expect(await ask('GET', 'sys/seals')).toMatchObject({ data: { keys: ['static'] } });
+}, 60_000);

@@ -1,0 +1,59 @@
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { openRealNode, type RealNode, until } from '../../support/real-node.fixture.ts';
+import { openVaultSealedNode, type VaultSealedNode } from '../../support/vault-sealed-node.fixture.ts';
+
+// A cluster that a key file, a key vault and shares open; and another one, where the key file is lost.
+const withinMs = 120_000;
+const snapshot = 'sys/storage/raft/snapshot';
+let saved: VaultSealedNode;
+let other: RealNode;
+
+beforeAll(async () => {
+  saved = await openVaultSealedNode({ recovery_shares: 3, recovery_threshold: 2 });
+  const seals = saved.node.config.seals.filter(({ name }) => name === 'azure');
+  other = await openRealNode({ change: (config) => ({ ...config, seals }) });
+}, withinMs);
+afterAll(async () => {
+  await other?.close();
+  await saved?.close();
+}, withinMs);
+
+async function exchange(
+  node: RealNode,
+  path: string,
+  body?: Uint8Array<ArrayBuffer>,
+): Promise<Uint8Array<ArrayBuffer>> {
+  const headers = { 'X-Vault-Token': node.rootToken };
+  const sent = body === undefined ? {} : { method: 'POST', body };
+  const answer = await fetch(`${node.files.http}/v1/${path}`, { headers, ...sent });
+  const content = await answer.arrayBuffer();
+  expect([answer.status, answer.ok ? '' : Buffer.from(content).toString()]).toEqual([
+    answer.ok ? answer.status : 200,
+    '',
+  ]);
+  return new Uint8Array(content);
+}
+
+test(
+  'with one of two seals destroyed, a snapshot opens by the other one',
+  async () => {
+    const { node } = saved;
+    await node.call('POST', 'sys/mounts/secret', { body: { type: 'kv', options: { version: '2' } } });
+    await node.call('POST', 'secret/data/a', { body: { data: { value: 'kept' } } });
+    // What is written meanwhile is sealed by the keys of before, behind the restore in the log.
+    const isOver = new AbortController();
+    const writers = Array.from({ length: 4 }, async (_, writer) => {
+      while (!isOver.signal.aborted) await other.call('POST', `cubbyhole/${writer}`, { body: { a: 1 } });
+    });
+    await exchange(other, `${snapshot}-force`, await exchange(node, snapshot));
+    isOver.abort();
+    await Promise.all(writers);
+    const read = { token: node.rootToken };
+    await until(async () => (await other.call('GET', 'secret/data/a', read)).status === 200);
+    expect((await other.call('GET', 'secret/data/a', read)).body).toMatchObject({ data: { data: { value: 'kept' } } });
+    expect((await other.call('GET', 'sys/seals', read)).body).toMatchObject({
+      data: { keys: ['static', 'azure', 'shamir'] },
+    });
+  },
+  withinMs,
+);

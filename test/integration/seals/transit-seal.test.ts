@@ -1,0 +1,62 @@
+import { randomBytes } from 'node:crypto';
+import { Secret } from '@lockstep/contract/secret';
+import { envelopeSeal } from '@lockstep/seal/envelope-seal';
+import { transit } from '@lockstep/seal/transit/transit';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+
+const { signal } = new AbortController();
+const place = Buffer.from('cluster and set');
+const rootKey = new Secret(Buffer.alloc(32, 7));
+let other: RealNode;
+
+beforeAll(async () => {
+  other = await openRealNode();
+  expect((await other.call('POST', 'sys/mounts/transit', { body: { type: 'transit' } })).status).toBe(204);
+  expect((await other.call('POST', 'transit/keys/unseal', { body: {} })).status).toBeLessThan(300);
+}, 60_000);
+afterAll(async () => await other?.close(), 60_000);
+
+const sealOf = (token: string) =>
+  envelopeSeal(
+    transit({
+      name: 'transit',
+      address: other.files.http,
+      token: Secret.fromText(token),
+      keyName: 'unseal',
+      mountPath: 'transit/',
+      namespace: undefined,
+      caPem: undefined,
+    }),
+    randomBytes,
+  );
+
+test('the transit engine of another cluster guards the root key, also once its key was rotated', async () => {
+  const seal = sealOf(other.rootToken);
+  const wrapped = await seal.wrap(rootKey, place, signal);
+  expect((await other.call('POST', 'transit/keys/unseal/rotate', { body: {} })).status).toBeLessThan(300);
+  expect((await seal.unwrap(wrapped, place, signal)).equals(rootKey)).toBe(true);
+});
+
+test('a periodic token lives for as long as the seal is asked now and then', async () => {
+  const { body } = await other.call('POST', 'auth/token/create', { body: { policies: ['root'], period: '1h' } });
+  const seal = sealOf((body['auth'] as { readonly client_token: string }).client_token);
+  const wrapped = await seal.wrap(rootKey, place, signal);
+  for (let round = 0; round < 3; round++) {
+    other.advance(40 * 60_000);
+    expect((await seal.unwrap(wrapped, place, signal)).equals(rootKey)).toBe(true);
+  }
+  other.advance(70 * 60_000);
+  await expect(seal.unwrap(wrapped, place, signal)).rejects.toMatchObject({ fault: 'forbidden' });
+});
+
+test('a token that may not is refused, and not told', async () => {
+  const error: unknown = await sealOf('hvs.canary')
+    .wrap(rootKey, place, signal)
+    .catch((thrown: unknown) => thrown);
+  expect(error).toMatchObject({
+    fault: 'forbidden',
+    message: expect.stringMatching(/^seal "transit" refuses this node/),
+  });
+  expect(String(Object(error).stack)).not.toContain('canary');
+});

@@ -1,0 +1,322 @@
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { ChannelCredentials, Client, Metadata, type ServiceError, status } from '@grpc/grpc-js';
+import { Secret } from '@lockstep/contract/secret';
+import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { loadProtos, serviceOf } from '@lockstep/server/listeners/grpc/protos';
+import { ConfigReader } from '@lockstep/server/node/config-reader';
+import { openRealNode, type RealNode, until } from '../../support/real-node.fixture.ts';
+import { tracesWaitingMax } from '@lockstep/server/telemetry/tracing/limits';
+import { readTraceParent } from '@lockstep/server/telemetry/tracing/trace-parent';
+import { Traces, type TracesConfig } from '@lockstep/server/telemetry/tracing/traces';
+import { readTraces } from '@lockstep/server/telemetry/tracing/traces-config';
+
+const [traceId, spanId] = ['0af7651916cd43dd8448eb211c80319c', 'b7ad6b7169203331'];
+const traceparent = `00-${traceId}-${spanId}-01`;
+
+interface Span {
+  readonly traceId: string;
+  readonly spanId: string;
+  readonly parentSpanId?: string;
+  readonly name: string;
+  readonly kind: number;
+  readonly startTimeUnixNano: string;
+  readonly endTimeUnixNano: string;
+  readonly attributes?: readonly { readonly key: string; readonly value: { readonly stringValue: string } }[];
+}
+
+function spansIn(message: string): readonly Span[] {
+  const { resourceSpans } = JSON.parse(message);
+  return Array.from<{ scopeSpans: { spans: Span[] }[] }>(resourceSpans).flatMap(({ scopeSpans }) =>
+    scopeSpans.flatMap(({ spans }) => spans),
+  );
+}
+
+/** Takes what comes, and answers with one status after the other; the last stays. */
+class Collector {
+  readonly messages: string[] = [];
+  readonly authorized: unknown[] = [];
+  readonly #server: Server;
+  readonly #answers: (number | 'nothing')[];
+
+  constructor(answers: (number | 'nothing')[] = [200]) {
+    this.#answers = answers;
+    this.#server = createServer((request, response) => void this.#take(request, response)).listen(0, '127.0.0.1');
+  }
+
+  async #take(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    this.messages.push(await text(request));
+    this.authorized.push(request.headers['authorization']);
+    const answer = this.#answers.length > 1 ? this.#answers.shift() : this.#answers[0];
+    if (typeof answer === 'number') response.writeHead(answer, { 'content-type': 'application/json' }).end('{}');
+  }
+
+  async url(): Promise<string> {
+    if (!this.#server.listening) await once(this.#server, 'listening');
+    const address = this.#server.address();
+    return `http://127.0.0.1:${typeof address === 'object' ? address?.port : 0}/v1/traces`;
+  }
+
+  get spans(): readonly Span[] {
+    return this.messages.flatMap(spansIn);
+  }
+
+  close(): void {
+    this.#server.closeAllConnections();
+    this.#server.close();
+  }
+}
+
+const configFor = (url: string): TracesConfig => ({
+  url,
+  headers: { authorization: Secret.fromText('canary-key') },
+  ca: undefined,
+  resource: { 'service.name': 'vault' },
+  ratio: 1,
+  followsCaller: true,
+});
+
+describe('of a node', () => {
+  const collector = new Collector();
+  let node: RealNode;
+  beforeAll(async () => {
+    const traces = configFor(await collector.url());
+    node = await openRealNode({ change: (config) => ({ ...config, traces }) });
+    await node.call('POST', 'sys/mounts/apps', { body: { type: 'kv' } });
+  }, 60_000);
+  afterAll(async () => {
+    await node.close();
+    collector.close();
+  });
+
+  const overGrpc = async (parent: string): Promise<unknown> => {
+    const method = serviceOf(loadProtos(), 'lockstep.sys.v1.SysService')['Call'];
+    if (method === undefined) throw new Error('no Call');
+    const client = new Client(node.files.grpc, ChannelCredentials.createInsecure());
+    const metadata = new Metadata();
+    metadata.set('x-vault-token', 'wrong');
+    metadata.set('traceparent', parent);
+    const { path, requestSerialize, responseDeserialize } = method;
+    const message = { operation: 'OPERATION_READ', path: 'apps/a' };
+    const fault = await new Promise<ServiceError | null>((resolve) => {
+      client.makeUnaryRequest(path, requestSerialize, responseDeserialize, message, metadata, resolve);
+    });
+    client.close();
+    return fault?.code;
+  };
+
+  const traceOf = async (id: string): Promise<readonly Span[]> => {
+    await until(async () => collector.spans.some((span) => span.traceId === id));
+    return collector.spans.filter((span) => span.traceId === id);
+  };
+
+  test('a request is a span of its caller’s trace, with its steps, and tells no more than the mount', async () => {
+    const body = { password: 'canary-value' };
+    await node.call('POST', 'apps/canary-name', { body, headers: { traceparent } });
+    const [own, ...steps] = await traceOf(traceId);
+    expect(own).toMatchObject({ name: 'write apps/', kind: 2, parentSpanId: spanId });
+    expect(steps.map(({ name }) => name)).toEqual(['confirm-read', 'admit', 'audit', 'handle', 'record', 'tell']);
+    expect(steps.every((step) => step.parentSpanId === own?.spanId)).toBe(true);
+    for (const span of [own, ...steps])
+      expect(BigInt(span?.endTimeUnixNano ?? 0) >= BigInt(span?.startTimeUnixNano ?? 1)).toBe(true);
+    expect(Math.abs(Number(own?.endTimeUnixNano) / 1e6 - Date.now())).toBeLessThan(60_000);
+    const requestId = own?.attributes?.find(({ key }) => key === 'lockstep.request_id')?.value.stringValue ?? '';
+    expect(node.audited).toContain(requestId);
+    const told = collector.messages.join('');
+    expect(told).not.toContain('canary');
+    expect(told).not.toContain(node.rootToken);
+    expect(collector.authorized[0]).toBe('canary-key');
+  });
+
+  test('what is refused is told with its code, by gRPC as by HTTP; what its caller does not trace is not', async () => {
+    const other = traceId.replace('0af', '1af');
+    await node.call('GET', 'apps/a', { token: 'wrong', headers: { traceparent: `00-${other}-${spanId}-00` } });
+    const refused = traceId.replace('0af', '2af');
+    expect(await overGrpc(`00-${refused}-${spanId}-01`)).toBe(status.PERMISSION_DENIED);
+    const [own] = await traceOf(refused);
+    expect(own?.attributes).toContainEqual({ key: 'lockstep.code', value: { stringValue: 'denied' } });
+    expect(collector.spans.filter((span) => span.traceId === other)).toEqual([]);
+    expect(own?.attributes).toContainEqual({ key: 'lockstep.door', value: { stringValue: 'grpc' } });
+  });
+});
+
+describe('a collector', () => {
+  const request = { requestId: 'r', operation: 'read', door: 'http' } as never;
+  const open = (url: string, logged: string[] = []): Traces =>
+    new Traces(configFor(url), {
+      node: 'a',
+      random: (size) => Buffer.alloc(size, 1),
+      wallMs: () => Date.now(),
+      log: { info: () => undefined, error: (event, fields) => logged.push(JSON.stringify([event, fields])) },
+    });
+  const tell = (traces: Traces): void => {
+    const trace = traces.begin(request);
+    if (trace !== undefined) traces.end(trace, 'ok');
+  };
+  const collectors: Collector[] = [];
+  afterEach(() => collectors.splice(0).forEach((one) => one.close()));
+  const answering = (...answers: (number | 'nothing')[]): Collector => {
+    const made = new Collector(answers);
+    collectors.push(made);
+    return made;
+  };
+
+  test('that hangs holds up nobody: what there is no room for is dropped and counted', async () => {
+    const traces = open(await answering('nothing').url());
+    for (let at = 0; at < tracesWaitingMax + 5; at++) tell(traces);
+    expect(traces.counts).toEqual({ sent: 0, dropped: 5 });
+    await traces.close();
+  });
+
+  test('that refuses is told of once, and asked again with what comes next', async () => {
+    const logged: string[] = [];
+    const traces = open(await answering(503, 400, 200).url(), logged);
+    for (const expected of [
+      { sent: 0, dropped: 1 },
+      { sent: 0, dropped: 2 },
+      { sent: 1, dropped: 2 },
+    ]) {
+      tell(traces);
+      await until(async () => traces.counts.sent + traces.counts.dropped === expected.sent + expected.dropped);
+      expect(traces.counts).toEqual(expected);
+    }
+    expect(logged).toEqual([expect.stringMatching(/^\["traces-not-sent".*the collector answers 503/)]);
+    await traces.close();
+  });
+
+  test('gets what is left when the node stops', async () => {
+    const collector = answering(200);
+    const traces = open(await collector.url());
+    tell(traces);
+    await traces.close();
+    expect(collector.spans).toHaveLength(1);
+  });
+});
+
+test.each([
+  [traceparent, { traceId, spanId, isSampled: true }],
+  [traceparent.replace(/1$/, '0'), { traceId, spanId, isSampled: false }],
+  [traceparent.replace(/^00/, 'cc') + '-more', { traceId, spanId, isSampled: true }],
+  [`${traceparent}-more`, undefined],
+  [traceparent.replace(/^00/, 'ff'), undefined],
+  [traceparent.toUpperCase(), undefined],
+  [`00-${'0'.repeat(32)}-${spanId}-01`, undefined],
+  [`00-${traceId}-${'0'.repeat(16)}-01`, undefined],
+  ['', undefined],
+])('traceparent %s', (value, expected) => {
+  expect(readTraceParent([value])).toEqual(expected);
+  expect(readTraceParent([value, value])).toBeUndefined();
+});
+
+describe('the configuration', () => {
+  const folder = mkdtempSync(join(tmpdir(), 'lockstep-traces-'));
+  writeFileSync(join(folder, 'node.json'), '{}');
+  afterAll(() => rmSync(folder, { recursive: true }));
+  const read = (raw: unknown, env: { readonly [name: string]: string } = {}): TracesConfig | undefined =>
+    readTraces(new ConfigReader(join(folder, 'node.json')), raw, env);
+  const OTEL_EXPORTER_OTLP_ENDPOINT = 'http://collector:4318/';
+
+  test('has them off unless a collector is named', () => {
+    expect(read(undefined)).toBeUndefined();
+    expect(read(undefined, { OTEL_SERVICE_NAME: 'vault' })).toBeUndefined();
+    for (const off of [{ OTEL_SDK_DISABLED: 'true' }, { OTEL_TRACES_EXPORTER: 'none' }])
+      expect(read(undefined, { OTEL_EXPORTER_OTLP_ENDPOINT, ...off })).toBeUndefined();
+  });
+
+  test('goes before the environment, which has OpenTelemetry’s names', () => {
+    const env = {
+      OTEL_EXPORTER_OTLP_ENDPOINT,
+      OTEL_EXPORTER_OTLP_HEADERS: 'api-key=a%3Db',
+      OTEL_SERVICE_NAME: 'vault',
+      OTEL_RESOURCE_ATTRIBUTES: 'deployment.environment=prod,service.name=other',
+      OTEL_TRACES_SAMPLER: 'parentbased_traceidratio',
+      OTEL_TRACES_SAMPLER_ARG: '0.25',
+    };
+    const found = read(undefined, env);
+    expect(found).toMatchObject({
+      url: 'http://collector:4318/v1/traces',
+      resource: { 'service.name': 'vault', 'deployment.environment': 'prod' },
+      ratio: 0.25,
+      followsCaller: true,
+    });
+    expect(found?.headers['api-key']?.revealText()).toBe('a=b');
+    const given = { endpoint: 'https://other:4318', service_name: 'mine', sample_ratio: 1 };
+    expect(read(given, env)).toMatchObject({
+      url: 'https://other:4318/v1/traces',
+      resource: { 'service.name': 'mine' },
+      ratio: 1,
+    });
+    expect(read(undefined, { OTEL_EXPORTER_OTLP_TRACES_ENDPOINT: 'http://a:1/b' })?.url).toBe('http://a:1/b');
+  });
+
+  test.each<[unknown, { readonly [name: string]: string }, RegExp]>([
+    [{}, {}, /traces.endpoint must name/],
+    [{ endpoint: 'collector:4318' }, {}, /traces.endpoint must be a URL/],
+    [{ endpoint: 'http://c', sample_ratio: 2 }, {}, /sample_ratio must be a number from 0 to 1/],
+    [{ endpoint: 'http://c', headers: { 'a b': 'c' } }, {}, /traces.headers/],
+    [{ endpoint: 'http://c', more: 1 }, {}, /unknown keys: more/],
+    [undefined, { OTEL_EXPORTER_OTLP_ENDPOINT, OTEL_EXPORTER_OTLP_PROTOCOL: 'grpc' }, /support only HTTP/],
+    [
+      undefined,
+      { OTEL_EXPORTER_OTLP_ENDPOINT, OTEL_TRACES_SAMPLER: 'jaeger_remote' },
+      /OTEL_TRACES_SAMPLER must be one of/,
+    ],
+    [undefined, { OTEL_EXPORTER_OTLP_ENDPOINT, OTEL_RESOURCE_ATTRIBUTES: 'a' }, /must be of the form/],
+  ])('refuses %j', (raw, env, message) => {
+    expect(() => read(raw, env)).toThrow(message);
+  });
+});
+
+/** OpenTelemetry's own, with the receiver `otlp` and the exporter `file`. */
+test('OpenTelemetry’s collector takes what is sent', async (context) => {
+  const program = process.env['OTELCOL'] ?? 'otelcol-contrib';
+  if (spawnSync(program, ['--version'], { stdio: 'ignore' }).status !== 0)
+    return context.skip(`${program} is not installed`);
+  const folder = mkdtempSync(join(tmpdir(), 'lockstep-otelcol-'));
+  const probe = createServer().listen(0, '127.0.0.1');
+  await once(probe, 'listening');
+  const address = probe.address();
+  const port = typeof address === 'object' ? address?.port : 0;
+  probe.close();
+  const written = join(folder, 'traces.json');
+  const config = {
+    receivers: { otlp: { protocols: { http: { endpoint: `127.0.0.1:${port}` } } } },
+    exporters: { file: { path: written } },
+    service: {
+      telemetry: { metrics: { level: 'none' } },
+      pipelines: { traces: { receivers: ['otlp'], exporters: ['file'] } },
+    },
+  };
+  writeFileSync(join(folder, 'config.yaml'), JSON.stringify(config));
+  const collector: ChildProcess = spawn(program, ['--config', join(folder, 'config.yaml')], { stdio: 'ignore' });
+  const url = `http://127.0.0.1:${port}/v1/traces`;
+  await until(
+    async () =>
+      await fetch(url, { method: 'POST' }).then(
+        () => true,
+        () => false,
+      ),
+  );
+  const node = await openRealNode({ change: (config) => ({ ...config, traces: configFor(url) }) });
+  try {
+    await node.call('GET', 'sys/mounts', { headers: { traceparent } });
+    await until(async () => readFileSync(written, 'utf8').includes(traceId));
+    const own = readFileSync(written, 'utf8')
+      .split('\n')
+      .filter((line) => line !== '')
+      .flatMap(spansIn)
+      .find((span) => span.traceId === traceId);
+    expect(own).toMatchObject({ name: 'read sys/', parentSpanId: spanId, kind: 2 });
+  } finally {
+    await node.close();
+    const ended = once(collector, 'exit');
+    collector.kill('SIGKILL');
+    await ended;
+    rmSync(folder, { recursive: true });
+  }
+}, 90_000);

@@ -1,0 +1,101 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { fileURLToPath } from 'node:url';
+import { newestFactVersion } from '@lockstep/contract/fact-version';
+import { isObject } from '@lockstep/contract/fields';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
+import { exitOutdated } from '@lockstep/server/node/exit-codes';
+
+// A cluster of this build is upgraded, node by node, to one that speaks a later version of facts. The tests go on from each other.
+const lockstep = fileURLToPath(new URL('../../../scripts/lockstep', import.meta.url));
+const newer = ['--import', join(import.meta.dirname, 'newer-build.fixture.ts')];
+/** Cold starts and elections take seconds; on a machine that does ten other things, minutes. */
+const timeoutMs = 300_000;
+const directory = mkdtempSync(join(tmpdir(), 'lockstep-two-builds-'));
+let cluster: DevCluster;
+
+beforeAll(async () => {
+  const choice = { directory, nodes: 3, basePort: anyBasePort(), plainHttp: true };
+  cluster = await DevCluster.start(choice, { report: () => undefined });
+}, timeoutMs);
+afterAll(async () => {
+  await cluster?.stop();
+  rmSync(directory, { recursive: true, force: true });
+}, timeoutMs);
+
+const nodeAt = (at: number): DevNode => cluster.nodes[at] ?? expect.unreachable();
+
+async function restart(node: DevNode, nodeArguments: readonly string[]): Promise<void> {
+  await node.process.stop();
+  node.process.start({ nodeArguments });
+  await cluster.waitUntilReady(node);
+}
+
+async function upgrade(verb: string): Promise<string> {
+  const env = { ...process.env, LOCKSTEP_ADDR: nodeAt(0).http, LOCKSTEP_TOKEN: cluster.rootToken };
+  const child = spawn(lockstep, ['upgrade', verb], { env });
+  const [out, err] = await Promise.all([text(child.stdout), text(child.stderr), once(child, 'close')]);
+  return out + err;
+}
+
+/** Members tell each other each second what they run. */
+async function untilHindranceIs(hindrance: string): Promise<void> {
+  const deadline = performance.now() + timeoutMs / 3;
+  for (;;) {
+    const { data } = (await cluster.call(nodeAt(0), 'GET', 'sys/cluster/upgrade')).body;
+    if (isObject(data) && data['next_fact_version'] === newestFactVersion + 1 && data['hindrance'] === hindrance)
+      return;
+    if (performance.now() > deadline) throw new Error(`it is not so: ${hindrance}`);
+    await new Promise((resolve) => setTimeout(resolve, 20));
+  }
+}
+
+async function word(node: DevNode, said?: string): Promise<unknown> {
+  if (said !== undefined) return (await cluster.call(node, 'POST', 'tomorrow/word', { word: said })).status;
+  return (await cluster.call(node, 'GET', 'tomorrow/word')).body['data'];
+}
+
+test('until every node is upgraded nothing new is used, and there is a way back', { timeout: timeoutMs }, async () => {
+  await restart(nodeAt(0), newer);
+  await restart(nodeAt(1), newer);
+  const hindrance = `node node-3 runs 0.1.0, which supports fact version ${newestFactVersion}: update it`;
+  await untilHindranceIs(hindrance);
+  expect(await upgrade('status')).toContain(hindrance);
+  expect(await upgrade('finish')).toContain(hindrance);
+  const enabled = await cluster.call(nodeAt(0), 'POST', 'sys/mounts/tomorrow', { type: 'tomorrow' });
+  expect([enabled.status, enabled.text]).toEqual([400, expect.stringContaining('lockstep upgrade finish')]);
+  await restart(nodeAt(1), []);
+  const written = await cluster.call(nodeAt(1), 'POST', 'secret/data/meanwhile', { data: { a: 1 } });
+  expect(written.status).toBe(200);
+});
+
+test('once it is finished, the new build’s engine works on every node', { timeout: timeoutMs }, async () => {
+  await restart(nodeAt(1), newer);
+  await restart(nodeAt(2), newer);
+  await untilHindranceIs('');
+  expect(await upgrade('status')).toContain('Until then you can downgrade');
+  expect(await upgrade('finish')).toContain(`uses fact version ${newestFactVersion + 1}. No upgrade is pending`);
+  const enabled = await cluster.call(nodeAt(0), 'POST', 'sys/mounts/tomorrow', { type: 'tomorrow' });
+  expect([enabled.status, enabled.text]).toEqual([204, '']);
+  expect(await word(nodeAt(1), 'hello')).toBe(204);
+  expect(await word(nodeAt(2))).toEqual({ word: 'hello' });
+});
+
+test('the build of before ends with a word on what to do; the new one goes on', { timeout: timeoutMs }, async () => {
+  const node = nodeAt(2);
+  await node.process.stop();
+  const ended = new Promise((resolve) => node.process.onUnexpectedExit(resolve));
+  node.process.start();
+  expect(await ended).toBe(exitOutdated);
+  expect(readFileSync(node.logFile, 'utf8')).toMatch(/too old for its cluster\. nothing is lost: install the build/);
+  expect(await word(nodeAt(0), 'again')).toBe(204);
+  node.process.start({ nodeArguments: newer });
+  await cluster.waitUntilReady(node);
+  expect(await word(node)).toEqual({ word: 'again' });
+});

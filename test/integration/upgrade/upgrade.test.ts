@@ -1,0 +1,86 @@
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { LogIndex, NodeId } from '@lockstep/contract/ids';
+import { newestFactVersion } from '@lockstep/contract/fact-version';
+import type { OwnReport } from '@lockstep/core/members/member-reports';
+import type { Build } from '@lockstep/core/peers/node-report';
+import { expect, test } from 'vitest';
+import { playRecording } from '../../support/play-recording.fixture.ts';
+import { readRecording, recordingsFolder } from '../../support/recording.fixture.ts';
+import { upgradeOf, upgradeReply } from '@lockstep/server/features/cluster/upgrade';
+
+const next = newestFactVersion;
+const now: Build = { speaks: next, program: '2.0.0' };
+const before: Build = { speaks: next - 1, program: '1.0.0' };
+
+/** A cluster whose members run these builds; of a silent one nothing is known. */
+function replyFor(inForce: number, builds: readonly (Build | undefined)[]): ReturnType<typeof upgradeReply> {
+  const nodes = builds.map((_, at) => NodeId(at + 1));
+  const [voters, learners] = [nodes.slice(0, 2), nodes.slice(2)];
+  const report = { term: 1, lastIndex: 0, floor: 0, disk: 'ok', freeBytes: 0, stopBytes: 0, checkpoint: undefined };
+  const reports = new Map<NodeId, OwnReport>();
+  for (const [at, build] of builds.entries())
+    if (build !== undefined) reports.set(NodeId(at + 1), { ...report, disk: 'ok', build });
+  const members = nodes.map((node) => ({
+    node,
+    name: `node-${node}`,
+    peerAddress: '',
+    apiAddress: '',
+    grpcAddress: '',
+    pin: '',
+    incarnation: 1,
+  }));
+  const roster = { index: LogIndex(1), epoch: 0, members, removed: [] };
+  const membership = { voters, votersOutgoing: [], learners, learnersNext: [], autoLeave: false, roster };
+  return upgradeReply(upgradeOf(inForce, { membership, reports }));
+}
+
+test.each<readonly [string, number, readonly (Build | undefined)[], object]>([
+  ['can be finished once every member speaks the next version', next - 1, [now, now, now], { can_finish: true }],
+  [
+    'waits for a voter that runs the build of before',
+    next - 1,
+    [now, before],
+    { can_finish: false, hindrance: `node node-2 runs 1.0.0, which supports fact version ${next - 1}: update it` },
+  ],
+  [
+    'waits for a learner that is silent',
+    next - 1,
+    [now, now, undefined],
+    { can_finish: false, hindrance: 'node node-3 is unreachable: start it, or remove it' },
+  ],
+  ['has no end where there is nothing newer', next, [now, now, undefined], { can_finish: false, hindrance: '' }],
+  [
+    'is known of by a node of before as well',
+    next,
+    [now, { speaks: next + 1, program: '3.0.0' }],
+    { can_finish: false, next_fact_version: next + 1 },
+  ],
+])('an upgrade %s', (_, inForce, builds, expected) => {
+  expect(replyFor(inForce, builds)).toMatchObject({ fact_version: inForce, ...expected });
+});
+
+test('a cluster of an earlier version goes by this build’s once its operator has said so, and not before', async () => {
+  const folder = join(recordingsFolder, readdirSync(recordingsFolder).toSorted()[0] ?? '');
+  const directory = mkdtempSync(join(tmpdir(), 'lockstep-upgrade-'));
+  const node = await playRecording(folder, { directory, from: 'the first entry' });
+  try {
+    const token = readRecording(folder).rootToken;
+    const ask = async (operation: 'read' | 'write', data = {}): Promise<unknown> =>
+      (await node.ask({ operation, path: 'sys/cluster/upgrade', data, token })).data;
+    // The log has taken in a node that is not there.
+    await expect(ask('write')).rejects.toThrow('node 2 is unreachable: start it, or remove it');
+    await node.ask({ operation: 'write', path: 'sys/cluster/remove', data: { node: '2' }, token });
+    expect(await ask('read')).toMatchObject({ fact_version: 1, next_fact_version: next, can_finish: true });
+    expect(await ask('write', { dry_run: true })).toMatchObject({ fact_version: 1 });
+    expect(node.host.factVersion).toBe(1);
+    expect(await ask('write')).toMatchObject({ fact_version: next, can_finish: false });
+    expect(node.host.factVersion).toBe(next);
+    // Once more changes nothing.
+    expect(await ask('write')).toMatchObject({ fact_version: next });
+  } finally {
+    await node.close();
+    rmSync(directory, { recursive: true });
+  }
+});

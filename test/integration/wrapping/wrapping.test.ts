@@ -1,0 +1,95 @@
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { openRealNode, type RealCall, type RealNode, until } from '../../support/real-node.fixture.ts';
+
+// Who passes an answer on never sees it, and it can be had once.
+let node: RealNode;
+beforeAll(async () => {
+  node = await openRealNode();
+  await node.call('POST', 'sys/mounts/secret', { body: { type: 'kv-v2' } });
+  await node.call('POST', 'secret/data/app', { body: { data: { password: 'hidden-one' } } });
+});
+afterAll(() => node.close());
+
+interface WrapInfo {
+  readonly token: string;
+  readonly ttl: number;
+  readonly creation_path: string;
+}
+
+async function wrap(method: string, path: string, call: RealCall = {}): Promise<WrapInfo> {
+  const answer = await node.call(method, path, { ...call, headers: { 'X-Vault-Wrap-TTL': '5m' } });
+  expect([answer.status, answer.text]).toEqual([200, expect.not.stringContaining('hidden')]);
+  expect(answer.body['data']).toBeNull();
+  return answer.body['wrap_info'] as WrapInfo;
+}
+
+const unwrap = async (call: RealCall) => await node.call('POST', 'sys/wrapping/unwrap', call);
+
+describe.each(['as the caller', 'in the body'])('a wrapped answer, the wrapping token %s', (where) => {
+  const shown = (token: string): RealCall => (where === 'as the caller' ? { token, body: {} } : { body: { token } });
+
+  test('comes once', async () => {
+    const info = await wrap('GET', 'secret/data/app');
+    expect(info).toMatchObject({ ttl: 300, creation_path: 'secret/data/app' });
+    const looked = await node.call('POST', 'sys/wrapping/lookup', { token: '', body: { token: info.token } });
+    expect(looked.body['data']).toMatchObject({ creation_path: 'secret/data/app', creation_ttl: 300 });
+    const { status, body } = await unwrap(shown(info.token));
+    expect([status, body['data']]).toEqual([200, expect.objectContaining({ data: { password: 'hidden-one' } })]);
+    expect((await unwrap(shown(info.token))).status).toBeGreaterThanOrEqual(400);
+  });
+});
+
+test('a wrapping token can do nothing else', async () => {
+  const { token } = await wrap('GET', 'secret/data/app');
+  expect((await node.call('GET', 'secret/data/app', { token })).status).toBe(403);
+});
+
+test('another wrapping token takes the place of one', async () => {
+  const first = await wrap('POST', 'sys/wrapping/wrap', { body: { any: 'hidden-two' } });
+  const answer = await node.call('POST', 'sys/wrapping/rewrap', { body: { token: first.token } });
+  const second = answer.body['wrap_info'] as WrapInfo;
+  expect((await unwrap({ body: { token: first.token } })).status).toBe(400);
+  expect((await unwrap({ body: { token: second.token } })).body['data']).toEqual({ any: 'hidden-two' });
+});
+
+test('wrapping without a time is refused', async () => {
+  const { status, text } = await node.call('POST', 'sys/wrapping/wrap', { body: { a: 1 } });
+  expect([status, text]).toEqual([400, expect.stringContaining('requires response wrapping')]);
+});
+
+test('a cubbyhole is its token\u2019s alone, and goes with it', async () => {
+  const made = await node.call('POST', 'auth/token/create', { body: { policies: ['default'] } });
+  const { client_token: token } = made.body['auth'] as { readonly client_token: string };
+  expect((await node.call('POST', 'cubbyhole/my/own', { token, body: { a: 'b' } })).status).toBe(204);
+  expect((await node.call('GET', 'cubbyhole/my/own', { token })).body['data']).toEqual({ a: 'b' });
+  expect((await node.call('LIST', 'cubbyhole/my', { token })).body['data']).toEqual({ keys: ['own'] });
+  expect((await node.call('GET', 'cubbyhole/my/own')).status).toBe(404);
+  const swept = async (): Promise<number> => {
+    const { text } = await node.call('GET', 'sys/metrics', { token: node.metricsToken });
+    return Number(/^lockstep_swept_keys_total (\d+)$/m.exec(text)?.[1]);
+  };
+  const before = await swept();
+  await node.call('POST', 'auth/token/revoke-self', { token, body: {} });
+  await until(async () => (await swept()) > before);
+});
+
+// The Ruby gem's `logical.unwrap` works this way.
+test('cubbyhole/response returns the wrapped response as JSON text, once', async () => {
+  const { token } = await wrap('POST', 'auth/token/create', { body: { policies: ['default'] } });
+  const { body } = await node.call('GET', 'cubbyhole/response', { token });
+  expect(body['data']).toEqual({ response: expect.any(String) });
+  const { auth } = JSON.parse((body['data'] as { response: string }).response);
+  expect((await node.call('GET', 'auth/token/lookup-self', { token: auth.client_token })).status).toBe(200);
+  expect((await node.call('GET', 'cubbyhole/response', { token })).status).toBe(403);
+  expect((await unwrap({ body: { token } })).status).toBe(400);
+});
+
+test('an ordinary token that writes cubbyhole/response does not become a wrapping token', async () => {
+  const made = await node.call('POST', 'auth/token/create', { body: { policies: ['default'], num_uses: 2 } });
+  const token = (made.body['auth'] as { client_token: string }).client_token;
+  const forged = { raw: { contentType: 'text/html', body: 'forged' } };
+  expect((await node.call('POST', 'cubbyhole/response', { token, body: forged })).status).toBe(204);
+  const { status, text } = await unwrap({ body: { token } });
+  expect([status, text]).toEqual([400, expect.stringContaining('wrapping token is not valid')]);
+  expect((await node.call('GET', 'cubbyhole/response', { token })).body['data']).toEqual(forged);
+});

@@ -1,0 +1,79 @@
+import { once } from 'node:events';
+import { WebSocket } from 'ws';
+import type { RealNode } from './real-node.fixture.ts';
+
+/** A CloudEvent as it came, as far as tests read it. */
+export interface Heard {
+  readonly id: string;
+  readonly source: string;
+  readonly type: string;
+  readonly specversion: string;
+  readonly time: string;
+  readonly data: {
+    readonly event: { readonly id: string; readonly metadata: { readonly [name: string]: string } };
+    readonly event_type: string;
+    readonly plugin_info: { readonly [name: string]: string };
+  };
+}
+
+export interface Listener {
+  /** Rejects where the connection ends first. */
+  readonly next: () => Promise<Heard>;
+  /** Resolves when the node ends it: with the code and reason. */
+  readonly ended: () => Promise<string>;
+  readonly socket: WebSocket;
+  readonly close: () => void;
+}
+
+/** Subscribes by a real WebSocket client. Rejects with the answer's status and text where that is refused. */
+export async function listen(
+  node: RealNode,
+  types: string,
+  token: string = node.rootToken,
+  more = '',
+): Promise<Listener> {
+  const address = `${node.files.http.replace(/^http/, 'ws')}/v1/sys/events/subscribe/${types}?json=true${more}`;
+  const socket = new WebSocket(address, { headers: { 'X-Vault-Token': token } });
+  const heard: Heard[] = [];
+  let end: string | undefined;
+  const news = new EventTarget();
+  socket.on('message', (data: Buffer) => {
+    heard.push(JSON.parse(data.toString()));
+    news.dispatchEvent(new Event('news'));
+  });
+  socket.on('close', (code, reason) => {
+    end = `${code} ${reason.toString()}`;
+    news.dispatchEvent(new Event('news'));
+  });
+  await opened(socket);
+  const until = async <T>(found: () => T | undefined): Promise<T> => {
+    for (;;) {
+      const got = found();
+      if (got !== undefined) return got;
+      await once(news, 'news');
+    }
+  };
+  return {
+    socket,
+    next: () =>
+      until(() => {
+        const event = heard.shift();
+        if (event === undefined && end !== undefined) throw new Error(`ended: ${end}`);
+        return event;
+      }),
+    ended: () => until(() => end),
+    close: () => socket.close(),
+  };
+}
+
+function opened(socket: WebSocket): Promise<void> {
+  return new Promise((resolve, reject) => {
+    socket.once('open', resolve);
+    socket.once('error', reject);
+    socket.once('unexpected-response', (_request, response) => {
+      let text = '';
+      response.on('data', (chunk: Buffer) => (text += chunk.toString()));
+      response.on('end', () => reject(new Error(`${response.statusCode} ${text}`)));
+    });
+  });
+}

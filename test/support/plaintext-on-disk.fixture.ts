@@ -1,0 +1,85 @@
+import { randomBytes } from 'node:crypto';
+import { join } from 'node:path';
+import { LogIndex, MountId, rootNamespace } from '@lockstep/contract/ids';
+import { openLevelLog } from '@lockstep/core/log/level-log';
+import type { Entry } from '@lockstep/core/raft/types';
+import { readMountTable } from '@lockstep/engine-system/mount-table';
+import { Barrier } from '@lockstep/seal/barrier';
+import { openRootKey } from '@lockstep/seal/open-root-key';
+import type { NodeConfig } from '@lockstep/server/node/config';
+import { decodeControlEntry, foundingPlace, sealInForce } from '@lockstep/server/apply/control-entry';
+import { hostMount, rootMounts } from '@lockstep/storage/mounts';
+import { openState, type StateDb } from '@lockstep/storage/state-db';
+
+/** What a stopped node's disk says to somebody who has its keys: for tests that look for what must not be there. */
+export interface PlaintextOnDisk {
+  readonly state: Buffer;
+  readonly log: Buffer;
+}
+
+const everything = 10_000;
+
+/** Opens log and state of a stopped node with its own static seal, and puts every key, value and transaction in a row. */
+export async function plaintextOnDisk(config: NodeConfig): Promise<PlaintextOnDisk> {
+  const barrier = new Barrier({ clusterId: config.clusterId, random: randomBytes });
+  const onFatal = (fault: unknown): never => {
+    throw fault;
+  };
+  const state = await openState({
+    directory: join(config.dataDirectory, 'state'),
+    clusterId: config.clusterId,
+    values: () => barrier.values(),
+    hashKey: () => barrier.stateHashKey(),
+    onFatal,
+  });
+  await unseal(barrier, state, config);
+  const plaintext = { state: await stateOf(state), log: await logOf(barrier, config, onFatal) };
+  await state.close();
+  return plaintext;
+}
+
+async function unseal(barrier: Barrier, state: StateDb, { seals: [seal] }: NodeConfig): Promise<void> {
+  if (seal?.type !== 'static' || state.controlRecord === undefined) throw new Error('not a node that opens by itself');
+  const configuration = sealInForce(state.controlRecord);
+  const auto = await seal.open({ random: randomBytes, wallMs: Date.now });
+  barrier.unseal(configuration, await openRootKey(configuration, [auto], new AbortController().signal));
+}
+
+async function stateOf(state: StateDb): Promise<Buffer> {
+  const { mounts } = readMountTable(state.mountState(rootNamespace, rootMounts.system));
+  const parts: Uint8Array[] = [];
+  for (const id of [
+    hostMount,
+    rootMounts.system,
+    rootMounts.policy,
+    rootMounts.token,
+    ...mounts.map((mount) => MountId(mount.id)),
+  ]) {
+    const mount = state.mountState(rootNamespace, id);
+    for (const key of await mount.keys({ prefix: '', limit: everything }))
+      parts.push(Buffer.from(`\n${id} ${key} `), mount.get(key) ?? Buffer.alloc(0));
+  }
+  return Buffer.concat(parts);
+}
+
+async function logOf(barrier: Barrier, config: NodeConfig, onFatal: (fault: unknown) => never): Promise<Buffer> {
+  const { store, stored } = await openLevelLog({
+    directory: join(config.dataDirectory, 'log'),
+    clusterId: config.clusterId,
+    node: config.node.id,
+    onFatal,
+  });
+  const range = { from: stored.firstIndex, until: LogIndex(stored.lastIndex + 1), bytesMax: 2 ** 30 };
+  const entries = await new Promise<readonly Entry[]>((resolve) =>
+    store.read(range, (read) => resolve(read === 'compacted' ? [] : read)),
+  );
+  await store.close();
+  const parts: Uint8Array[] = [];
+  for (const { index, term, type, data } of entries) {
+    if (type === 'transactions') parts.push(...barrier.openEntry({ index, term, sealed: data }).transactions);
+    if (type !== 'control') continue;
+    const { founding } = decodeControlEntry(data);
+    if (founding.length > 0) parts.push(...barrier.openEntry({ ...foundingPlace, sealed: founding }).transactions);
+  }
+  return Buffer.concat(parts);
+}
