@@ -158,12 +158,18 @@ importers:
       '@lockstep/database-plugin':
         specifier: workspace:*
         version: link:packages/database-plugin
+      '@lockstep/dev-cluster':
+        specifier: workspace:*
+        version: link:packages/dev-cluster
       '@lockstep/engine-database':
         specifier: workspace:*
         version: link:packages/engine-database
       '@lockstep/server':
         specifier: workspace:*
         version: link:packages/server
+      '@lockstep/test':
+        specifier: workspace:*
+        version: link:test
       '@types/node':
         specifier: 24.19.2
         version: 24.19.2
@@ -216,6 +222,9 @@ importers:
       '@lockstep/database-plugin':
         specifier: workspace:*
         version: link:../packages/database-plugin
+      '@lockstep/dev-cluster':
+        specifier: workspace:*
+        version: link:../packages/dev-cluster
       '@lockstep/engine-database':
         specifier: workspace:*
         version: link:../packages/engine-database
@@ -225,6 +234,9 @@ importers:
       '@lockstep/simulator':
         specifier: workspace:*
         version: link:../packages/simulator
+      '@lockstep/test':
+        specifier: workspace:*
+        version: link:../test
       fast-check:
         specifier: 'catalog:'
         version: 4.10.2
@@ -284,18 +296,28 @@ importers:
       '@lockstep/database-plugin':
         specifier: workspace:*
         version: link:../database-plugin
+      '@lockstep/dev-cluster':
+        specifier: workspace:*
+        version: link:../dev-cluster
       '@lockstep/policy':
         specifier: workspace:*
         version: link:../policy
       '@lockstep/server':
         specifier: workspace:*
         version: link:../server
+      '@lockstep/storage':
+        specifier: workspace:*
+        version: link:../storage
       commander:
         specifier: 'catalog:'
         version: 15.1.0
       yaml:
         specifier: 'catalog:'
         version: 2.9.1
+    devDependencies:
+      '@lockstep/test':
+        specifier: workspace:*
+        version: link:../../test
 
   packages/client:
     dependencies:
@@ -359,6 +381,21 @@ importers:
       '@lockstep/x509':
         specifier: workspace:*
         version: link:../x509
+
+  packages/dev-cluster:
+    dependencies:
+      '@lockstep/contract':
+        specifier: workspace:*
+        version: link:../contract
+      '@lockstep/engine-pki':
+        specifier: workspace:*
+        version: link:../engine-pki
+      '@lockstep/seal':
+        specifier: workspace:*
+        version: link:../seal
+      '@lockstep/server':
+        specifier: workspace:*
+        version: link:../server
 
   packages/engine-database:
     dependencies:
@@ -547,12 +584,12 @@ importers:
       '@lockstep/seal':
         specifier: workspace:*
         version: link:../seal
+      '@lockstep/storage':
+        specifier: workspace:*
+        version: link:../storage
       '@lockstep/x509':
         specifier: workspace:*
         version: link:../x509
-      level:
-        specifier: 'catalog:'
-        version: 10.0.0
       prom-client:
         specifier: 'catalog:'
         version: 15.1.3
@@ -583,6 +620,21 @@ importers:
         specifier: workspace:*
         version: link:../core
 
+  packages/storage:
+    dependencies:
+      '@lockstep/contract':
+        specifier: workspace:*
+        version: link:../contract
+      '@lockstep/core':
+        specifier: workspace:*
+        version: link:../core
+      '@lockstep/seal':
+        specifier: workspace:*
+        version: link:../seal
+      level:
+        specifier: 'catalog:'
+        version: 10.0.0
+
   packages/x509:
     dependencies:
       '@lockstep/contract':
@@ -603,6 +655,75 @@ importers:
         version: 1.4.3
 
   protos: {}
+
+  test:
+    devDependencies:
+      '@grpc/grpc-js':
+        specifier: 'catalog:'
+        version: 1.14.7
+      '@lockstep/audit':
+        specifier: workspace:*
+        version: link:../packages/audit
+      '@lockstep/auth':
+        specifier: workspace:*
+        version: link:../packages/auth
+      '@lockstep/contract':
+        specifier: workspace:*
+        version: link:../packages/contract
+      '@lockstep/core':
+        specifier: workspace:*
+        version: link:../packages/core
+      '@lockstep/dev-cluster':
+        specifier: workspace:*
+        version: link:../packages/dev-cluster
+      '@lockstep/engine-database':
+        specifier: workspace:*
+        version: link:../packages/engine-database
+      '@lockstep/engine-kv':
+        specifier: workspace:*
+        version: link:../packages/engine-kv
+      '@lockstep/engine-pki':
+        specifier: workspace:*
+        version: link:../packages/engine-pki
+      '@lockstep/engine-ssh':
+        specifier: workspace:*
+        version: link:../packages/engine-ssh
+      '@lockstep/engine-system':
+        specifier: workspace:*
+        version: link:../packages/engine-system
+      '@lockstep/engine-totp':
+        specifier: workspace:*
+        version: link:../packages/engine-totp
+      '@lockstep/engine-transit':
+        specifier: workspace:*
+        version: link:../packages/engine-transit
+      '@lockstep/policy':
+        specifier: workspace:*
+        version: link:../packages/policy
+      '@lockstep/seal':
+        specifier: workspace:*
+        version: link:../packages/seal
+      '@lockstep/server':
+        specifier: workspace:*
+        version: link:../packages/server
+      '@lockstep/storage':
+        specifier: workspace:*
+        version: link:../packages/storage
+      '@lockstep/x509':
+        specifier: workspace:*
+        version: link:../packages/x509
+      '@types/ws':
+        specifier: 'catalog:'
+        version: 8.18.2
+      level:
+        specifier: 'catalog:'
+        version: 10.0.0
+      node-vault:
+        specifier: 'catalog:'
+        version: 0.12.0
+      ws:
+        specifier: 'catalog:'
+        version: 8.23.4
 
 packages:
 

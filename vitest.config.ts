@@ -26,7 +26,12 @@ export default defineConfig({
         extends: true,
         test: {
           name: 'apart',
-          include: ['packages/*/src/**/*.test.ts', 'test/**/*.test.ts', 'scripts/*.test.ts', 'benchmarks/src/**/*.test.ts'],
+          include: [
+            'packages/*/src/**/*.test.ts',
+            'test/**/*.test.ts',
+            'scripts/*.test.ts',
+            'benchmarks/src/**/*.test.ts',
+          ],
           exclude: together,
         },
       },

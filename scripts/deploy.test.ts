@@ -86,7 +86,9 @@ describe('the chart', () => {
 it.each(['deploy/monitoring/alerts.yaml', 'deploy/monitoring/dashboard.json'])(
   '%s queries only metrics that exist',
   (path) => {
-    const code = filesWith(['.ts'], ['packages/server/src/telemetry/metrics']).map(read).join('\n');
+    const code = filesWith(['.ts'], ['packages/server/src/telemetry/metrics', 'packages/server/src/features/usage'])
+      .map(read)
+      .join('\n');
     const asked = new Set(read(path).match(/lockstep_[a-z_]+/g));
     expect([...asked].filter((name) => !code.includes(name.replace(/_(bucket|sum|count)$/, '')))).toEqual([]);
   },

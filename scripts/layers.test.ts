@@ -2,13 +2,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { findCycle } from './find-cycle.ts';
-import {
-  builtMembers,
-  folderRules,
-  layers,
-  serverImportersInCli,
-  testPackages,
-} from './layers.ts';
+import { builtMembers, folderRules, layers, serverImportersInCli, testPackages } from './layers.ts';
 import { filesWith, importsOf, isTest, memberOf, resolveImport, root, sourceFiles } from './source-tree.ts';
 
 interface Edge {
@@ -113,7 +107,9 @@ describe('imports', () => {
   });
 
   it('of the server come, in the command line, only from what starts a node', () => {
-    const cli = ours.filter((edge) => memberOf(edge.from) === 'cli' && memberOf(edge.to) === 'server');
+    const cli = ours.filter(
+      (edge) => memberOf(edge.from) === 'cli' && ['server', 'storage', 'dev-cluster'].includes(memberOf(edge.to)),
+    );
     expect(say(cli.filter((edge) => !serverImportersInCli.some((allowed) => allowed.test(edge.from))))).toEqual([]);
   });
 

@@ -1,3 +1,13 @@
+const engines = [
+  'engine-system',
+  'engine-kv',
+  'engine-pki',
+  'engine-transit',
+  'engine-database',
+  'engine-ssh',
+  'engine-totp',
+];
+
 /**
  * Who may import whom. `contract` stands for all of its modules, `contract/ids` for that one. Nothing here may be reached
  * through a third package: what a package uses, it names. layers.test.ts holds package.json files and sources to this.
@@ -30,25 +40,12 @@ export const layers: { readonly [member: string]: readonly string[] } = {
   // Pages for browsers. They know the HTTP API alone.
   console: [],
 
+  storage: ['contract', 'core', 'seal'],
+
   // A node is where all of them meet.
-  server: [
-    'contract',
-    'console',
-    'core',
-    'policy',
-    'auth',
-    'seal',
-    'audit',
-    'engine-system',
-    'engine-kv',
-    'engine-pki',
-    'engine-transit',
-    'engine-database',
-    'engine-ssh',
-    'engine-totp',
-    'x509',
-    'protos',
-  ],
+  server: ['contract', 'console', 'core', 'policy', 'auth', 'seal', 'storage', 'audit', ...engines, 'x509', 'protos'],
+
+  'dev-cluster': ['contract', 'engine-pki', 'seal', 'server'],
 
   // Outside of a node there are only the protos. The command line starts nodes as well, and tests policies and reads audit files without one.
   client: ['protos'],
@@ -64,6 +61,9 @@ export const layers: { readonly [member: string]: readonly string[] } = {
     'policy',
     'protos',
     'server',
+    'storage',
+    'dev-cluster',
+    'test',
   ],
 
   // These look into a node on purpose.
@@ -78,9 +78,22 @@ export const layers: { readonly [member: string]: readonly string[] } = {
     'protos',
     'server',
     'simulator',
+    'dev-cluster',
+    'test',
   ],
-  test: ['server'],
-  scripts: ['auth', 'benchmarks', 'client', 'contract', 'database-plugin', 'engine-database', 'protos', 'server'],
+  test: ['audit', 'auth', 'contract', 'core', 'dev-cluster', ...engines, 'policy', 'seal', 'server', 'storage', 'x509'],
+  scripts: [
+    'auth',
+    'benchmarks',
+    'client',
+    'contract',
+    'database-plugin',
+    'engine-database',
+    'protos',
+    'server',
+    'dev-cluster',
+    'test',
+  ],
 };
 
 /** Folders with a rule of their own, tests included unless it says otherwise. */

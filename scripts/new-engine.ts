@@ -43,13 +43,19 @@ export function newEngineInsertions(name: string): readonly Insertion[] {
       before: reference('../../packages/engine-kv'),
       text: reference(`../../${member}`),
     },
+    {
+      path: 'test/package.json',
+      before: '    "@lockstep/engine-kv": "workspace:*",',
+      text: `    "@lockstep/engine-${name}": "workspace:*",\n`,
+    },
+    { path: 'test/tsconfig.json', before: reference('../packages/engine-kv'), text: reference(`../${member}`) },
     { path: 'tsconfig.json', before: reference('packages/engine-kv'), text: reference(member) },
     {
       path: 'scripts/layers.ts',
       before: "  'engine-kv': ['contract', 'protos'],",
       text: `  'engine-${name}': ['contract'],\n`,
     },
-    { path: 'scripts/layers.ts', before: "    'engine-kv',", text: `    'engine-${name}',\n` },
+    { path: 'scripts/layers.ts', before: "  'engine-kv',", text: `  'engine-${name}',\n` },
     {
       path: 'test/integration/recordings/recorded.test.ts',
       before: "import { kvFacts } from '@lockstep/engine-kv/facts';",

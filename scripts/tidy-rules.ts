@@ -39,10 +39,13 @@ const keyParsers = [
   // Calls checkPgpKey first.
   /^packages\/seal\/src\/pgp-keys\.ts$/,
   // These do not run in a node.
-  /^packages\/(cli|server\/src\/dev)\//,
+  /^packages\/(cli|dev-cluster)\//,
   // These read the node's own key files, or a certificate that the TLS handshake has already parsed.
   /^packages\/core\/src\/peers\/(peer-pin|pinned-credentials)\.ts$/,
-  /^packages\/server\/src\/members\/(join-cluster|join-context|open-members|pinned-request)\.ts$/,
+  /^packages\/server\/src\/features\/cluster\/join-context\.ts$/,
+  /^packages\/server\/src\/features\/cluster\/pinned-request\.ts$/,
+  /^packages\/server\/src\/node\/bootstrap\/join-cluster\.ts$/,
+  /^packages\/server\/src\/node\/open-members\.ts$/,
   /^packages\/server\/src\/node\/door-certificate\.ts$/,
 ];
 

@@ -38,7 +38,7 @@ export interface Recording {
   readonly answers: readonly { readonly asked: Asked; readonly data: JsonObject }[];
 }
 
-export const recordingsFolder: string = join(import.meta.dirname, '..', '..', 'testdata', 'recorded');
+export const recordingsFolder: string = join(import.meta.dirname, '../integration/recordings/testdata');
 export const snapshotPath = (folder: string): string => join(folder, 'snapshot.snap');
 
 /** Refuses a folder that is there already: what was recorded stays as it is. */

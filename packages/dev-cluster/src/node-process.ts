@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { stopMsMax } from '@lockstep/server/limits';
 import { runtimeArguments, runtimeEnvironment } from './runtime-options.ts';
 
-const program = fileURLToPath(new URL('../../server/src/main.ts', import.meta.url));
+const program = fileURLToPath(import.meta.resolve('@lockstep/server/main'));
 /** A node that is asked to stop gets this long before it is killed. */
 const stopWithinMs = stopMsMax + 2_000;
 

@@ -77,6 +77,6 @@ test('the example in docs/audit.md is taken, and what it leaves out has defaults
 });
 
 test.each([1, 2, 3])('the container of node %i rotates each day', (node) => {
-  const example = join(import.meta.dirname, `../../../../deploy/container/node-${node}.json`);
+  const example = join(import.meta.dirname, `../../../deploy/container/node-${node}.json`);
   expect(read(JSON.parse(readFileSync(example, 'utf8')).audit)[0]?.rotation).toMatchObject({ maxAgeMs: 86_400_000 });
 });

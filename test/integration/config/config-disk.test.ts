@@ -4,7 +4,13 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type NodeConfig, readConfig } from '@lockstep/server/node/config';
 import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
-import { ballastBytes, ballastBytesMax, stopFreeBytes, stopFreeBytesMin, warnFreeBytes } from '@lockstep/server/disk/limits';
+import {
+  ballastBytes,
+  ballastBytesMax,
+  stopFreeBytes,
+  stopFreeBytesMin,
+  warnFreeBytes,
+} from '@lockstep/server/disk/limits';
 import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
 
 let directory: string;

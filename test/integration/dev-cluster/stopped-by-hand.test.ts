@@ -9,7 +9,7 @@ import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
 
 // `lockstep dev` in the foreground, and Ctrl-C.
-const checkout = fileURLToPath(new URL('../../../../', import.meta.url));
+const checkout = fileURLToPath(new URL('../../../', import.meta.url));
 const program = join(checkout, 'packages', 'cli', 'src', 'main.ts');
 const home = mkdtempSync(join(tmpdir(), 'lockstep-stopped-'));
 const readyWithinMs = 120_000;

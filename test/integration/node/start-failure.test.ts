@@ -72,7 +72,7 @@ describe('a node that is started on a full disk', () => {
     const configFile = files.nodes[0]?.configFile ?? '';
     // Without a handler SIGXFSZ ends the process before the write can fail.
     const deaf = `data:text/javascript,process.on('SIGXFSZ', () => undefined)`;
-    const main = join(import.meta.dirname, '..', 'main.ts');
+    const main = join(import.meta.dirname, '../../../packages/server/src/main.ts');
     const node = [process.execPath, '--import', deaf, main, '--config', configFile];
     const run = spawnSync('prlimit', [`--fsize=${bytes}`, ...node], { encoding: 'utf8', timeout: 20_000 });
     expect(run.stderr).toMatch(/^lockstep: .*the disk is full or fails: /m);

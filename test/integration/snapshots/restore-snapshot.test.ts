@@ -13,7 +13,13 @@ import { encodeSealConfiguration } from '@lockstep/seal/seal-configuration';
 import { afterEach, describe, expect, test } from 'vitest';
 import { rootMounts } from '@lockstep/storage/mounts';
 import { until } from '../../support/recorded-node.fixture.ts';
-import { chunkPlace, SavedFileParser, savedHead, type SavedSnapshot, sha256 } from '@lockstep/storage/snapshot-archive/saved-file';
+import {
+  chunkPlace,
+  SavedFileParser,
+  savedHead,
+  type SavedSnapshot,
+  sha256,
+} from '@lockstep/storage/snapshot-archive/saved-file';
 import { verifyWithShares } from '@lockstep/storage/snapshot-archive/verify-with-shares';
 import { encodeTransaction } from '@lockstep/server/apply/transaction';
 import { restoreReserveBytes } from '@lockstep/server/features/snapshots/restore/limits';

@@ -15,11 +15,12 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { openRealNode } from '@lockstep/test/support/real-node.fixture';
+import { recordingsFolder } from '@lockstep/test/support/recording.fixture';
 import { s3Servers, startS3 } from '@lockstep/server/features/snapshots/stores/s3-server.fixture';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { run } from '../program.ts';
 
-const recorded = join(import.meta.dirname, '..', '..', '..', 'server', 'testdata', 'recorded', 'v2');
+const recorded = join(recordingsFolder, 'v2');
 const sample = readFileSync(join(recorded, readdirSync(recorded).find((name) => name.endsWith('.saved')) ?? ''));
 const route = '/v1/sys/storage/raft/snapshot';
 

@@ -4,7 +4,12 @@ import type { PluginFile } from '@lockstep/contract/plugin-file';
 import type { Secret } from '@lockstep/contract/secret';
 import type { NodeId } from '@lockstep/contract/ids';
 import type { ConfiguredSeal } from '@lockstep/seal/seal-kind';
-import { type AuditBounds, type AuditDeviceConfig, readAuditBounds, readAuditDevices } from '../features/audit/audit-config.ts';
+import {
+  type AuditBounds,
+  type AuditDeviceConfig,
+  readAuditBounds,
+  readAuditDevices,
+} from '../features/audit/audit-config.ts';
 import { ConfigReader } from './config-reader.ts';
 import type { Gathering } from '../features/cluster/auto-join/gathering.ts';
 import { readGathering } from '../features/cluster/auto-join/read-gathering.ts';

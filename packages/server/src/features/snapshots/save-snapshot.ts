@@ -8,8 +8,20 @@ import type { SealKeeper } from '../../apply/seal-keeper.ts';
 import { recordsInTrailer, trailerBytes } from '@lockstep/storage/snapshot-file';
 import type { StateDb } from '@lockstep/storage/state-db';
 import { version } from '../../version.ts';
-import { savedChunkBytes, savesAtOnceMax, takeDeadlineMs, takeRetryMs } from '@lockstep/storage/snapshot-archive/limits';
-import { chunkPlace, chunksOf, savedFileBytes, savedHead, type SavedSnapshot, sha256 } from '@lockstep/storage/snapshot-archive/saved-file';
+import {
+  savedChunkBytes,
+  savesAtOnceMax,
+  takeDeadlineMs,
+  takeRetryMs,
+} from '@lockstep/storage/snapshot-archive/limits';
+import {
+  chunkPlace,
+  chunksOf,
+  savedFileBytes,
+  savedHead,
+  type SavedSnapshot,
+  sha256,
+} from '@lockstep/storage/snapshot-archive/saved-file';
 
 export interface SavingParts {
   readonly state: StateDb;

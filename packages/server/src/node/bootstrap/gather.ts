@@ -10,7 +10,13 @@ import { gatherAgainMs } from '../../features/cluster/limits.ts';
 import { IdentityFolder, type NodeIdentity } from './node-identity.ts';
 import { pause } from '../../features/cluster/pause.ts';
 import { sealedPost } from '../../features/cluster/pinned-request.ts';
-import { type Answer, type Gathering, invitationOf, openAnswer, sealQuestion } from '../../features/cluster/auto-join/gathering.ts';
+import {
+  type Answer,
+  type Gathering,
+  invitationOf,
+  openAnswer,
+  sealQuestion,
+} from '../../features/cluster/auto-join/gathering.ts';
 
 interface Gatherer {
   readonly config: KeptNodeConfig;

@@ -1,13 +1,6 @@
 import { type Operation, routesOf } from '@lockstep/contract/engine';
 import type { Fields } from '@lockstep/contract/fields';
-import {
-  generationFields,
-  initFields,
-  rekeyFields,
-  rotationFields,
-  shareFields,
-  unsealFields,
-} from './seal-fields.ts';
+import { generationFields, initFields, rekeyFields, rotationFields, shareFields, unsealFields } from './seal-fields.ts';
 import type { DescribedMount } from './openapi.ts';
 
 const route = routesOf<Uint8Array>();
