@@ -32,6 +32,7 @@ import { SealKeeper } from '@lockstep/server/apply/seal-keeper';
 import { version } from '@lockstep/server/version';
 import { openState, type StateDb } from '@lockstep/storage/state-db';
 import { Waits } from '@lockstep/server/apply/wait';
+import { registerFeatures } from '@lockstep/server/node/register-features';
 
 /** The only voter of a recorded cluster. */
 export const recordedNodeId: NodeId = NodeId(1);
@@ -103,14 +104,19 @@ export async function openRecordedNode(of: RecordedNodeOptions): Promise<Recorde
     consensus,
     pendingWrites,
     audit,
-    auditRoutes,
     offload,
     keeper,
     kept: new KeptThings(throwIt),
     environment: {},
-    plugins: { databasePlugins: [], pluginDirectory: undefined },
     random: randomBytes,
-    members,
+    clusterId: of.clusterId,
+    features: (created) =>
+      registerFeatures(created, {
+        consensus,
+        auditRoutes,
+        plugins: { databasePlugins: [], pluginDirectory: undefined },
+        members,
+      }),
     logFault: throwIt,
   });
   consensus.campaign();

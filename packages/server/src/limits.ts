@@ -133,3 +133,15 @@ export const auditSearchMs = 20_000;
 export const sealedBeforeRestoreMax = 10_000;
 /** Keys that `sys/internal/counters` reads in one step: other requests run between the steps. */
 export const countedKeysAtOnce = 1_000;
+
+/** Events that are kept for who comes back: over a hundred thousand, minutes of a cluster that does nothing but write, days of others. */
+export const keptBytesMax: number = 16 * 1024 * 1024;
+
+/** A decoded path. Storage keys are made of it; LevelDB compares them in full. */
+export const pathBytesMax: number = 4 * 1024;
+
+/** Segments of a path: policies are matched segment by segment. */
+export const segmentsMax = 64;
+
+/** Recoveries that the state remembers: each is a disaster, and the members' answer shows them all. */
+export const recoveriesKept = 16;

@@ -2,9 +2,9 @@ import { createHmac } from 'node:crypto';
 import type { ServerResponse } from 'node:http';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
-import { keptBytesMax } from '@lockstep/server/features/events/limits';
 import { listen } from '../../support/listener.fixture.ts';
 import { responseBytesMax, webhooksMax } from '@lockstep/server/features/events/webhooks/limits';
+import { keptBytesMax } from '@lockstep/server/limits';
 import { key, openReceiver } from './receiver.fixture.ts';
 
 const hooks = 'sys/events/webhooks';

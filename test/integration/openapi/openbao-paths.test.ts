@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs';
 import type { Operation } from '@lockstep/contract/engine';
 import { RouteTable } from '@lockstep/contract/route-table';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { engineFor } from '@lockstep/server/apply/mount-engines';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
-import { engineFor } from '@lockstep/server/request/resolve-mount';
 
 interface Endpoint {
   readonly operation: Operation;

@@ -75,7 +75,10 @@ const rows: readonly Row[] = [
   ...rowsOf('auth/token/', tokenEngineOf({} as Parameters<typeof tokenEngineOf>[0])),
   ...rowsOf('sys/', policyEngine),
   ...rowsOf('sys/', systemEngineOf([])),
-  ...rowsOf('sys/', leaseRoutes({} as Parameters<typeof leaseRoutes>[0])),
+  ...rowsOf(
+    'sys/',
+    leaseRoutes({} as Parameters<typeof leaseRoutes>[0], async () => {}),
+  ),
   ...rowsOf('sys/', capabilityRoutes({} as Parameters<typeof capabilityRoutes>[0])),
   ...rowsOf('sys/', memberRoutes({} as Parameters<typeof memberRoutes>[0])),
   ...rowsOf('sys/', pluginRoutes({} as Parameters<typeof pluginRoutes>[0])),

@@ -94,3 +94,11 @@ export function sealInForce(record: Uint8Array): SealConfiguration {
   if (seal === undefined) throw new LockstepError('failed-precondition', 'state: its control record names no seal');
   return seal;
 }
+
+/** A restore that is committed and not yet in place here. */
+export interface PendingRestore {
+  readonly index: LogIndex;
+  readonly restore: Restore;
+  /** In force from its index on; undefined where the one before stays. */
+  readonly seal: SealConfiguration | undefined;
+}

@@ -3,7 +3,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { memoise, type ReadableState, type WritableState } from '@lockstep/contract/state';
 import { type MessageCodec, message, repeatedEmbed, uint } from '@lockstep/contract/wire';
 import { event, type Happened } from './host-facts.ts';
-import { keptBytesMax } from '../features/events/limits.ts';
+import { keptBytesMax } from '../limits.ts';
 
 /** The events of one log entry, in their order. */
 export interface EventBlock {

@@ -6,7 +6,7 @@ import type { SnapshotMeta } from '@lockstep/core/raft/types';
 import { readFactVersion } from '@lockstep/engine-system/fact-version';
 import type { Barrier } from '@lockstep/seal/barrier';
 import { applyTransaction, requireKnownVersion, type TransactionResult } from './apply-transaction.ts';
-import { decodeControlEntry, foundingPlace, sealInForce } from './control-entry.ts';
+import { decodeControlEntry, foundingPlace, sealInForce, type PendingRestore } from './control-entry.ts';
 import { keepEvents } from './kept-events.ts';
 import { sealedBeforeRestoreMax } from '../limits.ts';
 import type { Happened } from './host-facts.ts';
@@ -14,11 +14,18 @@ import { writeLastRecovery } from './last-rollback.ts';
 import { hostMount, rootMounts } from '@lockstep/storage/mounts';
 import type { PendingWrites } from './pending-writes.ts';
 import { keepRecovery } from './recoveries.ts';
-import { engineOfMount } from '../request/resolve-mount.ts';
-import type { PendingRestore, Restores } from '../features/snapshots/restore/restores.ts';
 import type { SealKeeper } from './seal-keeper.ts';
 import type { EntryWriter, StateDb } from '@lockstep/storage/state-db';
 import { decodeTransaction } from './transaction.ts';
+import { engineOfMount } from './mount-engines.ts';
+
+/** Installs committed restores. Apply pauses while one is pending. */
+export interface RestoreTracker {
+  readonly pending: PendingRestore | undefined;
+  readonly begin: (pending: PendingRestore) => void;
+  /** Drops the pending restore if a Raft snapshot at `index` already includes it. */
+  readonly overtaken: (index: LogIndex) => void;
+}
 
 const timeKey = 'log-time';
 
@@ -30,7 +37,7 @@ export class Machine implements StateMachine {
   readonly #pendingWrites: PendingWrites;
   readonly #onFatal: (error: unknown) => void;
   readonly #onSealConfiguration: () => void;
-  readonly #restores: Restores;
+  readonly #restores: RestoreTracker;
   readonly #onDiffers: () => void;
   /** Control entries that follow a restore which is not in place yet. */
   #held: CommittedEntry[] = [];
@@ -42,7 +49,7 @@ export class Machine implements StateMachine {
     readonly pendingWrites: PendingWrites;
     readonly onFatal: (error: unknown) => void;
     readonly onSealConfiguration: () => void;
-    readonly restores: Restores;
+    readonly restores: RestoreTracker;
     /** Another node's state is not the same, and nothing tells which of the two is right. */
     readonly onDiffers: () => void;
   }) {

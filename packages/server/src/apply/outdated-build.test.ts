@@ -7,11 +7,11 @@ import { expect, test } from 'vitest';
 import { startFailure } from '../node/start-failure.ts';
 import { exitOutdated } from '../node/exit-codes.ts';
 import { hostMount, rootMounts } from '@lockstep/storage/mounts';
-import { engineOfMount } from '../request/resolve-mount.ts';
 import { EntryWriter } from '@lockstep/storage/entry-writer';
 import { applyTransaction, type TransactionResult } from './apply-transaction.ts';
 import { OutdatedBuild } from './outdated-build.ts';
 import type { FactRecord } from './transaction.ts';
+import { engineOfMount } from './mount-engines.ts';
 
 // What newer nodes apply must not be a conflict here, or taken for a fault of the engine: the states would differ.
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { decodeControlEntry, encodeControlEntry, type Recovery } from './control-entry.ts';
-import { recoveriesKept } from '../node/recovery/limits.ts';
 import { keepRecovery, recoveriesReply } from './recoveries.ts';
+import { recoveriesKept } from '../limits.ts';
 
 const recovery = (epoch: number): Recovery => ({
   epoch,

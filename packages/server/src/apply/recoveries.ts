@@ -3,7 +3,7 @@ import type { WritableState } from '@lockstep/contract/state';
 import { type MessageCodec, message, repeatedEmbed } from '@lockstep/contract/wire';
 import { recoveriesKey } from '@lockstep/engine-system/keys';
 import { type Recovery, recoveryWire } from './control-entry.ts';
-import { recoveriesKept } from '../node/recovery/limits.ts';
+import { recoveriesKept } from '../limits.ts';
 
 /** As in protos/lockstep/log/v1/state.proto. */
 export const recoveriesWire: MessageCodec<{ readonly recoveries: readonly Recovery[] }> = message({

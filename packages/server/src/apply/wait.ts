@@ -1,8 +1,7 @@
-import type { DoorRequest } from '../request/door.ts';
 import { requestDeadlineMs, requestDeadlineMsMax } from '../limits.ts';
 
 /** Until when a request may run, on the monotonic clock. */
-export function deadlineOf(request: DoorRequest, nowMs: number): number {
+export function deadlineOf(request: { readonly deadlineMs: number | undefined }, nowMs: number): number {
   return nowMs + Math.min(request.deadlineMs ?? requestDeadlineMs, requestDeadlineMsMax);
 }
 

@@ -23,12 +23,8 @@ export const pieceBytesMin = 64;
 export const headerBytesMax: number = 64 * KiB;
 /** The request target (path and query), as most servers and proxies bound it. */
 export const targetBytesMax: number = 8 * KiB;
-/** A decoded path. Storage keys are made of it; LevelDB compares them in full. */
-export const pathBytesMax: number = 4 * KiB;
 /** One segment of a path: twice the longest name that any engine allows. */
 export const segmentBytesMax = 512;
-/** Segments of a path: policies are matched segment by segment. */
-export const segmentsMax = 64;
 /** Query parameters, or fields of a form: more than any route has. */
 export const parametersMax = 128;
 

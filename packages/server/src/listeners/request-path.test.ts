@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { pathBytesMax, segmentBytesMax, segmentsMax } from './limits.ts';
+import { segmentBytesMax } from './limits.ts';
 import { checkedPath, pathOfTarget } from './request-path.ts';
+import { pathBytesMax, segmentsMax } from '../limits.ts';
 
 describe('what could mean another path is refused', () => {
   test.each([

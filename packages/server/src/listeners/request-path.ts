@@ -1,5 +1,6 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { pathBytesMax, segmentBytesMax, segmentsMax } from './limits.ts';
+import { segmentBytesMax } from './limits.ts';
+import { pathBytesMax, segmentsMax } from '../limits.ts';
 
 /**
  * The path of a request target after `/v1/`, decoded once (as Go's servers do: `%2F` is a slash) and checked. Undefined when the

@@ -4,7 +4,8 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { defaultTtlSeconds } from '@lockstep/engine-system/limits';
 import type { DoorReply, DoorRequest } from '../request/door.ts';
 import type { Listener } from './config.ts';
-import { clusterName, type NodeContext, requireCapability } from './node-context.ts';
+import { clusterName, type NodeContext } from './node-context.ts';
+import { requireCapability } from '../request/require-capability.ts';
 
 /** `sys/host-info`: those of Vault's fields that Node can measure. */
 export async function hostInfo(node: NodeContext, request: DoorRequest): Promise<DoorReply> {

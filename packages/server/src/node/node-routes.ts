@@ -6,13 +6,14 @@ import { subscribeRoute } from '../features/events/subscribe-route.ts';
 import { isOutside } from '../features/cluster/outside.ts';
 import { metricsJson } from '../telemetry/metrics/metrics-json.ts';
 import { hostInfo, sanitizedConfig } from './diagnostic-routes.ts';
-import { clusterName, type NodeContext, requireCapability } from './node-context.ts';
+import { clusterName, type NodeContext } from './node-context.ts';
 import { ceremonyRoutes } from '../features/seals/ceremony-routes.ts';
 import { rotationRoutes } from '../features/seals/rotation-routes.ts';
 import { initialise, seal, sealStatus, stepDown, unseal } from './seal-routes.ts';
 import { sealsRoute } from '../features/seals/seals-routes.ts';
 import { restore, restoreByForce, save } from '../features/snapshots/snapshot-routes.ts';
 import { apiLevel, version } from '../version.ts';
+import { requireCapability } from '../request/require-capability.ts';
 
 type NodeRoute = (node: NodeContext, request: DoorRequest) => DoorReply | Promise<DoorReply>;
 

@@ -52,7 +52,7 @@ export function nodeCallers(node: NodeContext): Callers {
     isAlive: (token) => {
       try {
         requireState(node);
-        return tokenPresented(host, token, node.wallMs()) !== undefined || host.forwarding.tokens.isFamiliar(token);
+        return tokenPresented(host, token, node.wallMs()) !== undefined || host.features.externalTokens.wasValid(token);
       } catch (error) {
         if (error instanceof LockstepError) return false;
         throw error;
@@ -62,7 +62,7 @@ export function nodeCallers(node: NodeContext): Callers {
       requireState(node);
       const now = await host.confirmRead(performance.now() + requestDeadlineMs);
       const signal = AbortSignal.timeout(requestDeadlineMs);
-      await host.forwarding.find(host, { token, signal, remoteAddress }, now);
+      await host.features.externalTokens.find({ token, signal, remoteAddress }, now);
     },
   };
 }

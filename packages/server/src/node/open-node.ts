@@ -8,7 +8,7 @@ import { pooledRandom } from '@lockstep/seal/random';
 import { openAudit } from './open-audit.ts';
 import type { AuditedRequests } from '../request/audited-requests.ts';
 import type { NodeConfig } from './config.ts';
-import { sealInForce } from '../apply/control-entry.ts';
+import { sealInForce, type PendingRestore } from '../apply/control-entry.ts';
 import { DataDirectory } from '../disk/data-directory.ts';
 import { freeBytesOf, openNodeDisk } from '../disk/node-disk.ts';
 import { openEvents } from './open-events.ts';
@@ -31,7 +31,6 @@ import { type OpenRestores, openRestores, snapshotsForOperators } from '../featu
 import { KeptThings } from '../request/kept.ts';
 import { Offload } from '../request/offload.ts';
 import { PendingWrites } from '../apply/pending-writes.ts';
-import type { PendingRestore } from '../features/snapshots/restore/restores.ts';
 import { CeremonyDesk } from '../features/seals/ask-leader.ts';
 import { openSeals } from '../features/seals/open-seals.ts';
 import { SealKeeper } from '../apply/seal-keeper.ts';
@@ -45,6 +44,7 @@ import { Sweeper } from '../features/cleanup/sweeper.ts';
 import { markGone } from '@lockstep/storage/state-damage';
 import { openState, type StateDb } from '@lockstep/storage/state-db';
 import { StateScrubber } from '@lockstep/storage/state-scrubber';
+import { registerFeatures } from './register-features.ts';
 
 export interface OpenNode {
   readonly httpPort: number;
@@ -269,19 +269,19 @@ async function openDoors(parts: DoorParts): Promise<OpenNode> {
   const { audit, auditRoutes, tellHeads } = await openAudit(parts);
   const kept = new KeptThings((error) => log.error('close-failed', faultFields(error)));
   opened.defer(() => kept.close());
+  const members = { ...config, founderAuthority: founderAuthorityOf(config) };
   const host = new Host({
     state,
     consensus,
     pendingWrites,
     audit,
-    auditRoutes,
     offload,
     keeper,
     kept,
     environment: config.environment,
-    plugins: config,
     random: pooledRandom(),
-    members: { ...config, founderAuthority: founderAuthorityOf(config) },
+    clusterId: config.clusterId,
+    features: (created) => registerFeatures(created, { consensus, auditRoutes, plugins: config, members }),
     logFault: (error, request) => log.error('request-fault', { request: request.requestId, ...faultFields(error) }),
   });
   parts.autopilot.connect(host);

@@ -8,10 +8,11 @@ import type { DoorReply, DoorRequest } from '../request/door.ts';
 import { handOver } from '../features/cluster/ask-leader.ts';
 import { isOutside } from '../features/cluster/outside.ts';
 import { initialiseNode } from './initialise-node.ts';
-import { clusterName, type NodeContext, requireCapability } from './node-context.ts';
+import { clusterName, type NodeContext } from './node-context.ts';
 import { apiLevel, version } from '../version.ts';
 import { unsealTryMs } from '../limits.ts';
 import { initFields, unsealFields } from '../request/describe/seal-fields.ts';
+import { requireCapability } from '../request/require-capability.ts';
 
 /** Unauthenticated, sealed or not. */
 export function sealStatus(node: NodeContext): JsonObject {

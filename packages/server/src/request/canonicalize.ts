@@ -4,9 +4,9 @@ import { isListing } from '@lockstep/contract/operation';
 import type { RouteMatch } from '@lockstep/contract/route-table';
 import type { PolicyPath } from '@lockstep/policy/policy-path';
 import type { DoorRequest } from './door.ts';
-import { pathBytesMax, segmentsMax } from '../listeners/limits.ts';
 import type { Host } from './host.ts';
 import { resolveMount } from './resolve-mount.ts';
+import { pathBytesMax, segmentsMax } from '../limits.ts';
 
 /** The target of a request, as both the ACL and the handler see it. */
 export interface CanonicalTarget extends PolicyPath {

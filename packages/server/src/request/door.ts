@@ -2,7 +2,7 @@ import type { Operation, Reply } from '@lockstep/contract/engine';
 import type { ErrorCode } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Secret } from '@lockstep/contract/secret';
-import type { Subscription } from '../features/events/subscriptions.ts';
+import type { Subscription } from './subscription.ts';
 
 /** One request, whichever door it came through: decoded, bounded and checked for shape, but neither authenticated nor validated. */
 export interface DoorRequest {

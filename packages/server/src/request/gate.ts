@@ -34,7 +34,7 @@ export interface Rights {
  */
 export function askerOf(host: Host, request: DoorRequest, now: TimeMs): Asker | undefined {
   if (request.token === undefined) return undefined;
-  const token = tokenPresented(host, request.token, now) ?? host.forwarding.tokenOf(request);
+  const token = tokenPresented(host, request.token, now) ?? host.features.externalTokens.tokenOf(request);
   if (token === undefined) return undefined;
   if (token.boundCidrs.length > 0 && !isWithin(token.boundCidrs, request.remoteAddress)) return undefined;
   host.audit.identified(request, token);

@@ -11,29 +11,20 @@ import { passwordPolicy } from '@lockstep/policy/passwords/routes';
 import type { RefusedReason } from '@lockstep/core/peers/peers';
 import type { Consensus } from '@lockstep/core/port';
 import { readFactVersion } from '@lockstep/engine-system/fact-version';
-import { systemFacts } from '@lockstep/engine-system/facts';
 import type { Lease } from '@lockstep/engine-system/leases/facts';
 import { holds } from '../apply/expectations.ts';
 import type { FactResult } from '../apply/apply-transaction.ts';
 import { readRollback } from '../apply/last-rollback.ts';
 import { mayCallOutside } from '../apply/outside-calls.ts';
-import { webhookRoutes } from '../features/events/webhooks/routes.ts';
-import { Forwarding } from '../features/forwarding/forwarding.ts';
-import { forwardingRoutes } from '../features/forwarding/forwarding-routes.ts';
-import { leaseRoutes } from '../features/leases/lease-routes.ts';
 import type { SealKeeper } from '../apply/seal-keeper.ts';
 import { tokenHostOf } from './token-host.ts';
 import { abandonLease } from './abandon-lease.ts';
 import type { AuditedRequests } from './audited-requests.ts';
-import { capabilityRoutes } from './capability-routes.ts';
 import { AclCache } from './caller-acl.ts';
 import { diskFullError } from '../disk/disk-errors.ts';
 import type { DoorReply, DoorRequest } from './door.ts';
-import { type MemberRouteParts, memberRoutes } from '../features/cluster/member-routes.ts';
-import { KnownPlugins, type PluginSettings } from '../features/plugins/known-plugins.ts';
-import { pluginRoutes } from '../features/plugins/plugin-routes.ts';
 import { hostMount, rootMounts, type FixedMounts } from '@lockstep/storage/mounts';
-import { dueDeadlineMs, requestDeadlineMs } from '../limits.ts';
+import { dueDeadlineMs } from '../limits.ts';
 import type { KeptThings } from './kept.ts';
 import { RateLimits } from './rate-limits.ts';
 import type { Offload, Work } from './offload.ts';
@@ -42,25 +33,23 @@ import type { PendingWrites, Recorded } from '../apply/pending-writes.ts';
 import { StrangersTurns } from './strangers-turns.ts';
 import type { StateDb } from '@lockstep/storage/state-db';
 import { encodeTransaction, type FactRecord, type HostExpect } from '../apply/transaction.ts';
-import { wrappingRoutes } from '../features/wrapping/wrapping-routes.ts';
 import { clusterView } from './cluster-view.ts';
+import type { HostFeatures } from './host-features.ts';
 
 export interface HostParts {
   readonly state: StateDb;
   readonly consensus: Consensus;
   readonly pendingWrites: PendingWrites;
   readonly audit: AuditedRequests;
-  /** `sys/audit`, as this node answers it. */
-  readonly auditRoutes: Engine;
   readonly offload: Offload;
   readonly kept: KeptThings;
   readonly keeper: SealKeeper;
   readonly environment: Call['environment'];
-  readonly plugins: PluginSettings;
   /** What handlers draw from. */
   readonly random: Call['random'];
-  /** What this node itself brings to who may join. */
-  readonly members: Pick<MemberRouteParts, 'clusterId' | 'founderAuthority' | 'gathering'>;
+  readonly clusterId: string;
+  /** Called once, at the end of the host's construction. */
+  readonly features: (host: Host) => HostFeatures;
   readonly logFault: (error: unknown, request: Pick<DoorRequest, 'requestId'>) => void;
 }
 
@@ -75,50 +64,17 @@ export class Host {
   readonly namespace: NamespaceId = rootNamespace;
   readonly mounts: FixedMounts = rootMounts;
   readonly strangersTurns: StrangersTurns = new StrangersTurns();
-  readonly auditRoutes: Engine;
-  readonly ownRoutes: Engine;
-  readonly memberRoutes: Engine;
-  readonly pluginRoutes: Engine;
-  readonly leaseRoutes: Engine;
-  readonly wrappingRoutes: Engine;
-  readonly forwarding: Forwarding = new Forwarding(() => performance.now());
-  readonly forwardingRoutes: Engine;
-  readonly webhookRoutes: Engine;
+  readonly features: HostFeatures;
   readonly tokens: TokenHost;
   readonly tokenEngine: Engine;
   readonly #parts: HostParts;
-  readonly #plugins: KnownPlugins;
 
   constructor(parts: HostParts) {
     this.audit = parts.audit;
-    this.auditRoutes = parts.auditRoutes;
-    this.ownRoutes = capabilityRoutes(this);
-    this.#plugins = new KnownPlugins(parts.plugins, () => this.state(this.mounts.system));
-    this.pluginRoutes = pluginRoutes(this.#plugins);
-    this.leaseRoutes = leaseRoutes(this);
-    this.wrappingRoutes = wrappingRoutes(this);
-    this.forwardingRoutes = forwardingRoutes(this);
-    this.webhookRoutes = webhookRoutes(this);
     this.tokens = tokenHostOf(this, parts.keeper);
     this.tokenEngine = tokenEngineOf(this.tokens);
-    const { consensus, members } = parts;
-    this.memberRoutes = memberRoutes({
-      ...members,
-      consensus,
-      id: consensus.status().id,
-      state: () => this.state(this.mounts.system),
-      record: async (facts, expects) => {
-        const { factVersion } = this;
-        const records = facts.map((fact) => ({
-          mount: this.mounts.system,
-          factVersion,
-          fact: systemFacts.encode(fact),
-        }));
-        const own = expects.map((expect) => ({ ...expect, mount: this.mounts.system }));
-        await this.recordFacts({ facts: records, expects: own }, performance.now() + requestDeadlineMs);
-      },
-    });
     this.#parts = parts;
+    this.features = parts.features(this);
   }
 
   state(mount: MountId): ReadableState {
@@ -221,7 +177,7 @@ export class Host {
 
   /** Whether engines may change other systems; see `apply/outside-calls.ts`. */
   mayCallOutside(): boolean {
-    const { clusterId } = this.#parts.members;
+    const { clusterId } = this.#parts;
     return mayCallOutside(this.state(hostMount), { rollbackIndex: this.rollback.index, clusterId });
   }
 
@@ -231,7 +187,7 @@ export class Host {
   }
 
   get clusterId(): string {
-    return this.#parts.members.clusterId;
+    return this.#parts.clusterId;
   }
 
   /** The fact version in force, which all members speak. */
@@ -272,7 +228,7 @@ export class Host {
       keep: this.#parts.kept.of(parts.mount.view.id),
       passwordPolicy: (name) => passwordPolicy(this.state(this.mounts.policy), name),
       environment: this.#parts.environment,
-      databasePlugins: () => this.#plugins.list(),
+      databasePlugins: this.features.databasePlugins,
       offload: (work) =>
         work.isSlow === true || work.isIsolated === true
           ? this.#runSlow(work, parts.caller?.tokenId ?? '', signal, parts.deadline)

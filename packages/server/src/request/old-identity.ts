@@ -55,3 +55,6 @@ export function textIn(about: Fields, name: string): string {
   const value = about[name];
   return typeof value === 'string' ? value : '';
 }
+
+/** The id of every honoured token of the old Vault starts with this. */
+export const oldTokenPrefix = 'batch/old/';

@@ -59,3 +59,18 @@ export function errorReplyOf(fault: unknown): ErrorReply {
     ...(fault.replyBody === undefined ? {} : { body: fault.replyBody as JsonObject }),
   };
 }
+
+/** Every member is always there: clients tell replies apart by which are null. */
+export function envelopeOf(answer: Extract<DoorReply, { kind: 'reply' }>): JsonObject {
+  const { data, auth, warnings, wrapped, refreshSeconds = 0 } = answer.reply;
+  return {
+    request_id: answer.requestId,
+    lease_id: answer.reply.lease?.id ?? '',
+    renewable: answer.reply.lease?.isRenewable ?? false,
+    lease_duration: answer.reply.lease?.ttlSeconds ?? refreshSeconds,
+    data: data ?? null,
+    wrap_info: wrapped === undefined ? null : wrapShape(wrapped),
+    warnings: warnings ?? null,
+    auth: auth === undefined ? null : authShape(auth),
+  };
+}

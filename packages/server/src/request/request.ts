@@ -7,7 +7,6 @@ import type { Lease } from '@lockstep/engine-system/leases/facts';
 import { type Admitted, admit } from './admit.ts';
 import type { FactResult } from '../apply/apply-transaction.ts';
 import type { DoorReply, DoorRequest } from './door.ts';
-import { forwardRequest } from '../features/forwarding/forward-request.ts';
 import { gaveCredentials, grantsOf, requireReplaceable, supersededFacts, withGrants } from './grants.ts';
 import type { Host } from './host.ts';
 import { type RememberedOutcome, recallOutcome, rememberedKey } from '../apply/idempotency.ts';
@@ -39,7 +38,7 @@ export async function handleRequest(host: Host, request: DoorRequest, trace?: Re
       progress = { now, deadline };
       if (attempt === 1) {
         takeFromQuotas(host, request);
-        const elsewhere = await forwardRequest(host, request, { now, deadline, audited });
+        const elsewhere = await host.features.forward(request, { now, deadline, audited });
         if (elsewhere !== undefined) return elsewhere;
       }
       const admitted = admit(host, request, now, deadline);

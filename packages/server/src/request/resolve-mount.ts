@@ -1,5 +1,4 @@
-import type { Engine, EngineClass, MountView, Operation } from '@lockstep/contract/engine';
-import type { MountId } from '@lockstep/contract/ids';
+import type { Engine, MountView, Operation } from '@lockstep/contract/engine';
 import { RouteTable } from '@lockstep/contract/route-table';
 import type { ReadableState } from '@lockstep/contract/state';
 import { defaultTtlSeconds } from '@lockstep/engine-system/limits';
@@ -13,21 +12,9 @@ import {
   mountOf,
   readMountTable,
 } from '@lockstep/engine-system/mount-table';
-import { auditEngine } from '@lockstep/engine-system/audit/engine';
-import { cubbyhole } from '@lockstep/engine-system/cubbyhole/engine';
-import { forwardingEngine } from '@lockstep/engine-system/forwarding/engine';
-import { leaseEngine } from '@lockstep/engine-system/leases/engine';
-import { systemEngineOf } from '@lockstep/engine-system/engine';
-import { toolsEngine } from '@lockstep/engine-transit/tools-engine';
-import { policyEngine } from '@lockstep/policy/engine';
-import { applyToken } from '@lockstep/auth/token/engine';
-import { identity } from '@lockstep/auth/identity/engine';
-import * as engines from '../engines.ts';
-import { OutdatedBuild } from '../apply/outdated-build.ts';
-import { webhookEngine } from '../features/events/webhooks/routes.ts';
-import { untilGone } from '../features/leases/until-gone.ts';
 import type { Host } from './host.ts';
-import { hostMount, rootMounts } from '@lockstep/storage/mounts';
+import { engineFor } from '../apply/mount-engines.ts';
+import type { FixedMount } from './host-features.ts';
 
 /** Where a request's path leads. */
 export interface ResolvedMount {
@@ -38,53 +25,6 @@ export interface ResolvedMount {
   readonly relativePath: string;
 }
 
-interface FixedMount {
-  readonly path: string;
-  readonly id: MountId;
-  readonly engine: Engine;
-}
-
-const registered: readonly Engine[] = Object.values(engines);
-const systemEngine = systemEngineOf(registered);
-
-/** What folds the facts of the mounts that every cluster has, by their ids. */
-const fixedApply: ReadonlyMap<MountId, Pick<Engine, 'apply'>> = new Map<MountId, Pick<Engine, 'apply'>>([
-  [rootMounts.token, applyToken],
-  [rootMounts.policy, policyEngine],
-  [rootMounts.lease, leaseEngine],
-  [rootMounts.system, systemEngine],
-  [rootMounts.cubbyhole, cubbyhole],
-  [rootMounts.identity, identity],
-  [rootMounts.audit, auditEngine],
-  [rootMounts.forwarding, forwardingEngine],
-  [rootMounts.event, webhookEngine],
-]);
-
-// What the host answers itself comes first; the policies' paths lie under sys/ as well, as clients expect.
-function fixedMounts(host: Host): readonly FixedMount[] {
-  return [
-    { path: 'sys/', id: hostMount, engine: host.ownRoutes },
-    { path: 'sys/', id: host.mounts.lease, engine: host.leaseRoutes },
-    { path: 'sys/', id: host.mounts.system, engine: host.memberRoutes },
-    { path: 'sys/', id: host.mounts.system, engine: host.pluginRoutes },
-    { path: 'sys/', id: host.mounts.token, engine: host.wrappingRoutes },
-    { path: 'auth/token/', id: host.mounts.token, engine: host.tokenEngine },
-    { path: 'cubbyhole/', id: host.mounts.cubbyhole, engine: cubbyhole },
-    { path: 'identity/', id: host.mounts.identity, engine: identity },
-    { path: 'sys/', id: hostMount, engine: toolsEngine },
-    { path: 'sys/', id: host.mounts.forwarding, engine: host.forwardingRoutes },
-    { path: 'sys/', id: host.mounts.event, engine: host.webhookRoutes },
-    { path: 'sys/', id: host.mounts.audit, engine: host.auditRoutes },
-    { path: 'sys/', id: host.mounts.audit, engine: auditEngine },
-    { path: 'sys/', id: host.mounts.policy, engine: policyEngine },
-    {
-      path: 'sys/',
-      id: host.mounts.system,
-      engine: systemEngineOf(registered, async (call, mount) => await untilGone(host, call, mount)),
-    },
-  ];
-}
-
 const tables = new WeakMap<Engine, RouteTable<Uint8Array>>();
 function routesOf(engine: Engine): RouteTable<Uint8Array> {
   const known = tables.get(engine) ?? new RouteTable(engine.routes);
@@ -92,21 +32,10 @@ function routesOf(engine: Engine): RouteTable<Uint8Array> {
   return known;
 }
 
-const enginesByKind: ReadonlyMap<string, Engine> = new Map(
-  registered.map((engine) => [`${engine.class}/${engine.kind}`, engine]),
-);
-
-/** The engine of that class and kind that this build has. */
-export function engineFor(of: { readonly class: EngineClass; readonly kind: string }): Engine | undefined {
-  return enginesByKind.get(`${of.class}/${of.kind}`);
-}
-
-const fixedByHost = new WeakMap<Host, readonly FixedMount[]>();
-
 /** Longest path first; undefined where nothing is mounted. */
 export function resolveMount(host: Host, operation: Operation, path: string): ResolvedMount | undefined {
   const asked = `${path}/`;
-  const candidates = fixedMountsOf(host).filter((mount) => asked.startsWith(mount.path));
+  const candidates = host.features.mounts.filter((mount) => asked.startsWith(mount.path));
   const first = (kind: 'found' | 'other-operations'): FixedMount | undefined =>
     candidates.find((mount) => routesOf(mount.engine).find(operation, path.slice(mount.path.length)).kind === kind);
   const found = first('found') ?? first('other-operations') ?? candidates.at(-1);
@@ -117,19 +46,13 @@ export function resolveMount(host: Host, operation: Operation, path: string): Re
   return engine === undefined ? undefined : resolved(mount.view, engine, path);
 }
 
-function fixedMountsOf(host: Host): readonly FixedMount[] {
-  const fixed = fixedByHost.get(host) ?? fixedMounts(host);
-  fixedByHost.set(host, fixed);
-  return fixed;
-}
-
 /** Every mount there is, with its engine: a path may have several, of which the first that knows a route answers. */
 export function mountsOf(host: Host): readonly { readonly path: string; readonly engine: Engine }[] {
   const mounted = readMountTable(host.state(host.mounts.system)).mounts.map((mount) => ({
     path: mount.path,
     engine: engineFor({ class: classOf(mount), kind: engineKind(mount) }),
   }));
-  return [...fixedMounts(host), ...mounted].flatMap(({ path, engine }) =>
+  return [...host.features.mounts, ...mounted].flatMap(({ path, engine }) =>
     engine === undefined ? [] : [{ path, engine }],
   );
 }
@@ -166,22 +89,8 @@ export function engineWoken(
   host: Host,
   id: string,
 ): { readonly view: MountView; readonly engine: Engine; readonly leftMs?: number } | undefined {
-  const fixed = fixedMountsOf(host).find((mount) => mount.id === id && mount.engine.due !== undefined);
+  const fixed = host.features.mounts.find((mount) => mount.id === id && mount.engine.due !== undefined);
   return fixed === undefined
     ? mountedEngine(host.state(host.mounts.system), id)
     : { view: fixedView(host, fixed), engine: fixed.engine };
-}
-
-/**
- * What folds a mount's facts: the fixed ones by their ids, the others by their kind in the mount table. Undefined where the mount is gone.
- * Throws `OutdatedBuild` where it is there, of a kind that this build does not have: newer nodes apply its facts.
- */
-export function engineOfMount(id: MountId, system: Pick<ReadableState, 'get'>): Pick<Engine, 'apply'> | undefined {
-  const fixed = fixedApply.get(id);
-  const mount = fixed === undefined ? (mountOf(system, id) ?? leftMountOf(system, id)) : undefined;
-  if (mount === undefined) return fixed;
-  const engine = engineFor(mount);
-  if (engine === undefined)
-    throw new OutdatedBuild(`mount "${mount.view.path}" is of the unknown kind "${mount.kind}"`);
-  return engine;
 }

@@ -5,8 +5,6 @@ import type { Lease } from '@lockstep/engine-system/leases/facts';
 import { readLease } from '@lockstep/engine-system/leases/read-leases';
 import type { DoorRequest } from './door.ts';
 import { promptAnswerMs } from '../limits.ts';
-import { withCubbyholeResponse } from '../features/wrapping/cubbyhole-response.ts';
-import { wrapReply, wrapSecondsOf } from '../features/wrapping/wrap-reply.ts';
 import type { Admitted } from './admit.ts';
 import type { AuditedRequestLines } from './audited-requests.ts';
 import { tokenPresented } from './gate.ts';
@@ -28,7 +26,7 @@ export async function tell(
   { reply, leased }: { readonly reply: Reply; readonly leased: Lease | undefined },
 ): Promise<Reply> {
   try {
-    const told = await wrapped(host, of, withCubbyholeResponse(of.request, of.admitted.token, reply));
+    const told = await host.features.wrap(of, reply);
     await of.audited.response(told);
     const leaseId = leased?.id ?? reply.lease?.id;
     if (performance.now() - of.begunMs > promptAnswerMs) {
@@ -73,11 +71,4 @@ async function requireTokensAlive(
   const now = await host.confirmRead(deadline);
   if (tokens.some((token) => tokenPresented(host, Secret.fromText(token), now) === undefined))
     throw new LockstepError('failed-precondition', 'the token was revoked while the request was under way');
-}
-
-async function wrapped(host: Host, { request, admitted, deadline }: Asked, reply: Reply): Promise<Reply> {
-  const ttlSeconds = wrapSecondsOf(request);
-  const isEmpty = reply.data === undefined && reply.auth === undefined;
-  if (ttlSeconds === undefined || isEmpty || reply.wrapped !== undefined) return reply;
-  return await wrapReply(host, { reply, path: request.path, ttlSeconds, now: admitted.call.now, deadline });
 }

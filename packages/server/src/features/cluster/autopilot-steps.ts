@@ -10,6 +10,7 @@ import type { Host } from '../../request/host.ts';
 import { requestDeadlineMs } from '../../limits.ts';
 import { faultFields, type Log } from '../../telemetry/log.ts';
 import { rootMounts } from '@lockstep/storage/mounts';
+import type { AutopilotCounts } from '../../telemetry/metrics/metric-rows.ts';
 
 export interface AutopilotStepsOptions {
   /** The system's state; undefined while it can't be read, being sealed or damaged. */
@@ -21,13 +22,6 @@ export interface AutopilotStepsOptions {
   /** Monotonic milliseconds. */
   readonly nowMs: () => number;
   readonly log: Log;
-}
-
-export interface AutopilotCounts {
-  readonly promoted: number;
-  readonly removed: number;
-  /** Steps that came to nothing, or to nobody knows what. */
-  readonly failed: number;
 }
 
 /**

@@ -12,10 +12,10 @@ import { readAuthority } from '@lockstep/engine-system/cluster-state';
 import type { ClusterAuthority, SystemFact } from '@lockstep/engine-system/facts';
 import { authorityKey, inviteKey, invitePrefix } from '@lockstep/engine-system/keys';
 import { storedInvite, type StoredInvite } from '@lockstep/engine-system/stored-invites';
-import { newNodeId } from '../../node/bootstrap/found-cluster.ts';
 import { encodeJoinToken, joinKey } from './join-token.ts';
 import { invitesKept, invitesMax, joinAddressesMax, joinSecretBytes } from './limits.ts';
 import { planReply } from './member-replies.ts';
+import { newNodeId } from './node-id.ts';
 
 export interface InviteParts {
   readonly clusterId: string;

@@ -1,8 +1,3 @@
-const MiB = 1024 * 1024;
-
-/** Events that are kept for who comes back: over a hundred thousand, minutes of a cluster that does nothing but write, days of others. */
-export const keptBytesMax: number = 16 * MiB;
-
 /** Subscriptions of one node. Each looks at every event: more would take its time from requests. */
 export const subscriptionsMax = 256;
 /** Of one token: a fleet that shares one has more nodes to ask. */

@@ -2,10 +2,17 @@ import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { booleanField, listField, parseFields, textField } from '@lockstep/contract/fields';
 import type { DoorReply, DoorRequest } from '../../request/door.ts';
-import { type NodeContext, requireCapability } from '../../node/node-context.ts';
 import type { EventPosition } from '../../apply/kept-events.ts';
 import { pathLengthMax, typesLengthMax } from './limits.ts';
 import { parsePosition } from './told-event.ts';
+import { requireCapability, type AuthContext } from '../../request/require-capability.ts';
+import type { PendingWrites } from '../../apply/pending-writes.ts';
+import type { Subscriptions } from './subscriptions.ts';
+
+interface SubscribeContext extends AuthContext {
+  readonly pendingWrites: PendingWrites;
+  readonly subscriptions: Subscriptions;
+}
 
 const prefix = 'sys/events/subscribe/';
 
@@ -25,12 +32,12 @@ export function subscribeRoute({
   operation,
   path,
 }: Pick<DoorRequest, 'operation' | 'path'>):
-  | ((node: NodeContext, request: DoorRequest) => Promise<DoorReply>)
+  | ((node: SubscribeContext, request: DoorRequest) => Promise<DoorReply>)
   | undefined {
   return operation === 'read' && path.startsWith(prefix) ? subscribe : undefined;
 }
 
-async function subscribe(node: NodeContext, request: DoorRequest): Promise<DoorReply> {
+async function subscribe(node: SubscribeContext, request: DoorRequest): Promise<DoorReply> {
   // It waits until this node's state holds every write that was acknowledged before.
   const now = await requireCapability(node, request, ['read']);
   requireFactVersion(node.host, 3, 'a subscription to events');
@@ -53,11 +60,11 @@ async function subscribe(node: NodeContext, request: DoorRequest): Promise<DoorR
 }
 
 /** From now on: all that this node has applied is over. */
-function newest({ pendingWrites }: NodeContext): EventPosition {
+function newest({ pendingWrites }: SubscribeContext): EventPosition {
   return { index: pendingWrites.appliedIndex + 1, count: 0 };
 }
 
-function positionIn(node: NodeContext, text: string): EventPosition {
+function positionIn(node: SubscribeContext, text: string): EventPosition {
   const after = parsePosition(text);
   if (after === undefined) throw fieldError('after', 'must be the id of an event, such as 1204-1');
   const { index } = newest(node);

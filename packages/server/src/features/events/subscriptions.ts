@@ -16,7 +16,8 @@ import {
   subscriptionsPerClientMax,
   subscriptionsPerTokenMax,
 } from './limits.ts';
-import { dataPathOf, spelledPosition, type ToldEvent, toldEvent } from './told-event.ts';
+import { dataPathOf, spelledPosition, toldEvent } from './told-event.ts';
+import type { ToldEvent, Subscription } from '../../request/subscription.ts';
 
 /** Which events somebody wants. */
 export interface Wanted {
@@ -24,15 +25,6 @@ export interface Wanted {
   readonly types: string;
   /** A path: what is about it, or about something below it. Empty for all. */
   readonly below: string;
-}
-
-/** A subscription holds only a position. It has no queue: a slow client reads from the stored events. */
-export interface Subscription {
-  /** Ends when `close` is called. Throws when the client loses access, or its position is no longer stored. */
-  readonly events: AsyncIterable<ToldEvent>;
-  /** The position reached, in the form of an event's id. */
-  readonly position: () => string;
-  readonly close: () => Promise<void>;
 }
 
 export interface SubscriptionParts {

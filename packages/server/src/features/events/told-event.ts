@@ -1,24 +1,7 @@
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Happened } from '../../apply/host-facts.ts';
 import type { EventBlock, EventPosition } from '../../apply/kept-events.ts';
-
-/** One event, as subscribers are told of it. */
-export interface ToldEvent {
-  /** Its place: whoever has seen it goes on after it. */
-  readonly id: string;
-  /** The cluster, as Vault spells its own. */
-  readonly source: string;
-  readonly timeMs: number;
-  /** As in `kv-v2/data-write`. */
-  readonly type: string;
-  readonly mountPath: string;
-  readonly mountAccessor: string;
-  /** With the mounts' in front, as all paths of the API. */
-  readonly path: string;
-  /** Where that can be read which it is about. */
-  readonly dataPath: string;
-  readonly metadata: { readonly [name: string]: string };
-}
+import type { ToldEvent } from '../../request/subscription.ts';
 
 export const spelledPosition = ({ index, count }: EventPosition): string => `${index}-${count}`;
 

@@ -18,6 +18,7 @@ import type { Asking } from './line.ts';
 import { heldAskEveryMs, heldWritesWaitMs } from './limits.ts';
 import { completeRevocation, rejectForwardedUnmount } from './revocation.ts';
 import { authorise, isLogin, requireOperator } from './rights.ts';
+import type { Forwarding } from './forwarding.ts';
 
 /** The importer sends it to fill the local copy of a mount that is still forwarded. */
 const staysHeader = 'x-vault-no-request-forwarding';
@@ -28,7 +29,7 @@ const revocationPaths = /^(?:auth\/token|sys|sys\/leases)\/revoke/;
  * is answered here; then a token of the old Vault has been looked up for it.
  */
 export async function forwardRequest(
-  host: Host,
+  forwarding: Forwarding,
   request: DoorRequest,
   {
     now,
@@ -36,19 +37,20 @@ export async function forwardRequest(
     audited,
   }: { readonly now: TimeMs; readonly deadline: number; readonly audited: AuditedRequestLines },
 ): Promise<DoorReply | undefined> {
+  const { host } = forwarding;
   if (readOldVault(host.state(host.mounts.forwarding)) === undefined) return undefined;
   let to = destinationOf(host, request, now);
   const isLocalOnly = request.headerValues?.(staysHeader).includes('true') === true;
   if (to?.mount !== undefined && isLocalOnly) {
-    await host.forwarding.recognise(host, request, now);
+    await forwarding.recognise(request, now);
     requireOperator(host, request, now);
     return undefined;
   }
   if (to?.mount?.isHeld === true && changesMount(host, request, to))
-    to = await whenMoved(host, request, { deadline, held: to });
+    to = await whenMoved(forwarding, request, { deadline, held: to });
   if (to === undefined) {
     // Who logs in may still send a token of before: a dead Vault must not keep him out.
-    if (!isPublic(host, request)) await host.forwarding.recognise(host, request, now);
+    if (!isPublic(host, request)) await forwarding.recognise(request, now);
     if (!isLocalOnly) rejectForwardedUnmount(host, request, now);
     return undefined;
   }
@@ -59,9 +61,9 @@ export async function forwardRequest(
   await audited.request({ caller, mount: { engine: { kind: 'old-vault' }, view: { path: to.mount?.path ?? '' } } });
   if (token !== undefined) await host.recordFacts(host.tokenUse(asker?.token), deadline);
   host.chargedRequests.add(request);
-  const asking = askingOf(host, request, to);
-  const reply = await host.forwarding.underWay.run(asking, () => send(host, request, { ...to, token }));
-  if (to.as === 'caller' && token !== undefined && isProof(request, reply)) host.forwarding.tokens.greet(token);
+  const asking = askingOf(forwarding, request, to);
+  const reply = await forwarding.underWay.run(asking, () => send(forwarding, request, { ...to, token }));
+  if (to.as === 'caller' && token !== undefined && isProof(request, reply)) forwarding.tokens.greet(token);
   const status = reply.http?.status ?? 0;
   // A client that follows a redirect takes its token along, and its write bypasses the journal.
   if (status >= 300 && status < 400)
@@ -69,17 +71,17 @@ export async function forwardRequest(
       'unavailable',
       'the old Vault answers with a redirect: name its active node in sys/forwarding',
     );
-  if (status < 300 && revocationPaths.test(request.path)) await completeRevocation(host, request);
+  if (status < 300 && revocationPaths.test(request.path)) await completeRevocation(forwarding, request);
   if (to.mount !== undefined && changesMount(host, request, to) && isJournaled(status, asking))
     await noteWrite(host, to.mount.path, request.path.slice(to.mount.path.length));
   await audited.response(reply);
   return { kind: 'reply', reply, requestId: request.requestId };
 }
 
-async function send(host: Host, request: DoorRequest, to: Destination): Promise<Reply> {
+async function send(forwarding: Forwarding, request: DoorRequest, to: Destination): Promise<Reply> {
   const { vault } = to;
   const usesOldToken = to.as === 'caller' && to.token === request.token && !isLogin(request, to);
-  const token = usesOldToken ? await host.forwarding.bindings.enforce(vault, request) : to.token;
+  const token = usesOldToken ? await forwarding.bindings.enforce(vault, request) : to.token;
   try {
     return replyOf(await askVault(vault, targetOf(request), outsideRequest(request, token), request.signal));
   } catch (fault) {
@@ -87,8 +89,12 @@ async function send(host: Host, request: DoorRequest, to: Destination): Promise<
   }
 }
 
-function askingOf(host: Host, { token, remoteAddress, signal }: DoorRequest, { as }: Pick<Destination, 'as'>): Asking {
-  const isKnown = as === 'cluster' || (token !== undefined && host.forwarding.tokens.isFamiliar(token));
+function askingOf(
+  forwarding: Forwarding,
+  { token, remoteAddress, signal }: DoorRequest,
+  { as }: Pick<Destination, 'as'>,
+): Asking {
+  const isKnown = as === 'cluster' || (token !== undefined && forwarding.tokens.isFamiliar(token));
   return { isKnown, address: remoteAddress, signal };
 }
 
@@ -138,12 +144,13 @@ function isJournaled(status: number, { isKnown }: Asking): boolean {
 
 /** A write to a mount that is on its way waits until it has arrived, and is decided then. */
 async function whenMoved(
-  host: Host,
+  forwarding: Forwarding,
   request: DoorRequest,
   { deadline, held }: { readonly deadline: number; readonly held: Destination },
 ): Promise<Destination | undefined> {
+  const { host } = forwarding;
   const until = Math.min(deadline, performance.now() + heldWritesWaitMs);
-  return await host.forwarding.held.run(askingOf(host, request, held), async () => {
+  return await forwarding.held.run(askingOf(forwarding, request, held), async () => {
     while (performance.now() < until && !request.signal.aborted) {
       await setTimeout(heldAskEveryMs);
       const to = destinationOf(host, request, await host.confirmRead(deadline));

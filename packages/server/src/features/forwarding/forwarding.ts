@@ -12,29 +12,31 @@ import { TokenBindings } from './token-bindings.ts';
 
 /** What one node has under way with the old Vault. */
 export class Forwarding {
+  readonly host: Host;
   readonly underWay: Lines = linesFor(forwardedUnderWayMax);
   readonly held: Lines = linesFor(heldWritesMax);
   readonly tokens: OldTokens;
   readonly bindings: TokenBindings;
   readonly #recognised = new WeakMap<DoorRequest, Token>();
 
-  constructor(nowMs: () => number) {
+  constructor(host: Host, nowMs: () => number) {
+    this.host = host;
     this.tokens = new OldTokens(nowMs);
     this.bindings = new TokenBindings(nowMs);
   }
 
   /** Asks the old Vault whose token this is, where it is none of ours: `tokenOf` knows it from then on. */
-  async recognise(host: Host, request: DoorRequest, now: TimeMs): Promise<void> {
-    const found = await this.find(host, request, now);
+  async recognise(request: DoorRequest, now: TimeMs): Promise<void> {
+    const found = await this.find(request, now);
     if (found !== undefined) this.#recognised.set(request, found);
   }
 
   /** A token that the old Vault knows, and this cluster doesn't. */
   async find(
-    host: Host,
     { token, signal, remoteAddress }: Pick<DoorRequest, 'token' | 'signal' | 'remoteAddress'>,
     now: TimeMs,
   ): Promise<Token | undefined> {
+    const { host } = this;
     const vault = readOldVault(host.state(host.mounts.forwarding));
     if (token === undefined || vault?.isTrusted !== true || !host.mayCallOutside()) return undefined;
     if (tokenPresented(host, token, now) !== undefined) return undefined;

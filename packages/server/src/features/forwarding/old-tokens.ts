@@ -18,10 +18,7 @@ import {
   tokensRememberedMax,
 } from './limits.ts';
 import { Lines } from './line.ts';
-import { oldEntityFrom, type OldToken, textIn } from '../../request/old-identity.ts';
-
-/** The id of every honoured token of the old Vault starts with this. */
-export const oldTokenPrefix = 'batch/old/';
+import { oldEntityFrom, type OldToken, textIn, oldTokenPrefix } from '../../request/old-identity.ts';
 
 interface Remembered {
   readonly token: OldToken | undefined;

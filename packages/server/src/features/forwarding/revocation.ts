@@ -9,7 +9,9 @@ import { endLeasesOfToken } from '../leases/revoke-leases.ts';
 import { askerOf } from '../../request/gate.ts';
 import type { Host } from '../../request/host.ts';
 import { askVault } from './ask-vault.ts';
-import { oldTokenId, oldTokenPrefix } from './old-tokens.ts';
+import { oldTokenId } from './old-tokens.ts';
+import { oldTokenPrefix } from '../../request/old-identity.ts';
+import type { Forwarding } from './forwarding.ts';
 
 /**
  * Repeats a completed local prefix revocation at the old Vault, if there is one. Its leases outlive the switch of their mount.
@@ -17,9 +19,10 @@ import { oldTokenId, oldTokenPrefix } from './old-tokens.ts';
  * @throws {LockstepError} `outcome-unknown` unless the old Vault confirms the revocation.
  */
 export async function forwardPrefixRevocation(
-  host: Host,
+  forwarding: Forwarding,
   revocation: { readonly call: Call; readonly prefix: string; readonly isForced: boolean; readonly isSync: boolean },
 ): Promise<void> {
+  const { host } = forwarding;
   const vault = readOldVault(host.state(host.mounts.forwarding));
   if (vault === undefined) return;
   if (!host.mayCallOutside()) throw unconfirmed(outsideCallsRefused().message);
@@ -34,12 +37,12 @@ export async function forwardPrefixRevocation(
     body: JSON.stringify({ sync: isSync }),
   } as const;
   const client = { isKnown: true, address: call.from?.address ?? '', signal: call.signal };
-  const response = await host.forwarding.underWay
+  const response = await forwarding.underWay
     .run(client, () => askVault(vault, path, request, call.signal))
     .catch((error: unknown) => {
       throw error instanceof LockstepError ? unconfirmed(error.message) : error;
     });
-  host.forwarding.tokens.forget();
+  forwarding.tokens.forget();
   if (!response.ok) throw unconfirmed(`status ${response.status}`);
 }
 
@@ -51,8 +54,9 @@ function unconfirmed(reason: string): LockstepError {
 }
 
 /** Applies a revocation that the old Vault has confirmed to this cluster. The token caches of other nodes expire within seconds. */
-export async function completeRevocation(host: Host, { path, token, data }: DoorRequest): Promise<void> {
-  host.forwarding.tokens.forget();
+export async function completeRevocation(forwarding: Forwarding, { path, token, data }: DoorRequest): Promise<void> {
+  const { host } = forwarding;
+  forwarding.tokens.forget();
   const named = /^auth\/token\/revoke(?:-orphan)?$/.test(path) ? data['token'] : undefined;
   if (typeof named === 'string') await endLeasesOfToken(host, oldTokenId(Secret.fromText(named)));
   if (path === 'auth/token/revoke-self' && token !== undefined) await endLeasesOfToken(host, oldTokenId(token));

@@ -11,7 +11,6 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, durationField, integerField, textField } from '@lockstep/contract/fields';
 import { type LeaseFact, leaseFacts } from '@lockstep/engine-system/leases/facts';
 import { aliasField } from '@lockstep/contract/canonical';
-import { forwardPrefixRevocation } from '../forwarding/revocation.ts';
 import type { Host } from '../../request/host.ts';
 import { leasesAtOnceMax } from '../../limits.ts';
 import { lockedUserRoutes } from './locked-users.ts';
@@ -27,8 +26,11 @@ const sync = booleanField({ description: 'Answer only once it is taken back', de
 const prefix = textField({ description: 'The path that gave the leases out, or the beginning of it', default: '' });
 const route = routesOf<LeaseFact>();
 
+/** Runs after a prefix is revoked locally. If it rejects, the request fails. */
+type PrefixRevocationHook = (revocation: Parameters<typeof revokePrefix>[1] & { readonly call: Call }) => Promise<void>;
+
 /** `sys/leases/…`, and the older paths beside it: the host's own, since leases are renewed and taken back by the engines that gave them out. */
-export function leaseRoutes(host: Host): Engine {
+export function leaseRoutes(host: Host, onPrefixRevoked: PrefixRevocationHook): Engine {
   return defineEngine<LeaseFact>({
     kind: 'lease',
     description: 'what was given out and ends by itself',
@@ -36,7 +38,7 @@ export function leaseRoutes(host: Host): Engine {
     routes: [
       ...lookingUp(host),
       ...renewing(host),
-      ...revoking(host),
+      ...revoking(host, onPrefixRevoked),
       ...resumeRoutes(host),
       ...lockedUserRoutes(host),
     ],
@@ -91,7 +93,7 @@ function renewing(host: Host): readonly Route<LeaseFact>[] {
   );
 }
 
-function revoking(host: Host): readonly Route<LeaseFact>[] {
+function revoking(host: Host, onPrefixRevoked: PrefixRevocationHook): readonly Route<LeaseFact>[] {
   const one = ['leases/revoke', 'leases/revoke/:url_lease_id*', 'revoke', 'revoke/:url_lease_id*'].map((path) =>
     route({
       operation: 'write',
@@ -124,7 +126,7 @@ function revoking(host: Host): readonly Route<LeaseFact>[] {
         afterwards(async (call) => {
           const revocation = { call, prefix: fields.prefix, isForced, isSync: fields.sync };
           const reply = await revokePrefix(host, revocation);
-          await forwardPrefixRevocation(host, revocation);
+          await onPrefixRevoked(revocation);
           return reply;
         }),
     }),

@@ -5,12 +5,13 @@ import { readPgpKeys } from '@lockstep/seal/pgp-keys';
 import { shamirKind } from '@lockstep/seal/seal-configuration';
 import type { DoorReply, DoorRequest } from '../../request/door.ts';
 import { openStepsPerMinute } from '../../limits.ts';
-import { type NodeContext, requireCapability } from '../../node/node-context.ts';
 import { askLeader } from './ask-leader.ts';
 import type { CeremonyStep } from './ceremonies.ts';
 import { generationFields, rekeyFields, shareFields } from '../../request/describe/seal-fields.ts';
+import { requireCapability } from '../../request/require-capability.ts';
+import type { SealContext } from './seal-context.ts';
 
-type Route = (node: NodeContext, request: DoorRequest) => Promise<DoorReply>;
+type Route = (node: SealContext, request: DoorRequest) => Promise<DoorReply>;
 type StepOf = (request: DoorRequest) => CeremonyStep | Promise<CeremonyStep>;
 type Capability = 'read' | 'update' | 'delete';
 type Answering = (request: DoorRequest, body: JsonObject) => DoorReply;
@@ -38,7 +39,7 @@ export const ceremonyRoutes: { readonly [operationAndPath: string]: Route } = {
 
 function rekeyRoutes(
   at: string,
-  check: (node: NodeContext) => void,
+  check: (node: SealContext) => void,
   answering: Answering = flat,
 ): { readonly [operationAndPath: string]: Route } {
   const by = (capability: Capability, step: StepOf): Route => allowed(capability, step, answering, check);
@@ -58,7 +59,7 @@ function allowed(
   capability: Capability,
   step: StepOf,
   answering: Answering,
-  check: (node: NodeContext) => void = () => undefined,
+  check: (node: SealContext) => void = () => undefined,
 ): Route {
   return async (node, request) => {
     await requireCapability(node, request, capability === 'read' ? ['read'] : [capability, 'sudo']);
@@ -85,7 +86,7 @@ function breakGlass(capability: Capability, step: StepOf, unauthenticated: Route
 }
 
 /** A client without a token can cancel an attempt only until the first share is submitted. */
-async function cancelPublicly(node: NodeContext, request: DoorRequest): Promise<DoorReply> {
+async function cancelPublicly(node: SealContext, request: DoorRequest): Promise<DoorReply> {
   const mayEndAny = request.token !== undefined;
   if (mayEndAny) await requireCapability(node, request, ['delete', 'sudo']);
   else await beginOpen(node, request);
@@ -101,7 +102,7 @@ function publicly(step: StepOf): Route {
   };
 }
 
-async function beginOpen({ host }: NodeContext, request: DoorRequest): Promise<void> {
+async function beginOpen({ host }: SealContext, request: DoorRequest): Promise<void> {
   host.rateLimits.count(
     { name: '', milliRate: openStepsPerMinute * 1_000, intervalSeconds: 60, blockSeconds: 0 },
     request,
@@ -109,7 +110,7 @@ async function beginOpen({ host }: NodeContext, request: DoorRequest): Promise<v
   await host.audit.beginLocal(request, undefined);
 }
 
-async function told(node: NodeContext, step: CeremonyStep): Promise<DoorReply> {
+async function told(node: SealContext, step: CeremonyStep): Promise<DoorReply> {
   if (!node.keeper.isInitialized)
     throw new LockstepError('not-initialized', 'the cluster is not initialized yet: run lockstep init first');
   if (node.keeper.isSealed) throw new LockstepError('sealed', 'Vault is sealed');
@@ -156,7 +157,7 @@ function givenShare(request: DoorRequest): { readonly key: string; readonly nonc
   return { key: values.key, nonce: values.nonce };
 }
 
-function requireRecoveryKeys({ keeper }: NodeContext): void {
+function requireRecoveryKeys({ keeper }: SealContext): void {
   const hasAutoSeal = keeper.configuration?.seals.some(({ kind }) => kind !== shamirKind) === true;
   if (!hasAutoSeal) throw new LockstepError('failed-precondition', 'recovery rekeying not supported');
 }

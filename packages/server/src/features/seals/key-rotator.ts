@@ -3,11 +3,11 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { isRotationDue } from '@lockstep/seal/key-rotation';
 import { rotationCheckMs } from '../../limits.ts';
 import { faultFields } from '../../telemetry/log.ts';
-import type { NodeContext } from '../../node/node-context.ts';
 import { rotateKeyring } from './change-configuration.ts';
 import { operationsOf } from './rotation-routes.ts';
+import type { SealContext } from './seal-context.ts';
 
-type Parts = Pick<NodeContext, 'keeper' | 'consensus' | 'pendingWrites' | 'host' | 'log' | 'wallMs'>;
+type Parts = Pick<SealContext, 'keeper' | 'consensus' | 'pendingWrites' | 'host' | 'log' | 'wallMs'>;
 
 /** Rotates the keyring on the leader once its newest key version has done its time. Audited, as an operator's request is. */
 export class KeyRotator {

@@ -7,12 +7,13 @@ import { defaultRotation } from '@lockstep/seal/key-rotation';
 import { freshKey } from '@lockstep/seal/keyring';
 import { sharesOf } from '@lockstep/seal/seal-configuration';
 import type { DoorReply, DoorRequest } from '../../request/door.ts';
-import { type NodeContext, requireCapability } from '../../node/node-context.ts';
 import { changeConfiguration, rotateKeyring } from './change-configuration.ts';
 import { guardedByAll } from './guarded-by-all.ts';
 import { rotationFields } from '../../request/describe/seal-fields.ts';
+import { requireCapability } from '../../request/require-capability.ts';
+import type { SealContext } from './seal-context.ts';
 
-type Route = (node: NodeContext, request: DoorRequest) => Promise<DoorReply>;
+type Route = (node: SealContext, request: DoorRequest) => Promise<DoorReply>;
 
 /** The keyring: what is written is sealed by its newest key version, and every older one still opens. */
 export const rotationRoutes: { readonly [operationAndPath: string]: Route } = {
@@ -33,7 +34,7 @@ function answer(request: DoorRequest, data?: JsonObject): DoorReply {
   return { kind: 'reply', requestId: request.requestId, reply: data === undefined ? {} : { data } };
 }
 
-async function rotate(node: NodeContext, request: DoorRequest): Promise<DoorReply> {
+async function rotate(node: SealContext, request: DoorRequest): Promise<DoorReply> {
   await requireCapability(node, request, ['update', 'sudo']);
   await rotateKeyring(node, node.wallMs);
   node.log.info('keyring-rotated', { reason: 'asked' });
@@ -41,7 +42,7 @@ async function rotate(node: NodeContext, request: DoorRequest): Promise<DoorRepl
 }
 
 /** Where seals alone guard the root key: nobody has to agree but who may ask. */
-async function rotateRoot(node: NodeContext, request: DoorRequest): Promise<DoorReply> {
+async function rotateRoot(node: SealContext, request: DoorRequest): Promise<DoorReply> {
   await requireCapability(node, request, ['update', 'sudo']);
   const { keeper } = node;
   const rootKey = freshKey(randomBytes);
@@ -60,7 +61,7 @@ async function rotateRoot(node: NodeContext, request: DoorRequest): Promise<Door
   return answer(request);
 }
 
-async function readConfig(node: NodeContext, request: DoorRequest): Promise<DoorReply> {
+async function readConfig(node: SealContext, request: DoorRequest): Promise<DoorReply> {
   await requireCapability(node, request, ['read', 'sudo']);
   const { isEnabled, intervalSeconds, operationsMax } = node.keeper.configuration?.rotation ?? defaultRotation;
   const interval = intervalSeconds === 0 ? 0 : goDuration(intervalSeconds);
@@ -68,7 +69,7 @@ async function readConfig(node: NodeContext, request: DoorRequest): Promise<Door
 }
 
 /** `encryptions` are the log's entries since then: each is sealed once. */
-function keyStatus(node: NodeContext): JsonObject {
+function keyStatus(node: SealContext): JsonObject {
   const { state } = node.keeper.barrier;
   const newest = state.state === 'unsealed' ? state.keyring.versions().at(-1) : undefined;
   if (newest === undefined) throw new LockstepError('sealed', 'Vault is sealed');
@@ -80,14 +81,14 @@ function keyStatus(node: NodeContext): JsonObject {
 }
 
 /** Entries that the newest key version has sealed. */
-export function operationsOf({ keeper, consensus }: Pick<NodeContext, 'keeper' | 'consensus'>): number {
+export function operationsOf({ keeper, consensus }: Pick<SealContext, 'keeper' | 'consensus'>): number {
   return Math.max(0, consensus.status().raft.commit - (keeper.configuration?.keyFromIndex ?? 0));
 }
 
 /** Vault's bound. */
 const intervalSecondsMin = 86_400;
 
-async function configure(node: NodeContext, request: DoorRequest): Promise<DoorReply> {
+async function configure(node: SealContext, request: DoorRequest): Promise<DoorReply> {
   await requireCapability(node, request, ['update', 'sudo']);
   const { enabled, interval, max_operations: operationsMax } = parseFields(rotationFields, request.data).values;
   if (interval !== undefined && interval !== 0 && interval < intervalSecondsMin)

@@ -11,16 +11,17 @@ import { type GuardedRootKey, type SealConfiguration, shamirKind, sharesOf } fro
 import { shareTexts } from '@lockstep/seal/shamir/share';
 import type { DoorReply, DoorRequest } from '../../request/door.ts';
 import { requestDeadlineMs } from '../../limits.ts';
-import { type NodeContext, requireCapability } from '../../node/node-context.ts';
 import { changeConfiguration, rotateKeyring } from './change-configuration.ts';
 import { guardedByAll } from './guarded-by-all.ts';
+import { requireCapability } from '../../request/require-capability.ts';
+import type { SealContext } from './seal-context.ts';
 
 const prefix = 'sys/seals/';
 
 /** `sys/seals` and `sys/seals/<name>`: which seals open the cluster. Undefined for what is none of these. */
 export function sealsRoute(
   request: Pick<DoorRequest, 'operation' | 'path'>,
-): ((node: NodeContext, request: DoorRequest) => Promise<DoorReply>) | undefined {
+): ((node: SealContext, request: DoorRequest) => Promise<DoorReply>) | undefined {
   const { operation, path } = request;
   if (path === 'sys/seals' && (operation === 'read' || operation === 'list')) return list;
   const name = path.startsWith(prefix) ? path.slice(prefix.length) : '';
@@ -29,7 +30,7 @@ export function sealsRoute(
   return operation === 'delete' ? (node, asked) => changed(node, asked, () => remove(node, name)) : undefined;
 }
 
-async function list(node: NodeContext, request: DoorRequest): Promise<DoorReply> {
+async function list(node: SealContext, request: DoorRequest): Promise<DoorReply> {
   await requireCapability(node, request, [request.operation === 'list' ? 'list' : 'read']);
   const seals = node.keeper.configuration?.seals ?? [];
   const told = seals.map(({ name, kind, shares, threshold }): JsonObject => {
@@ -43,7 +44,7 @@ async function list(node: NodeContext, request: DoorRequest): Promise<DoorReply>
   };
 }
 
-async function changed(node: NodeContext, request: DoorRequest, change: () => Promise<Reply>): Promise<DoorReply> {
+async function changed(node: SealContext, request: DoorRequest, change: () => Promise<Reply>): Promise<DoorReply> {
   await requireCapability(node, request, [request.operation === 'delete' ? 'delete' : 'update', 'sudo']);
   return { kind: 'reply', requestId: request.requestId, reply: await change() };
 }
@@ -54,7 +55,7 @@ const shareFields = {
 } as const;
 
 /** The root key is guarded by one seal more, as this node is configured with it; or anew, by the key that it names now. */
-async function add(node: NodeContext, request: DoorRequest, name: string): Promise<Reply> {
+async function add(node: SealContext, request: DoorRequest, name: string): Promise<Reply> {
   if (name === shamirKind) return await addShares(node, request);
   const { keeper, log } = node;
   const seal = keeper.autoSeals.find((own) => own.name === name);
@@ -80,7 +81,7 @@ function sharesLast(a: GuardedRootKey, b: GuardedRootKey): number {
   return Number(a.kind === shamirKind) - Number(b.kind === shamirKind);
 }
 
-async function addShares(node: NodeContext, request: DoorRequest): Promise<Reply> {
+async function addShares(node: SealContext, request: DoorRequest): Promise<Reply> {
   const { secret_shares: shares, secret_threshold: threshold } = parseFields(shareFields, request.data).values;
   let made: readonly Secret[] = [];
   await changeConfiguration(node, () =>
@@ -99,7 +100,7 @@ async function addShares(node: NodeContext, request: DoorRequest): Promise<Reply
 }
 
 /** One that is left must open the cluster, or nobody ever could. */
-async function remove(node: NodeContext, name: string): Promise<Reply> {
+async function remove(node: SealContext, name: string): Promise<Reply> {
   const { keeper, log, wallMs } = node;
   const without = (inForce: SealConfiguration): readonly GuardedRootKey[] => {
     const left = inForce.seals.filter((seal) => seal.name !== name);

@@ -1,12 +1,12 @@
-import type { NodeContext } from '../../node/node-context.ts';
 import type { CeremonyDesk } from './ask-leader.ts';
 import { Ceremonies } from './ceremonies.ts';
 import { KeyRotator } from './key-rotator.ts';
 import { SealWatch } from './seal-watch.ts';
+import type { SealContext } from './seal-context.ts';
 
 /** Opens what sees to keys on a node: operators' ceremonies, the rotation that comes by itself, and the watch over its seals. */
 export function turnKeys(
-  node: NodeContext,
+  node: SealContext,
   of: {
     readonly desk: CeremonyDesk;
     readonly opened: AsyncDisposableStack;

@@ -1,18 +1,18 @@
 import type { NodeId } from '@lockstep/contract/ids';
 import type { ConsensusNode, DriverStatus } from '@lockstep/core/node';
 import type { PullSnapshot, SnapshotSource } from '@lockstep/core/peers/snapshot-transfer';
-import type { NodeConfig } from '../../node/config.ts';
 import type { Host } from '../../request/host.ts';
 import { faultFields, type Log } from '../../telemetry/log.ts';
 import type { Machine } from '../../apply/machine.ts';
 import type { PendingWrites } from '../../apply/pending-writes.ts';
 import { RestoreFolder } from './restore/restore-folder.ts';
 import { Restorer } from './restore/restore-snapshot.ts';
-import { askedFor, type PendingRestore, Restores } from './restore/restores.ts';
+import { askedFor, Restores } from './restore/restores.ts';
 import { SnapshotSaver } from './save-snapshot.ts';
 import type { SealKeeper } from '../../apply/seal-keeper.ts';
 import type { StateDb } from '@lockstep/storage/state-db';
 import { requestDeadlineMs } from '../../limits.ts';
+import type { PendingRestore } from '../../apply/control-entry.ts';
 
 // How a node's snapshots for operators are put together; open-node.ts opens all the rest.
 
@@ -80,7 +80,7 @@ function leaderAddressOf({ raft, members }: DriverStatus): string | undefined {
 }
 
 export interface SnapshotParts extends OpenRestores {
-  readonly config: NodeConfig;
+  readonly config: { readonly clusterId: string; readonly node: { readonly name: string } };
   readonly state: StateDb;
   readonly machine: Machine;
   readonly pendingWrites: PendingWrites;

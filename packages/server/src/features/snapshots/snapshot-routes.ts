@@ -1,10 +1,19 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { DoorReply, DoorRequest } from '../../request/door.ts';
-import { type NodeContext, requireCapability } from '../../node/node-context.ts';
 import { archived, unarchived } from '@lockstep/storage/snapshot-archive/archive';
+import { requireCapability, type AuthContext } from '../../request/require-capability.ts';
+import type { Log } from '../../telemetry/log.ts';
+import type { Restorer } from './restore/restore-snapshot.ts';
+import type { SnapshotSaver } from './save-snapshot.ts';
+
+interface SnapshotContext extends AuthContext {
+  readonly saver: SnapshotSaver;
+  readonly restorer: Restorer;
+  readonly log: Log;
+}
 
 /** `sys/storage/raft/snapshot`: the state as of now, sealed, from any unsealed node. */
-export async function save(node: NodeContext, request: DoorRequest): Promise<DoorReply> {
+export async function save(node: SnapshotContext, request: DoorRequest): Promise<DoorReply> {
   // It waits until this node's state holds every write that was acknowledged before.
   await requireCapability(node, request, ['read', 'sudo']);
   const { saved, close, ...file } = await node.saver.save();
@@ -23,16 +32,16 @@ export async function save(node: NodeContext, request: DoorRequest): Promise<Doo
 }
 
 /** Replaces the state of the whole cluster by what a saved file holds. Only the leader orders it. */
-export async function restore(node: NodeContext, request: DoorRequest): Promise<DoorReply> {
+export async function restore(node: SnapshotContext, request: DoorRequest): Promise<DoorReply> {
   return await replaceState(node, request, false);
 }
 
 /** The same, whichever cluster's file it is. */
-export async function restoreByForce(node: NodeContext, request: DoorRequest): Promise<DoorReply> {
+export async function restoreByForce(node: SnapshotContext, request: DoorRequest): Promise<DoorReply> {
   return await replaceState(node, request, true);
 }
 
-async function replaceState(node: NodeContext, request: DoorRequest, force: boolean): Promise<DoorReply> {
+async function replaceState(node: SnapshotContext, request: DoorRequest, force: boolean): Promise<DoorReply> {
   await requireCapability(node, request, ['update', 'sudo']);
   const { body, requestId, signal } = request;
   if (body === undefined)

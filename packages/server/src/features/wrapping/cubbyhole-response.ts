@@ -2,7 +2,7 @@ import type { Token } from '@lockstep/auth/token/lookup';
 import type { Reply } from '@lockstep/contract/engine';
 import { wrappedPath } from '@lockstep/engine-system/cubbyhole/keys';
 import type { DoorRequest } from '../../request/door.ts';
-import { envelopeOf } from '../../listeners/http/http-reply.ts';
+import { envelopeOf } from '../../request/reply-shape.ts';
 
 /**
  * The older way to unwrap, which the Ruby gem uses: a wrapping token reads `cubbyhole/response` and expects the wrapped HTTP response as

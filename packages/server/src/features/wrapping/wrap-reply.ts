@@ -11,6 +11,7 @@ import { responseWrappingPolicyName } from '@lockstep/policy/built-in';
 import type { FactRecord } from '../../apply/transaction.ts';
 import type { DoorRequest } from '../../request/door.ts';
 import type { Host } from '../../request/host.ts';
+import type { Asked } from '../../request/tell.ts';
 
 /** How long the caller wants the answer to wait for whoever it is for; undefined where it wants the answer itself. */
 export function wrapSecondsOf(request: Pick<DoorRequest, 'wrapTtl'>): number | undefined {
@@ -71,4 +72,16 @@ export async function wrapReply(
   await host.recordFacts({ facts, expects: [] }, of.deadline);
   const wrapped = { token: token.revealText(), accessor, ttlSeconds, createdMs: now, path };
   return { wrapped: reply.auth === undefined ? wrapped : { ...wrapped, wrappedAccessor: reply.auth.accessor } };
+}
+
+/** Wraps a non-empty reply if the request has a wrapping TTL. */
+export async function wrapIfRequested(
+  host: Host,
+  { request, admitted, deadline }: Asked,
+  reply: Reply,
+): Promise<Reply> {
+  const ttlSeconds = wrapSecondsOf(request);
+  const isEmpty = reply.data === undefined && reply.auth === undefined;
+  if (ttlSeconds === undefined || isEmpty || reply.wrapped !== undefined) return reply;
+  return await wrapReply(host, { reply, path: request.path, ttlSeconds, now: admitted.call.now, deadline });
 }

@@ -1,8 +1,6 @@
 import { once } from 'node:events';
 import type { ServerWritableStream } from '@grpc/grpc-js';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { Subscription } from '../../features/events/subscriptions.ts';
-import type { ToldEvent } from '../../features/events/told-event.ts';
 import type { DoorReply } from '../../request/door.ts';
 import { eventsPingMs, slowSubscriberMs } from '../limits.ts';
 import { grpcError } from './grpc-error.ts';
@@ -10,6 +8,7 @@ import { callContext, type Message, type Target, typedTarget } from './grpc-requ
 import { cutShort, noStream, refusalOf, type StreamingDoor } from './grpc-streams.ts';
 import { pathTemplate } from './path-template.ts';
 import { Undecodable } from './strict-message.ts';
+import type { ToldEvent, Subscription } from '../../request/subscription.ts';
 
 type Stream = ServerWritableStream<Message, Message>;
 

@@ -1,8 +1,8 @@
 import type { Operation } from '@lockstep/contract/engine';
 import { errorTable } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
-import type { DoorReply, WholeReply } from '../../request/door.ts';
-import { authShape, type ErrorReply, isNothing, wrapShape } from '../../request/reply-shape.ts';
+import type { WholeReply } from '../../request/door.ts';
+import { type ErrorReply, isNothing, envelopeOf } from '../../request/reply-shape.ts';
 
 /** A whole HTTP reply. An undefined body is an empty one. */
 export interface HttpReply {
@@ -44,21 +44,6 @@ const empty: HttpReply = { status: 204, contentType: jsonType, body: undefined, 
 
 function json(status: number, body: JsonObject, headers: readonly string[] = []): HttpReply {
   return { status, contentType: jsonType, body: JSON.stringify(body), headers };
-}
-
-/** Every member is always there: clients tell replies apart by which are null. */
-export function envelopeOf(answer: Extract<DoorReply, { kind: 'reply' }>): JsonObject {
-  const { data, auth, warnings, wrapped, refreshSeconds = 0 } = answer.reply;
-  return {
-    request_id: answer.requestId,
-    lease_id: answer.reply.lease?.id ?? '',
-    renewable: answer.reply.lease?.isRenewable ?? false,
-    lease_duration: answer.reply.lease?.ttlSeconds ?? refreshSeconds,
-    data: data ?? null,
-    wrap_info: wrapped === undefined ? null : wrapShape(wrapped),
-    warnings: warnings ?? null,
-    auth: auth === undefined ? null : authShape(auth),
-  };
 }
 
 /** An error, with its exact code in a header, since several codes share a status, and the field that was wrong in another. */

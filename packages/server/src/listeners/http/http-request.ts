@@ -5,11 +5,12 @@ import { parseBoolean } from '@lockstep/contract/fields';
 import { callerToken, passedOn, remoteAddress } from '../credentials.ts';
 import type { DoorRequest, RefusedRequest } from '../../request/door.ts';
 import { parseJsonObject } from '../json-body.ts';
-import { deadlineMsMax, headerValueBytesMax, idempotencyKeyBytesMax, pathBytesMax, targetBytesMax } from '../limits.ts';
+import { deadlineMsMax, headerValueBytesMax, idempotencyKeyBytesMax, targetBytesMax } from '../limits.ts';
 import { parseQuery } from '../query.ts';
 import { pathOfTarget } from '../request-path.ts';
 import { clientChain } from './client-chain.ts';
 import { methodOf, networkSocket } from './list-verb.ts';
+import { pathBytesMax } from '../../limits.ts';
 
 /** What the request line and headers say. */
 export interface RequestHead {

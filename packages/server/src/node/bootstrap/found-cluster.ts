@@ -8,6 +8,7 @@ import { type KeptNodeConfig, type ConfigSource, readStart } from '../config.ts'
 import { issueNodeCertificate, makeAuthority, newNodeKey } from '../../features/cluster/authority.ts';
 import { hostsOf } from '../../features/cluster/hosts.ts';
 import { IdentityFolder, type NodeIdentity } from './node-identity.ts';
+import { newNodeId } from '../../features/cluster/node-id.ts';
 
 export interface Founded {
   readonly clusterId: string;
@@ -79,11 +80,6 @@ export async function foundOnDisk(
 
 export function newClusterId(): string {
   return randomBytes(16).toString('hex');
-}
-
-/** Random for life: an id is never used again. */
-export function newNodeId(): NodeId {
-  return NodeId(randomInt(1, 2 ** 47));
 }
 
 export function newIncarnation(): number {

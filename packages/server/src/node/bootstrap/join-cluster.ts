@@ -7,12 +7,13 @@ import { pem } from '@lockstep/x509/pem';
 import type { KeptNodeConfig, MemberConfig } from '../config.ts';
 import type { Log } from '../../telemetry/log.ts';
 import { newNodeKey, nodeRequest } from '../../features/cluster/authority.ts';
-import { newIncarnation, newNodeId } from './found-cluster.ts';
+import { newIncarnation } from './found-cluster.ts';
 import { type JoinClaim, joinKey, joinProof, type JoinToken } from '../../features/cluster/join-token.ts';
 import { joinAgainMsMax, joinAgainMsMin } from '../../features/cluster/limits.ts';
 import { IdentityFolder, type NodeIdentity } from './node-identity.ts';
 import { pause } from '../../features/cluster/pause.ts';
 import { type PinnedAnswer, pinnedPost } from '../../features/cluster/pinned-request.ts';
+import { newNodeId } from '../../features/cluster/node-id.ts';
 
 /**
  * Joins the cluster that the token is of: makes this node's key, asks the members one after the other until one lets it in, and keeps what

@@ -2,9 +2,10 @@ import type { Operation } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
 import { RouteTable } from '@lockstep/contract/route-table';
 import type { Host } from '../host.ts';
-import { engineFor, mountsOf } from '../resolve-mount.ts';
+import { mountsOf } from '../resolve-mount.ts';
 import { nodePaths } from './node-paths.ts';
 import type { DescribedMount } from './openapi.ts';
+import { engineFor } from '../../apply/mount-engines.ts';
 
 type Served = DescribedMount['engine'];
 

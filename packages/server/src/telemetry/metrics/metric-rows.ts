@@ -1,5 +1,4 @@
 // What a node tells of itself when it is scraped: one row for each metric without labels.
-import type { AutopilotCounts } from '../../features/cluster/autopilot-steps.ts';
 import type { DiskSpace } from '@lockstep/core/disk/free-space';
 import type { DriverStatus } from '@lockstep/core/node';
 import type { DiskLevel } from '@lockstep/core/peers/node-report';
@@ -184,4 +183,11 @@ function diskGauges(source: MetricsSource): readonly Row[] {
     ['lockstep_state_damaged', "1 where the state is damaged and another node's is awaited", source.isStateDamaged],
     ['lockstep_quarantined', '1 where the disk has gone back and the node takes no part', source.isQuarantined],
   ];
+}
+
+export interface AutopilotCounts {
+  readonly promoted: number;
+  readonly removed: number;
+  /** Steps that came to nothing, or to nobody knows what. */
+  readonly failed: number;
 }

@@ -1,7 +1,12 @@
 import type { ErrorCode } from '@lockstep/contract/errors';
-import type { DoorRequest } from '../../request/door.ts';
+import type { Operation } from '@lockstep/contract/engine';
 import { traceStepsMax } from './limits.ts';
 import type { TraceParent } from './trace-parent.ts';
+
+/** The fields of a request that tracing reads. */
+export interface TraceableRequest extends Pick<TracedRequest, 'requestId' | 'operation' | 'door'> {
+  readonly headerValues?: (name: string) => readonly string[];
+}
 
 /** The steps of `request.ts`. */
 export type StepName = 'confirm-read' | 'admit' | 'audit' | 'handle' | 'record' | 'tell';
@@ -17,8 +22,8 @@ export interface TracedRequest {
   readonly traceId: string;
   readonly parent: TraceParent | undefined;
   readonly requestId: string;
-  readonly operation: DoorRequest['operation'];
-  readonly door: DoorRequest['door'];
+  readonly operation: Operation;
+  readonly door: 'http' | 'grpc';
   /** Undefined where it got to none. */
   readonly mount: { readonly path: string; readonly kind: string } | undefined;
   readonly code: ErrorCode | 'ok';
@@ -38,7 +43,7 @@ export class RequestTrace {
   #mount: TracedRequest['mount'];
 
   constructor(
-    { requestId, operation, door }: Pick<DoorRequest, 'requestId' | 'operation' | 'door'>,
+    { requestId, operation, door }: TraceableRequest,
     of: { readonly traceId: string; readonly parent: TraceParent | undefined; readonly nowMs: () => number },
   ) {
     this.#known = { traceId: of.traceId, parent: of.parent, requestId, operation, door };

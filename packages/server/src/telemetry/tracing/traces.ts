@@ -1,7 +1,6 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Secret } from '@lockstep/contract/secret';
 import type { Random } from '@lockstep/seal/random';
-import type { DoorRequest } from '../../request/door.ts';
 import { faultFields, type Log } from '../log.ts';
 import { version } from '../../version.ts';
 import { outsideFetch } from '../../request/outside-fetch.ts';
@@ -14,7 +13,7 @@ import {
   tracesWaitingMax,
 } from './limits.ts';
 import { type Attributes, otlpMessage } from './otlp.ts';
-import { RequestTrace, type TracedRequest } from './request-trace.ts';
+import { RequestTrace, type TracedRequest, type TraceableRequest } from './request-trace.ts';
 import { readTraceParent } from './trace-parent.ts';
 
 export interface TracesConfig {
@@ -60,7 +59,7 @@ export class Traces {
   }
 
   /** Undefined where nothing is to be told of this request. */
-  begin(request: DoorRequest): RequestTrace | undefined {
+  begin(request: TraceableRequest): RequestTrace | undefined {
     const parent = readTraceParent(request.headerValues?.('traceparent') ?? []);
     const traceId = parent?.traceId ?? this.#of.random(16).toString('hex');
     const isTold = parent !== undefined && this.#config.followsCaller ? parent.isSampled : this.#isChosen(traceId);

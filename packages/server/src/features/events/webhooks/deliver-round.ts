@@ -5,12 +5,13 @@ import { requestDeadlineMs } from '../../../limits.ts';
 import type { Host } from '../../../request/host.ts';
 import { blockAfter, type EventBlock, isBefore, oldestPosition } from '../../../apply/kept-events.ts';
 import { isWanted } from '../subscriptions.ts';
-import { dataPathOf, type ToldEvent, toldEvent } from '../told-event.ts';
+import { dataPathOf, toldEvent } from '../told-event.ts';
 import { type Progress, type Webhook, webhookFacts } from '../../../apply/webhooks/facts.ts';
 import { retryMsMax, retryMsMin, roundMs } from './limits.ts';
 import { postEvent } from './post-event.ts';
 import { progressKey, readProgress, readWebhook } from '../../../apply/webhooks/records.ts';
 import { webhookAcl } from './rights.ts';
+import type { ToldEvent } from '../../../request/subscription.ts';
 
 export interface DeliveryParts {
   readonly host: Host;

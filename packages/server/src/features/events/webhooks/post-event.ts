@@ -1,9 +1,10 @@
 import { createHmac } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import { outsideFetch } from '../../../request/outside-fetch.ts';
-import { cloudEvent, type ToldEvent } from '../told-event.ts';
+import { cloudEvent } from '../told-event.ts';
 import type { Webhook } from '../../../apply/webhooks/facts.ts';
 import { responseBytesMax } from './limits.ts';
+import type { ToldEvent } from '../../../request/subscription.ts';
 
 /** One attempt, signed as Standard Webhooks specifies. Returns why it failed, or undefined for a 2xx response. */
 export async function postEvent(

@@ -2,21 +2,17 @@ import { defineEngine, type Engine, type Route, routesOf } from '@lockstep/contr
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Host } from '../../../request/host.ts';
 import { spelledPosition } from '../told-event.ts';
-import { applyWebhook } from '../../../apply/webhooks/apply.ts';
-import { type Progress, type Webhook, type WebhookFact, webhookFacts } from '../../../apply/webhooks/facts.ts';
+import type { Progress, Webhook, WebhookFact } from '../../../apply/webhooks/facts.ts';
 import { readNames, readProgress, readWebhook } from '../../../apply/webhooks/records.ts';
 import { webhookAcl } from './rights.ts';
 import { webhookFields, writeWebhook } from './write-webhook.ts';
+import { webhookSpec } from '../../../apply/webhooks/engine.ts';
 
 const route = routesOf<WebhookFact>();
-const spec = { kind: 'webhooks', description: 'signed webhooks', facts: webhookFacts, apply: applyWebhook };
-
-/** Applies the facts. The routes need a host. */
-export const webhookEngine: Engine = defineEngine<WebhookFact>({ ...spec, routes: [] });
 
 /** `sys/events/webhooks`. */
 export function webhookRoutes(host: Host): Engine {
-  return defineEngine<WebhookFact>({ ...spec, routes: routes(host) });
+  return defineEngine<WebhookFact>({ ...webhookSpec, routes: routes(host) });
 }
 
 function routes(host: Host): readonly Route<WebhookFact>[] {

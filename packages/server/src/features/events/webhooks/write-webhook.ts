@@ -4,13 +4,13 @@ import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { durationField, type FieldsOf, integerField, textField } from '@lockstep/contract/fields';
 import { Secret } from '@lockstep/contract/secret';
 import { checkTlsCertificates } from '@lockstep/x509/untrusted-key';
-import { oldTokenPrefix } from '../../forwarding/old-tokens.ts';
 import type { Host } from '../../../request/host.ts';
 import { pathLengthMax, typesLengthMax } from '../limits.ts';
 import type { Webhook, WebhookFact } from '../../../apply/webhooks/facts.ts';
 import * as limits from './limits.ts';
 import { namesKey, readNames, readWebhook, webhookKey } from '../../../apply/webhooks/records.ts';
 import { webhookAcl } from './rights.ts';
+import { oldTokenPrefix } from '../../../request/old-identity.ts';
 
 interface Values {
   readonly name: string;

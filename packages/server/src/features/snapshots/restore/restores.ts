@@ -3,20 +3,11 @@ import { LogIndex, type NodeId } from '@lockstep/contract/ids';
 import type { PullSnapshot } from '@lockstep/core/peers/snapshot-transfer';
 import { startSnapshotPull } from '@lockstep/core/snapshot/snapshot-pull';
 import type { RecordSealer } from '@lockstep/seal/record-sealer';
-import type { SealConfiguration } from '@lockstep/seal/seal-configuration';
-import { encodeControlEntry, type Restore, sealInForce } from '../../../apply/control-entry.ts';
+import { encodeControlEntry, sealInForce, type PendingRestore } from '../../../apply/control-entry.ts';
 import { openSaved } from '@lockstep/storage/snapshot-archive/open-saved';
 import type { StateDb } from '@lockstep/storage/state-db';
 import { promiseMs, restoreRetryMs } from './limits.ts';
 import type { RestoreFolder } from './restore-folder.ts';
-
-/** A restore that is committed and not yet in place here. */
-export interface PendingRestore {
-  readonly index: LogIndex;
-  readonly restore: Restore;
-  /** In force from its index on; undefined where the one before stays. */
-  readonly seal: SealConfiguration | undefined;
-}
 
 export interface RestoresOptions {
   readonly folder: RestoreFolder;

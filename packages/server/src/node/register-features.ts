@@ -1,0 +1,89 @@
+import { identity } from '@lockstep/auth/identity/engine';
+import type { Engine } from '@lockstep/contract/engine';
+import type { Consensus } from '@lockstep/core/port';
+import { auditEngine } from '@lockstep/engine-system/audit/engine';
+import { cubbyhole } from '@lockstep/engine-system/cubbyhole/engine';
+import { systemEngineOf } from '@lockstep/engine-system/engine';
+import { systemFacts } from '@lockstep/engine-system/facts';
+import { toolsEngine } from '@lockstep/engine-transit/tools-engine';
+import { policyEngine } from '@lockstep/policy/engine';
+import { hostMount } from '@lockstep/storage/mounts';
+import { registered } from '../apply/mount-engines.ts';
+import { type MemberRouteParts, memberRoutes } from '../features/cluster/member-routes.ts';
+import { webhookRoutes } from '../features/events/webhooks/routes.ts';
+import { forwardRequest } from '../features/forwarding/forward-request.ts';
+import { Forwarding } from '../features/forwarding/forwarding.ts';
+import { forwardingRoutes } from '../features/forwarding/forwarding-routes.ts';
+import { forwardPrefixRevocation } from '../features/forwarding/revocation.ts';
+import { leaseRoutes } from '../features/leases/lease-routes.ts';
+import { untilGone } from '../features/leases/until-gone.ts';
+import { KnownPlugins, type PluginSettings } from '../features/plugins/known-plugins.ts';
+import { pluginRoutes } from '../features/plugins/plugin-routes.ts';
+import { withCubbyholeResponse } from '../features/wrapping/cubbyhole-response.ts';
+import { wrapIfRequested } from '../features/wrapping/wrap-reply.ts';
+import { wrappingRoutes } from '../features/wrapping/wrapping-routes.ts';
+import { requestDeadlineMs } from '../limits.ts';
+import { capabilityRoutes } from '../request/capability-routes.ts';
+import type { Host } from '../request/host.ts';
+import type { HostFeatures } from '../request/host-features.ts';
+
+export interface FeatureOptions {
+  readonly consensus: Consensus;
+  /** The routes of `sys/audit`. */
+  readonly auditRoutes: Engine;
+  readonly plugins: PluginSettings;
+  readonly members: Pick<MemberRouteParts, 'clusterId' | 'founderAuthority' | 'gathering'>;
+}
+
+/** Creates the features of one node and returns their routes and hooks. */
+export function registerFeatures(host: Host, options: FeatureOptions): HostFeatures {
+  const { mounts } = host;
+  const forwarding = new Forwarding(host, () => performance.now());
+  const plugins = new KnownPlugins(options.plugins, () => host.state(mounts.system));
+  const leases = leaseRoutes(host, (revocation) => forwardPrefixRevocation(forwarding, revocation));
+  const system = systemEngineOf(registered, (call, mount) => untilGone(host, call, mount));
+  return {
+    mounts: [
+      { path: 'sys/', id: hostMount, engine: capabilityRoutes(host) },
+      { path: 'sys/', id: mounts.lease, engine: leases },
+      { path: 'sys/', id: mounts.system, engine: clusterRoutes(host, options) },
+      { path: 'sys/', id: mounts.system, engine: pluginRoutes(plugins) },
+      { path: 'sys/', id: mounts.token, engine: wrappingRoutes(host) },
+      { path: 'auth/token/', id: mounts.token, engine: host.tokenEngine },
+      { path: 'cubbyhole/', id: mounts.cubbyhole, engine: cubbyhole },
+      { path: 'identity/', id: mounts.identity, engine: identity },
+      { path: 'sys/', id: hostMount, engine: toolsEngine },
+      { path: 'sys/', id: mounts.forwarding, engine: forwardingRoutes(host) },
+      { path: 'sys/', id: mounts.event, engine: webhookRoutes(host) },
+      { path: 'sys/', id: mounts.audit, engine: options.auditRoutes },
+      { path: 'sys/', id: mounts.audit, engine: auditEngine },
+      { path: 'sys/', id: mounts.policy, engine: policyEngine },
+      { path: 'sys/', id: mounts.system, engine: system },
+    ],
+    forward: (request, context) => forwardRequest(forwarding, request, context),
+    externalTokens: {
+      tokenOf: (request) => forwarding.tokenOf(request),
+      find: (request, now) => forwarding.find(request, now),
+      wasValid: (token) => forwarding.tokens.isFamiliar(token),
+    },
+    wrap: (context, reply) =>
+      wrapIfRequested(host, context, withCubbyholeResponse(context.request, context.admitted.token, reply)),
+    databasePlugins: () => plugins.list(),
+  };
+}
+
+function clusterRoutes(host: Host, { consensus, members }: FeatureOptions): Engine {
+  const mount = host.mounts.system;
+  return memberRoutes({
+    ...members,
+    consensus,
+    id: consensus.status().id,
+    state: () => host.state(mount),
+    record: async (facts, expects) => {
+      const { factVersion } = host;
+      const records = facts.map((fact) => ({ mount, factVersion, fact: systemFacts.encode(fact) }));
+      const scoped = expects.map((expect) => ({ ...expect, mount }));
+      await host.recordFacts({ facts: records, expects: scoped }, performance.now() + requestDeadlineMs);
+    },
+  });
+}

@@ -1,0 +1,42 @@
+import type { Token } from '@lockstep/auth/token/lookup';
+import type { Call, Engine, Reply } from '@lockstep/contract/engine';
+import type { MountId, TimeMs } from '@lockstep/contract/ids';
+import type { Secret } from '@lockstep/contract/secret';
+import type { AuditedRequestLines } from './audited-requests.ts';
+import type { DoorReply, DoorRequest } from './door.ts';
+import type { Asked } from './tell.ts';
+
+/** The routes and hooks that features add to the request pipeline. `node/register-features.ts` provides them. */
+export interface HostFeatures {
+  /** The built-in mounts. If several share a path, the first with a matching route handles the request. */
+  readonly mounts: readonly FixedMount[];
+  /** Runs before authorization. Returns an audited response, or undefined to handle the request locally. */
+  readonly forward: (
+    request: DoorRequest,
+    context: { readonly now: TimeMs; readonly deadline: number; readonly audited: AuditedRequestLines },
+  ) => Promise<DoorReply | undefined>;
+  readonly externalTokens: ExternalTokens;
+  /** Runs before the response is audited. Returns the reply to send, wrapped if the client requested that. */
+  readonly wrap: (context: Asked, reply: Reply) => Promise<Reply>;
+  readonly databasePlugins: Call['databasePlugins'];
+}
+
+/** An engine that every cluster serves at `path`, with the state of mount `id`. */
+export interface FixedMount {
+  readonly path: string;
+  readonly id: MountId;
+  readonly engine: Engine;
+}
+
+/** Tokens issued by the Vault that this cluster is migrating from. */
+export interface ExternalTokens {
+  /** Returns the token that `forward` validated for this request, if any. */
+  readonly tokenOf: (request: DoorRequest) => Token | undefined;
+  /** Looks the token up at its issuer, or in the cache. */
+  readonly find: (
+    request: Pick<DoorRequest, 'token' | 'signal' | 'remoteAddress'>,
+    now: TimeMs,
+  ) => Promise<Token | undefined>;
+  /** Reports whether the token was recently valid. For connection limits only, never for authorization. */
+  readonly wasValid: (token: Secret) => boolean;
+}

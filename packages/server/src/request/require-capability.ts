@@ -1,0 +1,48 @@
+import type { Capability } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import type { TimeMs } from '@lockstep/contract/ids';
+import { askerOf } from './gate.ts';
+import { requireAllowed } from './require-allowed.ts';
+import { chargeFailure, spendUse } from './token-uses.ts';
+import type { DoorRequest } from './door.ts';
+import { deadlineOf } from '../apply/wait.ts';
+import type { SealKeeper } from '../apply/seal-keeper.ts';
+import type { Host } from './host.ts';
+
+/** The parts of a node that authorize a route handled outside the request pipeline. */
+export interface AuthContext {
+  readonly host: Host;
+  readonly keeper: SealKeeper;
+}
+
+/**
+ * For what a node answers by itself but not to everyone: throws `denied` unless the token's policies allow it. Then the request's
+ * audit line is written, and a token with a bounded number of uses has spent one. Answers the cluster's time.
+ */
+export async function requireCapability(
+  node: AuthContext,
+  request: DoorRequest,
+  capabilities: readonly Capability[],
+): Promise<TimeMs> {
+  if (node.keeper.isSealed) throw new LockstepError('sealed', 'Vault is sealed');
+  if (request.token === undefined) throw new LockstepError('denied', 'missing client token');
+  const deadline = deadlineOf(request, performance.now());
+  const now = await node.host.confirmRead(deadline);
+  const asker = askerOf(node.host, request, now);
+  try {
+    if (asker === undefined) throw new LockstepError('denied', 'permission denied');
+    requireAllowed(node.host, request, {
+      acl: asker.acl,
+      now,
+      anyOf: capabilities.filter((capability) => capability !== 'sudo'),
+      needsSudo: capabilities.includes('sudo'),
+      canWrap: false,
+    });
+  } catch (error) {
+    throw await chargeFailure(node.host, request, { now, deadline }, error);
+  }
+  const { token } = asker;
+  await node.host.audit.beginLocal(request, token);
+  await spendUse(node.host, token, deadline);
+  return now;
+}
