@@ -20,16 +20,15 @@ const tokenSettings = [
   { token_period: 0, token_ttl: '1h' },
   { token_period: '1h' },
   { token_explicit_max_ttl: '1h' },
-  { token_no_default_policy: true },
+  // OpenBao does not renew a token without any policy if its user never had a policy list.
+  { token_no_default_policy: true, token_policies: ['reader'] },
 ];
 
 /** The operations that all auth methods share. `required` holds the fields that are needed to create the role or user. */
-function roleOperations(spellings: readonly string[], required: Fields): readonly Operation[] {
+function roleOperations(spellings: readonly string[], required: Fields, lists = policyLists): readonly Operation[] {
   const write = (path: string, settings: Fields): ApiRequest => post(path, { ...required, ...settings });
   return [
-    operation('change policies', 2, [spellings, policyLists], (path, policies) =>
-      write(path, { token_policies: policies }),
-    ),
+    operation('change policies', 2, [spellings, lists], (path, policies) => write(path, { token_policies: policies })),
     operation('bind to CIDR', 1, [spellings, [[otherAddress], ['127.0.0.1/32'], []]], (path, cidrs) =>
       write(path, { token_bound_cidrs: cidrs }),
     ),
@@ -47,6 +46,8 @@ const withIdempotencyKey = (request: ApiRequest): ApiRequest => ({
 
 const user = 'auth/$run/users/ann';
 const password = { password_hash: passwordHashes.first };
+/** No capitals: OpenBao never renews the token of a user with the policy `Admin`, even if the user is unchanged. */
+const userPolicyLists = [['reader'], ['admin'], ['reader', 'admin'], [], 'admin,reader', [' admin']];
 const failedLogin = withIdempotencyKey(logIn('token', { password: 'wrong' }, 'login/ann'));
 
 export const userpass: Scenario = {
@@ -57,7 +58,7 @@ export const userpass: Scenario = {
     logIn('token', { password: 'first' }, 'login/ann'),
   ],
   operations: [
-    ...roleOperations([user, 'auth/$run/users/Ann'], password),
+    ...roleOperations([user, 'auth/$run/users/Ann'], password, userPolicyLists),
     operation('log in', 5, [probedTokens, ['ann', 'ANN'], addresses], (variable, name, localAddress) => ({
       ...logIn(variable, { password: 'first' }, `login/${name}`),
       localAddress,
