@@ -61,8 +61,7 @@ export const benches: { readonly [name: string]: Bench } = {
       ),
   },
   raft: {
-    usage: `  raft        commits and linearizable reads a second of consensus alone, beside what the disk and a bare
-              pipeline of processes do in the same run
+    usage: `  raft        commits and linearizable reads a second of consensus alone, beside the disk's fsync rate
     --nodes 3         how many nodes, each a process
     --seconds 4       how long to measure each figure, after warming up
     --rounds 3        how often to go through all of them; medians are told

@@ -2,8 +2,6 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { join } from 'node:path';
 import { machineReport } from '../machine.ts';
-import { BarePipeline } from './bare-pipeline.ts';
-import type { Child } from './child.ts';
 import { medianOf } from './median.ts';
 import { oneDecimal, type Phase, type PhaseResult, type PhaseTimes, runPhase } from './phase.ts';
 import { RaftCluster } from './raft-cluster.ts';
@@ -24,22 +22,21 @@ const inFlightChoices = [1, 64, 256] as const;
 const snapshotBytes = 1024 * 1024;
 
 /**
- * Commits and linearizable reads a second of real nodes, each a process, on this machine; and in the same run the disk by itself, and
- * a bare pipeline of as many processes. The phases are gone through in rounds, and the median of each figure over the rounds is told:
+ * Commits and linearizable reads a second of real nodes, each a process, on this machine; and in the same run the disk by itself.
+ * The phases are gone through in rounds, and the median of each figure over the rounds is told:
  * on a shared machine a single long run says most about the neighbours.
  */
 export async function benchRaft(options: RaftBenchOptions, report: Report): Promise<object> {
   const directory = mkdtempSync(join(options.directory, 'lockstep-bench-raft-'));
   try {
     const cluster = await RaftCluster.start({ directory, nodes: options.nodes, snapshotBytes });
-    const bare = await BarePipeline.start(directory, options.nodes);
     try {
-      const results = await runRounds({ options, directory, cluster, bare }, report);
+      const results = await runRounds({ options, directory, cluster }, report);
       await cluster.requireEqualStates();
       const elections = (await cluster.usages()).reduce((sum, { electionsStarted }) => sum + electionsStarted, 0);
       return summary(options, results, elections - 1);
     } finally {
-      await Promise.all([cluster.stop(), bare.stop()]);
+      await cluster.stop();
     }
   } finally {
     rmSync(directory, { recursive: true, force: true });
@@ -51,14 +48,13 @@ async function runRounds(
     readonly options: RaftBenchOptions;
     readonly directory: string;
     readonly cluster: RaftCluster;
-    readonly bare: BarePipeline;
   },
   report: Report,
 ): Promise<ReadonlyMap<string, readonly PhaseResult[]>> {
-  const { options, directory, cluster, bare } = of;
+  const { options, directory, cluster } = of;
   const results = new Map<string, PhaseResult[]>();
   for (let round = 1; round <= options.rounds; round++) {
-    for (const phase of await phasesOf({ cluster, bare, bytes: options.bytes })) {
+    for (const phase of await phasesOf({ cluster, bytes: options.bytes })) {
       const result = await runPhase(phase, { directory, times: options.times });
       results.set(phase.name, [...(results.get(phase.name) ?? []), result]);
       report(`round ${round}: ${line(phase.name, result)}`);
@@ -70,19 +66,16 @@ async function runRounds(
 /** The leader may change between two rounds: then its callers go with it. */
 async function phasesOf(of: {
   readonly cluster: RaftCluster;
-  readonly bare: BarePipeline;
   readonly bytes: number;
 }): Promise<readonly Phase[]> {
-  const { cluster, bare, bytes } = of;
+  const { cluster, bytes } = of;
   const leader = await cluster.settled();
   const followers = cluster.others(leader).map(({ child }) => child);
   const children = [leader.child, ...followers];
   const phases: Phase[] = [];
   for (const inFlight of inFlightChoices) {
     const writes = { what: 'writes', pace: { inFlight }, bytes, children } as const;
-    const bareCallers: readonly Child[] = [bare.leader];
     phases.push(
-      { ...writes, name: `bare pipeline, ${inFlight} in flight`, children: bare.children, callersIn: bareCallers },
       { ...writes, name: `commits, ${inFlight} in flight on the leader`, callersIn: [leader.child] },
       { ...writes, name: `commits, ${inFlight} in flight on followers`, callersIn: followers },
     );
@@ -135,13 +128,7 @@ function summary(
     targets: targets.flatMap(({ figure, least }) => {
       const found = figures[figure];
       if (found === undefined) return [];
-      const ceiling = figures[figure.replace(/^commits, (\d+ in flight).*/, 'bare pipeline, $1')];
-      const share = ceiling === undefined || ceiling === found ? {} : shareOf(found, ceiling);
-      return [{ figure, least, measured: found.per_second, is_met: found.per_second >= least, ...share }];
+      return [{ figure, least, measured: found.per_second, is_met: found.per_second >= least }];
     }),
   };
-}
-
-function shareOf(figure: PhaseResult, ceiling: PhaseResult): object {
-  return { share_of_bare_pipeline: Math.round((figure.per_second / ceiling.per_second) * 100) / 100 };
 }

@@ -36,7 +36,7 @@ export interface LoadSeen {
   readonly gaps: readonly (readonly [fromMs: number, toMs: number])[];
 }
 
-/** A process's counters since it started. The bare pipeline has only some of them. */
+/** A process's counters since it started. */
 export interface Usage {
   /** The machine's monotonic clock. */
   readonly atMs: number;
@@ -44,7 +44,7 @@ export interface Usage {
   readonly rssBytes: number;
   readonly heapBytes: number;
   readonly outsideHeapBytes: number;
-  /** Transactions applied (in the bare pipeline: payloads committed). */
+  /** Transactions applied. */
   readonly transactions: number;
   readonly digest: number;
   readonly appliedIndex: number;

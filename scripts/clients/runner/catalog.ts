@@ -40,7 +40,4 @@ export const clients: readonly Client[] = [
     command: inNode('opentofu.mjs', join(installed, opentofu.name)),
   },
   { ...inGo('external-secrets'), isQuick: false },
-  { name: 'ruby', isQuick: true, command: inNode('simulated/ruby.mjs') },
-  { name: 'dotnet', isQuick: true, command: inNode('simulated/dotnet.mjs') },
-  { name: 'vault-benchmark', isQuick: true, command: inNode('simulated/vault-benchmark.mjs') },
 ];
