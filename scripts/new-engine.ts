@@ -51,11 +51,11 @@ export function newEngineInsertions(name: string): readonly Insertion[] {
     { path: 'test/tsconfig.json', before: reference('../packages/engine-kv'), text: reference(`../${member}`) },
     { path: 'tsconfig.json', before: reference('packages/engine-kv'), text: reference(member) },
     {
-      path: 'scripts/layers.ts',
+      path: 'test/repository/layers.ts',
       before: "  'engine-kv': ['contract', 'protos'],",
       text: `  'engine-${name}': ['contract'],\n`,
     },
-    { path: 'scripts/layers.ts', before: "  'engine-kv',", text: `  'engine-${name}',\n` },
+    { path: 'test/repository/layers.ts', before: "  'engine-kv',", text: `  'engine-${name}',\n` },
     {
       path: 'test/integration/recordings/recorded.test.ts',
       before: "import { kvFacts } from '@lockstep/engine-kv/facts';",
@@ -67,7 +67,7 @@ export function newEngineInsertions(name: string): readonly Insertion[] {
       text: `    ${name}: ${name}Facts,\n`,
     },
     {
-      path: 'scripts/protos.test.ts',
+      path: 'test/repository/protos.test.ts',
       before: "  'facts/kv': [",
       text: `  'facts/${name}': ['${member}/src/facts.ts'],\n`,
     },

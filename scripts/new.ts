@@ -38,7 +38,7 @@ It works already:
   npm test -- packages/engine-${name}
   npm start                     then: scripts/lockstep secrets enable ${name}
 Once its facts are settled, and for all tests to pass: tell them in test/integration/recordings/story.fixture.ts, then npm run record. Its
-routes go into docs/api.md by npx vitest run scripts/api-page.test.ts --update, its line into ARCHITECTURE.md's code map.`);
+routes go into docs/reference/api.md by npx vitest run test/docs/api-page.test.ts --update, its line into ARCHITECTURE.md's code map.`);
   return 0;
 }
 

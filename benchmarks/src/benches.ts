@@ -1,8 +1,8 @@
 import { tmpdir } from 'node:os';
-import { benchAccounts } from './accounts/bench-accounts.ts';
-import type { Choices } from './choices.ts';
+import { benchAccounts } from './database/bench-accounts.ts';
+import type { Choices } from '@lockstep/test/support/choices';
 import { benchLeases } from './leases/bench-leases.ts';
-import { doors } from './pki-cluster.ts';
+import { doors } from '@lockstep/test/support/pki-cluster';
 import { benchRaft } from './raft/bench-raft.ts';
 import { benchCatchUp } from './raft/catch-up.ts';
 import { benchEndurance } from './raft/endurance.ts';

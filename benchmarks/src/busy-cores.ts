@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { cpuSeconds } from './cpu-time.ts';
+import { cpuSeconds } from '@lockstep/test/support/cpu-time';
 
 /** Linux counts in hundredths of a second towards programs. */
 const ticksPerSecond = 100;

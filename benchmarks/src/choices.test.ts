@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { benches } from './benches.ts';
-import { Choices } from './choices.ts';
+import { Choices } from '@lockstep/test/support/choices';
 
 const refused: readonly (readonly [values: { readonly [name: string]: string }, message: string])[] = [
   [{ nodes: '0' }, '--nodes must be a whole number from 1 to 9'],

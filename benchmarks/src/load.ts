@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { Histogram } from './histogram.ts';
+import { Histogram } from '@lockstep/test/support/histogram';
 
 /** How one request ended, as the client knows it. */
 export type LoadOutcome = 'applied' | 'refused' | 'unknown';

@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { type Bench, benches } from './benches.ts';
-import { Choices, UsageError } from './choices.ts';
+import { Choices, UsageError } from '@lockstep/test/support/choices';
 
 const usage = `usage: npm run bench -- NAME [options]
 

@@ -1,7 +1,7 @@
 import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
-import { cpuSeconds, threadSeconds } from './cpu-time.ts';
+import { cpuSeconds, threadSeconds } from '@lockstep/test/support/cpu-time';
 import type { LoadResult } from './load.ts';
-import { nodeMetrics } from './node-metrics.ts';
+import { nodeMetrics } from '@lockstep/test/support/node-metrics';
 import { sumByPart } from './profile/sum-by-part.ts';
 import { startProfiles, type TakenProfiles } from './profile/take-profiles.ts';
 import { whereTimeGoes } from './profile/where-time-goes.ts';

@@ -1,4 +1,4 @@
-# Alerts for Prometheus: see docs/monitoring.md.
+# Alerts for Prometheus: see docs/operations/monitoring.md.
 groups:
   - name: lockstep
     rules:
@@ -8,7 +8,7 @@ groups:
         labels: { severity: page }
         annotations:
           summary: '{{ $labels.instance }} cannot be scraped'
-          description: 'Check that the node runs, and that Prometheus has its CA and metrics token: docs/monitoring.md.'
+          description: 'Check that the node runs, and that Prometheus has its CA and metrics token: docs/operations/monitoring.md.'
       - alert: LockstepSealed
         expr: lockstep_unsealed == 0
         for: 2m
@@ -22,21 +22,21 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: 'seal {{ $labels.seal }} fails on {{ $labels.instance }}: {{ $labels.outcome }}'
-          description: 'The node may stay sealed after a restart. `seal-failing` in its log says why; docs/seals.md.'
+          description: 'The node may stay sealed after a restart. `seal-failing` in its log says why; docs/operations/seals.md.'
       - alert: LockstepNoLeader
         expr: sum by (job) (lockstep_raft_is_leader) == 0
         for: 1m
         labels: { severity: page }
         annotations:
           summary: 'no node of {{ $labels.job }} leads: writes are refused'
-          description: 'A quorum of the voters must reach each other. docs/recovery.md helps where it is lost for good.'
+          description: 'A quorum of the voters must reach each other. docs/operations/recovery.md helps where it is lost for good.'
       - alert: LockstepOneFailureFromTheEnd
         expr: lockstep_autopilot_failure_tolerance == 0
         for: 10m
         labels: { severity: page }
         annotations:
           summary: 'one more failed node stops {{ $labels.job }}'
-          description: '`lockstep cluster members` shows who is missing; docs/membership.md says how to add one.'
+          description: '`lockstep cluster members` shows who is missing; docs/operations/membership.md says how to add one.'
       - alert: LockstepAuditFails
         expr: increase(lockstep_audit_sink_failures_total[5m]) > 0
         labels: { severity: page }
@@ -49,13 +49,13 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: 'the disk of {{ $labels.instance }} is almost full'
-          description: 'At `lockstep_disk_stop_bytes` it refuses writes: docs/disk.md.'
+          description: 'At `lockstep_disk_stop_bytes` it refuses writes: docs/operations/disk.md.'
       - alert: LockstepStateDamaged
         expr: lockstep_state_damaged == 1 or lockstep_quarantined == 1
         labels: { severity: page }
         annotations:
           summary: '{{ $labels.instance }} has damaged data and is out of service'
-          description: 'It repairs itself from other nodes if it can: docs/disk.md.'
+          description: 'It repairs itself from other nodes if it can: docs/operations/disk.md.'
       - alert: LockstepLeavesThingsBehind
         expr: increase(lockstep_due_failed_total[30m]) > 10
         for: 30m

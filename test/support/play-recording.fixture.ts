@@ -1,7 +1,7 @@
 import { copyFileSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { LogIndex } from '@lockstep/contract/ids';
-import type { MemoryLogImage } from '@lockstep/core/log/memory-log';
+import type { MemoryLogImage } from '@lockstep/core/log/memory-log.fixture';
 import type { Entry, Membership, SnapshotMeta } from '@lockstep/core/raft/types';
 import { openRecordedNode, type RecordedNode, recordedNodeId, until } from './recorded-node.fixture.ts';
 import { readEntries, readRecording, savedFiles } from './recording.fixture.ts';

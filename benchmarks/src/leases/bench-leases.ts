@@ -1,12 +1,12 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Client } from '@lockstep/client/client';
 import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
-import { must } from '../grants/root.ts';
-import { Histogram, rounded } from '../histogram.ts';
-import { machineReport } from '../machine.ts';
-import { clientOf } from '../pki-cluster.ts';
-import { temporaryFolder } from '../temporary-folder.ts';
-import { textIn } from '../text-in.ts';
+import { must } from '@lockstep/test/faults/grants/root';
+import { Histogram, rounded } from '@lockstep/test/support/histogram';
+import { machineReport } from '@lockstep/test/support/machine';
+import { clientOf } from '@lockstep/test/support/pki-cluster';
+import { temporaryFolder } from '@lockstep/test/support/temporary-folder';
+import { textIn } from '@lockstep/test/support/text-in';
 
 export interface LeaseBenchOptions {
   readonly leases: number;

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { join } from 'node:path';
-import { machineReport } from '../machine.ts';
+import { machineReport } from '@lockstep/test/support/machine';
 import { medianOf } from './median.ts';
 import { oneDecimal, type Phase, type PhaseResult, type PhaseTimes, runPhase } from './phase.ts';
 import { RaftCluster } from './raft-cluster.ts';

@@ -1,7 +1,7 @@
 import { closeSync, fdatasyncSync, openSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
-import { rounded } from '../histogram.ts';
-import { Histogram } from '../histogram.ts';
+import { rounded } from '@lockstep/test/support/histogram';
+import { Histogram } from '@lockstep/test/support/histogram';
 
 const blockBytes = 4096;
 

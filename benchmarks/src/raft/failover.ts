@@ -1,9 +1,9 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { join } from 'node:path';
-import { pause } from '../chaos/wait.ts';
-import { rounded } from '../histogram.ts';
-import { machineReport } from '../machine.ts';
+import { pause } from '@lockstep/test/support/wait';
+import { rounded } from '@lockstep/test/support/histogram';
+import { machineReport } from '@lockstep/test/support/machine';
 import { diskRate } from './disk-rate.ts';
 import { oneDecimal } from './phase.ts';
 import { type LoadSeen, machineMs } from './question.ts';

@@ -1,8 +1,8 @@
 import type { Child } from './child.ts';
-import { pause } from '../chaos/wait.ts';
+import { pause } from '@lockstep/test/support/wait';
 import { OtherLoad } from '../busy-cores.ts';
-import { Histogram } from '../histogram.ts';
-import { rounded } from '../histogram.ts';
+import { Histogram } from '@lockstep/test/support/histogram';
+import { rounded } from '@lockstep/test/support/histogram';
 import { type DiskRate, diskRate } from './disk-rate.ts';
 import type { LoadChoice, Pace, Usage } from './question.ts';
 

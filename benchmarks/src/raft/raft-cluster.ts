@@ -6,7 +6,7 @@ import { pinOf } from '@lockstep/core/peers/peer-pin';
 import type { PeerAddress } from '@lockstep/core/peers/peers';
 import type { PeerTls } from '@lockstep/core/peers/pinned-credentials';
 import { createAuthority } from '@lockstep/dev-cluster/node-certificates';
-import { pause } from '../chaos/wait.ts';
+import { pause } from '@lockstep/test/support/wait';
 import { Child } from './child.ts';
 import type { Usage } from './question.ts';
 

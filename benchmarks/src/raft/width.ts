@@ -1,8 +1,8 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { join } from 'node:path';
-import { pause } from '../chaos/wait.ts';
-import { machineReport } from '../machine.ts';
+import { pause } from '@lockstep/test/support/wait';
+import { machineReport } from '@lockstep/test/support/machine';
 import { medianOf } from './median.ts';
 import { oneDecimal, type PhaseResult, type PhaseTimes, runPhase } from './phase.ts';
 import { RaftCluster } from './raft-cluster.ts';

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import type { LogStore } from '@lockstep/core/log/log-store';
 import type { Entry, PersistBatch } from '@lockstep/core/raft/types';
-import { Histogram } from '../histogram.ts';
+import { Histogram } from '@lockstep/test/support/histogram';
 
 /** As the driver compacts: every so many entries, leaving so many behind. */
 const compactionEntries = 10_000;

@@ -1,15 +1,15 @@
 import { createAuthority } from '@lockstep/dev-cluster/node-certificates';
 import type { LoadResult } from '../load.ts';
-import { machineReport } from '../machine.ts';
-import { temporaryFolder } from '../temporary-folder.ts';
+import { machineReport } from '@lockstep/test/support/machine';
+import { temporaryFolder } from '@lockstep/test/support/temporary-folder';
 import { type Ratio, ratioOf, ratiosOf } from '../width-ratio.ts';
 import { type Drawn, withRequests } from './bench-scenario.ts';
 import { Clients, type Shape } from './clients.ts';
 import { curveOf } from './page.ts';
-import { basePorts, type RunningTarget } from './running-target.ts';
+import { basePorts, type RunningTarget } from '@lockstep/test/support/targets/running-target';
 import type { Scenario } from './scenarios.ts';
-import { startLockstep } from './start-lockstep.ts';
-import { startOpenBao } from './start-openbao.ts';
+import { startLockstep } from '@lockstep/test/support/targets/start-lockstep';
+import { startOpenBao } from '@lockstep/test/support/targets/start-openbao';
 import { type Summary, summaryOf } from './summary.ts';
 
 export interface AgainstOptions extends Shape {

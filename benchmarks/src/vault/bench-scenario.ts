@@ -1,19 +1,19 @@
 import { createAuthority } from '@lockstep/dev-cluster/node-certificates';
 import type { LoadResult } from '../load.ts';
-import { machineReport } from '../machine.ts';
+import { machineReport } from '@lockstep/test/support/machine';
 import { measureLoad } from '../measured-load.ts';
 import { recorderArguments } from '../profile/take-profiles.ts';
-import { temporaryFolder } from '../temporary-folder.ts';
-import { Administrator } from './administrator.ts';
+import { temporaryFolder } from '@lockstep/test/support/temporary-folder';
+import { Administrator } from '@lockstep/test/support/targets/administrator';
 import { Clients, type Shape } from './clients.ts';
 import { type Curve, curveOf } from './page.ts';
 import { startReviewServer } from './review-server.ts';
-import { basePorts, type RunningTarget } from './running-target.ts';
+import { basePorts, type RunningTarget } from '@lockstep/test/support/targets/running-target';
 import { type Requests, type Scenario, setUp, takeDown } from './scenarios.ts';
 import { ServedAgain } from './served-again.ts';
-import { startLockstep } from './start-lockstep.ts';
+import { startLockstep } from '@lockstep/test/support/targets/start-lockstep';
 import { summaryOf } from './summary.ts';
-import type { Target } from './target.ts';
+import type { Target } from '@lockstep/test/support/targets/target';
 
 /** Before the clock starts: V8 compiles the hot functions within the first 15,000 requests, beside the program. */
 export const warmUpMs = 10_000;

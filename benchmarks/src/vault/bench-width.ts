@@ -1,11 +1,11 @@
-import { cpuSeconds } from '../cpu-time.ts';
-import { machineReport } from '../machine.ts';
-import { temporaryFolder } from '../temporary-folder.ts';
+import { cpuSeconds } from '@lockstep/test/support/cpu-time';
+import { machineReport } from '@lockstep/test/support/machine';
+import { temporaryFolder } from '@lockstep/test/support/temporary-folder';
 import { ratiosOf, ratioReport } from '../width-ratio.ts';
 import { type ScenarioOptions, warmUpMs, withRequests } from './bench-scenario.ts';
 import { Clients } from './clients.ts';
-import { basePorts } from './running-target.ts';
-import { startLockstep } from './start-lockstep.ts';
+import { basePorts } from '@lockstep/test/support/targets/running-target';
+import { startLockstep } from '@lockstep/test/support/targets/start-lockstep';
 
 export interface WidthOptions extends ScenarioOptions {
   readonly nodes: number;

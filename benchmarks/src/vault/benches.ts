@@ -1,13 +1,13 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import type { Bench } from '../benches.ts';
-import { type Choices, UsageError } from '../choices.ts';
+import { type Choices, UsageError } from '@lockstep/test/support/choices';
 import { type AgainstOptions, benchAgainst } from './bench-against.ts';
 import { benchAddress, benchOwnCluster, type Drawn, type ScenarioOptions } from './bench-scenario.ts';
 import { benchWidth } from './bench-width.ts';
-import { findBao } from './find-bao.ts';
+import { findBao } from '@lockstep/test/support/targets/find-bao';
 import { pageOf } from './page.ts';
 import { type Scenario, scenarios } from './scenarios.ts';
-import type { Target } from './target.ts';
+import type { Target } from '@lockstep/test/support/targets/target';
 
 const secondsMax = 3_600;
 const nodesMax = 9;

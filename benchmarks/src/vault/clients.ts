@@ -1,11 +1,11 @@
 import { openClient } from '@lockstep/client/grpc-client';
 import { type LoadOutcome, type LoadResult, runLoad } from '../load.ts';
-import type { Door } from '../pki-cluster.ts';
+import type { Door } from '@lockstep/test/support/pki-cluster';
 import { GrpcSender } from './grpc-sender.ts';
-import type { RunningTarget } from './running-target.ts';
+import type { RunningTarget } from '@lockstep/test/support/targets/running-target';
 import type { Requests } from './scenarios.ts';
 import { HttpSender, Refusals, type Sender } from './sender.ts';
-import type { Target } from './target.ts';
+import type { Target } from '@lockstep/test/support/targets/target';
 
 export interface Shape {
   /** How many clients ask at once; over HTTP each has a connection of its own, over gRPC they share one to each node. */

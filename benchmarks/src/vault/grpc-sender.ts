@@ -1,7 +1,7 @@
 import type { Client, Json } from '@lockstep/client/client';
 import type { LoadOutcome } from '../load.ts';
 import type { Refusals, Sender } from './sender.ts';
-import type { VaultRequest } from './target.ts';
+import type { VaultRequest } from '@lockstep/test/support/targets/target';
 
 const operations = { GET: 'read', POST: 'write', DELETE: 'delete' } as const;
 

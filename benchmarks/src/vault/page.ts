@@ -1,4 +1,4 @@
-import { Histogram, rounded } from '../histogram.ts';
+import { Histogram, rounded } from '@lockstep/test/support/histogram';
 import type { LoadResult } from '../load.ts';
 import { type Line, plot, textOf } from './plot.ts';
 

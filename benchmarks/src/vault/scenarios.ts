@@ -1,6 +1,6 @@
-import type { Administrator } from './administrator.ts';
+import type { Administrator } from '@lockstep/test/support/targets/administrator';
 import type { ReviewServer } from './review-server.ts';
-import type { VaultRequest } from './target.ts';
+import type { VaultRequest } from '@lockstep/test/support/targets/target';
 
 export const scenarios = [
   'pki-issue',

@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { LoadOutcome } from '../load.ts';
-import { HttpConnection } from './http-connection.ts';
-import type { Target, VaultRequest } from './target.ts';
+import { HttpConnection } from '@lockstep/test/support/targets/http-connection';
+import type { Target, VaultRequest } from '@lockstep/test/support/targets/target';
 
 /** A client of its own, which stays with a node until that one fails, and then goes on with the next. */
 export interface Sender {

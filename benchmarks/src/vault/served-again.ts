@@ -1,4 +1,4 @@
-import { Histogram, rounded } from '../histogram.ts';
+import { Histogram, rounded } from '@lockstep/test/support/histogram';
 import type { Observer } from './clients.ts';
 
 /** How soon after a leader's death each client was served again. */

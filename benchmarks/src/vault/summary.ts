@@ -1,4 +1,4 @@
-import { rounded } from '../histogram.ts';
+import { rounded } from '@lockstep/test/support/histogram';
 import type { LoadResult } from '../load.ts';
 
 export interface Summary {

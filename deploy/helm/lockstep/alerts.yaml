@@ -1,1 +1,78 @@
-../../monitoring/alerts.yaml
+# Alerts for Prometheus: see docs/operations/monitoring.md.
+groups:
+  - name: lockstep
+    rules:
+      - alert: LockstepDown
+        expr: up == 0 and on (job) last_over_time(lockstep_unsealed[1d])
+        for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: '{{ $labels.instance }} cannot be scraped'
+          description: 'Check that the node runs, and that Prometheus has its CA and metrics token: docs/operations/monitoring.md.'
+      - alert: LockstepSealed
+        expr: lockstep_unsealed == 0
+        for: 2m
+        labels: { severity: page }
+        annotations:
+          summary: '{{ $labels.instance }} is sealed and serves no requests'
+          description: 'Unseal it with `lockstep operator unseal`, or find out why auto-unseal failed (`unseal-failed` in its log).'
+      - alert: LockstepSealFails
+        expr: increase(lockstep_seal_call_seconds_count{outcome!="ok"}[30m]) > 2
+        for: 30m
+        labels: { severity: ticket }
+        annotations:
+          summary: 'seal {{ $labels.seal }} fails on {{ $labels.instance }}: {{ $labels.outcome }}'
+          description: 'The node may stay sealed after a restart. `seal-failing` in its log says why; docs/operations/seals.md.'
+      - alert: LockstepNoLeader
+        expr: sum by (job) (lockstep_raft_is_leader) == 0
+        for: 1m
+        labels: { severity: page }
+        annotations:
+          summary: 'no node of {{ $labels.job }} leads: writes are refused'
+          description: 'A quorum of the voters must reach each other. docs/operations/recovery.md helps where it is lost for good.'
+      - alert: LockstepOneFailureFromTheEnd
+        expr: lockstep_autopilot_failure_tolerance == 0
+        for: 10m
+        labels: { severity: page }
+        annotations:
+          summary: 'one more failed node stops {{ $labels.job }}'
+          description: '`lockstep cluster members` shows who is missing; docs/operations/membership.md says how to add one.'
+      - alert: LockstepAuditFails
+        expr: increase(lockstep_audit_sink_failures_total[5m]) > 0
+        labels: { severity: page }
+        annotations:
+          summary: 'an audit device of {{ $labels.instance }} fails'
+          description: 'Requests are refused if all devices fail. Check disk space and file permissions.'
+      - alert: LockstepDiskFills
+        expr: lockstep_disk_free_bytes < lockstep_disk_warn_bytes
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: 'the disk of {{ $labels.instance }} is almost full'
+          description: 'At `lockstep_disk_stop_bytes` it refuses writes: docs/operations/disk.md.'
+      - alert: LockstepStateDamaged
+        expr: lockstep_state_damaged == 1 or lockstep_quarantined == 1
+        labels: { severity: page }
+        annotations:
+          summary: '{{ $labels.instance }} has damaged data and is out of service'
+          description: 'It repairs itself from other nodes if it can: docs/operations/disk.md.'
+      - alert: LockstepLeavesThingsBehind
+        expr: increase(lockstep_due_failed_total[30m]) > 10
+        for: 30m
+        labels: { severity: ticket }
+        annotations:
+          summary: 'leases cannot be revoked'
+          description: '`lockstep lease stuck` shows which, and why.'
+      - alert: LockstepClockOff
+        expr: abs(lockstep_raft_clock_off_seconds) > 10
+        for: 10m
+        labels: { severity: ticket }
+        annotations:
+          summary: 'the clock of {{ $labels.instance }} differs from the others'
+          description: 'A leader that is a minute off hands over. Look at its time synchronisation.'
+      - alert: LockstepForged
+        expr: increase(lockstep_peer_forgeries_total[10m]) > 0
+        labels: { severity: page }
+        annotations:
+          summary: 'a peer uses a member''s identity without the cluster''s keys'
+          description: 'Its disk may have been stolen: SECURITY.md, "A stolen disk". Remove that member.'

@@ -1,22 +1,22 @@
-# Names follow Vault's chart. values.schema.json refuses unsupported values; docs/kubernetes.md lists what replaces them.
+# Names follow Vault's chart. values.schema.json refuses unsupported values; docs/operations/kubernetes.md lists what replaces them.
 global:
   imagePullSecrets: []
 fullnameOverride: ''   # default: the release's name
 
 server:
   # These seven values are Lockstep's own.
-  # One seal or a list (docs/seals.md). Without one, operators unseal each pod with key shares after each start.
+  # One seal or a list (docs/operations/seals.md). Without one, operators unseal each pod with key shares after each start.
   seal: null
-  # Applied at the cluster's first start (docs/one-file.md). Requires auto-unseal.
+  # Applied at the cluster's first start (docs/operations/cluster-file.md). Requires auto-unseal.
   declared: {}
   # A Secret whose key `secret` lets pods join. Default: the chart generates one. Set it if you deploy with `helm template` or Argo CD.
   gatherSecretName: ''
   # A Secret with tls.crt, tls.key and ca.crt for the client listeners. Default: certificates from the cluster's own CA.
   tlsSecretName: ''
-  # "rotate" in docs/audit.md. Old files are compressed, and kept unless keep_files or keep_for is set.
+  # "rotate" in docs/operations/audit.md. Old files are compressed, and kept unless keep_files or keep_for is set.
   auditRotation:
     max_age: 24h
-  # The hash of a token that may only read metrics (docs/monitoring.md).
+  # The hash of a token that may only read metrics (docs/operations/monitoring.md).
   metricsTokenSha256: ''
   # Merged into each node's configuration, for example { ui: false }.
   extraConfig: {}
@@ -76,7 +76,7 @@ server:
         ports: [{ port: 8200 }, { port: 8202 }]
     egress: []
   serviceAccount: { create: true, name: '', annotations: {} }
-  # Lets Lockstep review the tokens of pods (docs/auth-kubernetes.md).
+  # Lets Lockstep review the tokens of pods (docs/auth/kubernetes.md).
   authDelegator:
     enabled: true
 
@@ -111,7 +111,7 @@ server:
 # An additional Service, NAME-ui. The main Service also serves the console.
 ui: { enabled: false, serviceType: ClusterIP, externalPort: 8200, annotations: {} }
 
-# For the Prometheus Operator (docs/monitoring.md). `selectors` are the labels that your Prometheus selects by.
+# For the Prometheus Operator (docs/operations/monitoring.md). `selectors` are the labels that your Prometheus selects by.
 serverTelemetry:
   serviceMonitor: { enabled: false, selectors: {}, interval: 30s, scrapeTimeout: 10s, tlsConfig: {}, authorization: {} }
   # `rules` are added to the chart's own alerts.

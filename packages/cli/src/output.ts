@@ -1,6 +1,6 @@
 import type { Json, JsonObject } from '@lockstep/client/client';
 import type { Answer } from './api.ts';
-import { spelledDuration } from './declared/duration.ts';
+import { spelledDuration } from './declarative/duration.ts';
 import { localFailure } from './failure.ts';
 import type { Format } from './settings.ts';
 import type { Terminal } from './terminal.ts';

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { run } from './program.ts';
-import { type Asked, openTestNode, type Said, type TestNode } from './test-node.ts';
+import { type Asked, openTestNode, type Said, type TestNode } from './test-node.fixture.ts';
 
 /** `server` and `dev` load all of the server first. */
 const wholeServerMs = 60_000;

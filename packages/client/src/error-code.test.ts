@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { codeOf, fieldOf } from './error-code.ts';
-import { statusDetails } from './test-replies.ts';
+import { statusDetails } from './test-replies.fixture.ts';
 
 test('the reason of our domain is the code', () => {
   expect(codeOf(statusDetails('NO_LEADER'))).toBe('no-leader');

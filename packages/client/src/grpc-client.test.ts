@@ -4,7 +4,7 @@ import { afterEach, expect, test } from 'vitest';
 import type { Client, ClientOptions } from './client.ts';
 import { openClient } from './grpc-client.ts';
 import { loadMethods } from './grpc-channel.ts';
-import { statusDetails } from './test-replies.ts';
+import { statusDetails } from './test-replies.fixture.ts';
 
 // Real grpc-js servers that speak our protos, each answering as its test says.
 interface Message {

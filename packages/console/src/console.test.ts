@@ -4,7 +4,7 @@ import { placeOf } from './place.ts';
 import { columnsOf } from './pages/certificate-horizon.tsx';
 import { rowsOf, valueOfRows } from './pages/edit-secret.tsx';
 import { howChanged } from './pages/secret-versions.tsx';
-import { inWords } from './pieces/time.tsx';
+import { inWords } from './components/time.tsx';
 
 describe('a place', () => {
   it('keeps slashes within a mount apart from those of a path', () => {

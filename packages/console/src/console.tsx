@@ -7,7 +7,7 @@ import { useRead } from './api/use-read.ts';
 import { Frame } from './frame.tsx';
 import { Login } from './pages/login.tsx';
 import { Unseal } from './pages/unseal.tsx';
-import { Refused } from './pieces/notices.tsx';
+import { Refused } from './components/notices.tsx';
 
 const lookEveryMs = 3_000;
 

@@ -10,8 +10,8 @@ import { Cluster } from './pages/cluster.tsx';
 import { Credentials } from './pages/credentials.tsx';
 import { Find } from './pages/find.tsx';
 import { Secrets } from './pages/secrets.tsx';
-import { ClusterMark, type Step } from './pieces/cluster-mark.tsx';
-import { Lifeline, useNow } from './pieces/time.tsx';
+import { ClusterMark, type Step } from './components/cluster-mark.tsx';
+import { Lifeline, useNow } from './components/time.tsx';
 import { go, linkTo, type Place, usePlace } from './place.ts';
 
 const rooms: readonly { readonly room: string; readonly name: string; readonly Page: (place: Place) => JSX.Element }[] =

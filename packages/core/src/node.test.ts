@@ -2,7 +2,7 @@ import { LogIndex } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
 import { proposalsWaitingMax, transactionBytesMax } from './limits.ts';
 import type { ProposeOutcome, ReadOutcome } from './port.ts';
-import { type TestNode, TestNodes } from './test-nodes.ts';
+import { type TestNode, TestNodes } from './test-nodes.fixture.ts';
 import { defaultTimings } from './clocks/timings.ts';
 
 function propose(at: TestNode, text: string | Uint8Array): { outcome: ProposeOutcome | undefined } {

@@ -1,4 +1,4 @@
-// What the author of a plugin writes: one file that exports `plugin`, made by `defineDatabasePlugin`. docs/database-plugins.md shows how.
+// What the author of a plugin writes: one file that exports `plugin`, made by `defineDatabasePlugin`. docs/engines/database-plugins.md shows how.
 import type { JsonObject } from '@lockstep/contract/json';
 
 /** The system, as its administrator is to log in to it. */

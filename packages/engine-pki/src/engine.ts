@@ -7,23 +7,23 @@ import { doAcmeWork } from './acme/due.ts';
 import { authorizationPrefix } from './acme/keys.ts';
 import { acmeRoutes } from './acme/routes.ts';
 import { applyPki } from './apply.ts';
-import { intermediateFields, keyFields, rootFields } from './authorities/authority-fields.ts';
-import { deleteIssuer, deleteRoot } from './authorities/delete-authorities.ts';
-import { crossSign, crossSignFields, generateIntermediate } from './authorities/generate-intermediate.ts';
-import { generateRoot, rotateRoot } from './authorities/generate-root.ts';
+import { intermediateFields, keyFields, rootFields } from './issuers/authority-fields.ts';
+import { deleteIssuer, deleteRoot } from './issuers/delete-authorities.ts';
+import { crossSign, crossSignFields, generateIntermediate } from './issuers/generate-intermediate.ts';
+import { generateRoot, rotateRoot } from './issuers/generate-root.ts';
 import {
   bundleFields,
   importBundle,
   importCertificates,
   importKey,
   keyImportFields,
-} from './authorities/import-bundle.ts';
-import * as keys from './authorities/manage-keys.ts';
-import * as issuers from './authorities/read-issuers.ts';
-import { revokeIssuer } from './authorities/revoke-issuer.ts';
-import { signIntermediate, signIntermediateFields } from './authorities/sign-intermediate.ts';
-import { selfIssuedFields, signSelfIssued } from './authorities/sign-self-issued.ts';
-import { issuerUpdateFields, patchIssuer, updateIssuer } from './authorities/update-issuer.ts';
+} from './issuers/import-bundle.ts';
+import * as keys from './issuers/manage-keys.ts';
+import * as issuers from './issuers/read-issuers.ts';
+import { revokeIssuer } from './issuers/revoke-issuer.ts';
+import { signIntermediate, signIntermediateFields } from './issuers/sign-intermediate.ts';
+import { selfIssuedFields, signSelfIssued } from './issuers/sign-self-issued.ts';
+import { issuerUpdateFields, patchIssuer, updateIssuer } from './issuers/update-issuer.ts';
 import { certificateGauges } from './certificates/expiring.ts';
 import { issueCertificate, revokeLeased } from './certificates/issue-certificate.ts';
 import { issueFields, issuerInPath, roleInPath, signFields } from './certificates/issue-fields.ts';

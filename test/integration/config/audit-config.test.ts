@@ -47,8 +47,8 @@ test.each([
   expect(() => read(audit)).toThrow(message);
 });
 
-test('the example in docs/audit.md is taken, and what it leaves out has defaults', () => {
-  const page = readFileSync(join(import.meta.dirname, '../../../docs/audit.md'), 'utf8');
+test('the example in docs/operations/audit.md is taken, and what it leaves out has defaults', () => {
+  const page = readFileSync(join(import.meta.dirname, '../../../docs/operations/audit.md'), 'utf8');
   const example = /```json\n([^]*?)```/.exec(page)?.[1] ?? '';
   const [first, socket] = read(JSON.parse(`{${example}}`).audit);
   expect(socket).toMatchObject({ type: 'socket', name: 'siem', options: { address: 'siem.example.com:5140' } });

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Secret } from '@lockstep/contract/secret';
-import { emptyMemoryLogImage, type MemoryLogImage } from '@lockstep/core/log/memory-log';
+import { emptyMemoryLogImage, type MemoryLogImage } from '@lockstep/core/log/memory-log.fixture';
 import { staticSeal } from '@lockstep/seal/static/static-seal';
 import { afterEach, expect, test } from 'vitest';
 import { type FoundedCluster, foundCluster } from '@lockstep/server/node/initialise-cluster';

@@ -26,7 +26,7 @@ const endpoints: readonly Endpoint[] = read('./testdata/openbao-paths.txt')
 
 /** The first column of the page's table, from rows that give a reason: `[operation ]path`, where `*` is any text. */
 const table =
-  read('../../../docs/compatibility.md')
+  read('../../../docs/reference/compatibility.md')
     .split('\n## ')
     .find((part) => part.startsWith('Absent paths')) ?? '';
 const absent = [...table.matchAll(/^\| `(.+?)` \| \w.+ \|$/gm)].flatMap(([, cell = '']) => cell.split('`, `'));
@@ -59,7 +59,7 @@ function isInEngine({ operation, path }: Endpoint): boolean {
   return new RouteTable(routes.filter((route) => !route.isSignpost)).find(operation, rest).kind === 'found';
 }
 
-it("docs/compatibility.md lists exactly those of OpenBao's operations that are not routed", async () => {
+it("docs/reference/compatibility.md lists exactly those of OpenBao's operations that are not routed", async () => {
   expect(endpoints.length).toBeGreaterThan(800);
   expect(endpoints.filter(isListed).map(named)).toEqual((await unrouted()).map(named));
 });

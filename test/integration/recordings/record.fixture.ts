@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { LogIndex, NodeId } from '@lockstep/contract/ids';
 import { Secret } from '@lockstep/contract/secret';
-import { emptyMemoryLogImage, type MemoryLogImage } from '@lockstep/core/log/memory-log';
+import { emptyMemoryLogImage, type MemoryLogImage } from '@lockstep/core/log/memory-log.fixture';
 import { encodeMembershipChange } from '@lockstep/core/raft/membership-codec';
 import { encodeMembers } from '@lockstep/core/raft/roster-codec';
 import type { Entry, Membership, MembershipChange, SnapshotMeta } from '@lockstep/core/raft/types';

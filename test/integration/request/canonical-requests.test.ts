@@ -68,7 +68,7 @@ describe('path parameters', () => {
     expect(await isDenied('GET', `${folder}/${requested}`)).toBe(!isAllowed);
   });
 
-  // OpenBao 2.7 gives the opposite results (docs/policies.md).
+  // OpenBao 2.7 gives the opposite results (docs/auth/policies.md).
   test.each([
     ['MyApp', true],
     ['myapp', false],

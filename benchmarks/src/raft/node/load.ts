@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import type { ConsensusNode } from '@lockstep/core/node-options';
-import { Histogram } from '../../histogram.ts';
+import { Histogram } from '@lockstep/test/support/histogram';
 import { type LoadChoice, type LoadSeen, machineMs } from '../question.ts';
 import type { BenchMachine } from './bench-machine.ts';
 

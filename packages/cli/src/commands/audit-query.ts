@@ -2,7 +2,7 @@ import type { TrailQuery } from '@lockstep/audit/query-trail';
 import type { Command } from 'commander';
 import { type Api, isObject } from '../api.ts';
 import { command, type Connect } from '../command.ts';
-import { parseDuration } from '../declared/duration.ts';
+import { parseDuration } from '../declarative/duration.ts';
 import { localFailure } from '../failure.ts';
 import { type GlobalOptions, readFormat } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';

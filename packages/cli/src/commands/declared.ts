@@ -1,11 +1,11 @@
 import type { Command } from 'commander';
 import { command, type Connect, type Session } from '../command.ts';
-import { changeText } from '../declared/change-text.ts';
-import { exported } from '../declared/export.ts';
-import { carryOut, plan, type Step } from '../declared/plan.ts';
-import { readDeclared } from '../declared/read-file.ts';
-import { fileSchema } from '../declared/schema.ts';
-import { isSensitive } from '../declared/sensitive.ts';
+import { changeText } from '../declarative/change-text.ts';
+import { exported } from '../declarative/export.ts';
+import { carryOut, plan, type Step } from '../declarative/plan.ts';
+import { readDeclared } from '../declarative/read-file.ts';
+import { fileSchema } from '../declarative/schema.ts';
+import { isSensitive } from '../declarative/sensitive.ts';
 import { exitRemote, Failure, localFailure } from '../failure.ts';
 import { json } from '../output.ts';
 

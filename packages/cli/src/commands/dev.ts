@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
 import { openApi } from '../api.ts';
 import { command } from '../command.ts';
-import { plan } from '../declared/plan.ts';
-import { readDeclared } from '../declared/read-file.ts';
+import { plan } from '../declarative/plan.ts';
+import { readDeclared } from '../declarative/read-file.ts';
 import { Failure, localFailure } from '../failure.ts';
 import { wholeNumber } from '../option-values.ts';
 import { readSettings } from '../settings.ts';

@@ -52,7 +52,7 @@ async function clusterWide(api: Api): Promise<readonly Finding[]> {
     ];
   } catch (fault) {
     if (!(fault instanceof Failure)) throw fault;
-    const mend = fault.hint ?? 'run lockstep status on each node; docs/recovery.md covers a lost quorum';
+    const mend = fault.hint ?? 'run lockstep status on each node; docs/operations/recovery.md covers a lost quorum';
     const failed = problem(`the cluster can't be checked: ${fault.message.replaceAll(/\s+/g, ' ')}`, mend);
     return [...found.filter(({ level }) => level !== 'ok'), failed];
   }

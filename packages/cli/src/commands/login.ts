@@ -5,7 +5,7 @@ import type { Answer } from '../api.ts';
 import { command, type Connect, type Session } from '../command.ts';
 import { exitRemote, Failure, localFailure } from '../failure.ts';
 import { parseKeyValues } from '../key-values.ts';
-import { spelledDuration } from '../declared/duration.ts';
+import { spelledDuration } from '../declarative/duration.ts';
 import { json, printAnswer, printField, table } from '../output.ts';
 import { tokenFilePath } from '../settings.ts';
 import { loginMethods } from './login-methods.ts';

@@ -2,7 +2,7 @@ import type { Json, JsonObject } from '@lockstep/client/client';
 import { type Command, Option } from 'commander';
 import { isObject } from '../api.ts';
 import { command, type Connect } from '../command.ts';
-import { spelledDuration } from '../declared/duration.ts';
+import { spelledDuration } from '../declarative/duration.ts';
 import { grid, json, printAnswer, spelled } from '../output.ts';
 
 interface EnableOptions {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { run } from '../program.ts';
 
-const page = readFileSync(join(import.meta.dirname, '../../../../docs/policies.md'), 'utf8');
+const page = readFileSync(join(import.meta.dirname, '../../../../docs/auth/policies.md'), 'utf8');
 let folder: string;
 beforeAll(() => {
   folder = mkdtempSync(join(tmpdir(), 'lockstep-policies-'));
@@ -29,7 +29,7 @@ async function policyTest(...args: readonly string[]): Promise<{ code: number; o
   return { code, out, err };
 }
 
-test('the example in docs/policies.md says what stands there', async () => {
+test('the example in docs/auth/policies.md says what stands there', async () => {
   const { code, out } = await policyTest('web.test.hcl');
   const shown = /policy test web\.test\.hcl\n([^]*?\d+ failed\n)/.exec(page)?.[1]?.replaceAll(/^ {4}/gm, '');
   expect([code, out]).toEqual([0, shown]);

@@ -18,7 +18,7 @@ export function policyTestCommand(terminal: Terminal, exitWith: (code: number) =
     'lockstep policy test web.test.hcl',
     'lockstep policy test -format=json policies/*.test.hcl',
   ])
-    .argument('<file...>', 'expectations, in HCL or JSON: docs/policies.md shows how they are written')
+    .argument('<file...>', 'expectations, in HCL or JSON: docs/auth/policies.md shows how they are written')
     .action(async (files: readonly string[], _options: object, self: Command) => {
       const options: GlobalOptions = self.optsWithGlobals();
       const outcomes: Tested[] = [];

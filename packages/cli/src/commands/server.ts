@@ -3,8 +3,8 @@ import type { JsonObject } from '@lockstep/client/client';
 import { type Command, Option } from 'commander';
 import { command } from '../command.ts';
 import { Failure, localFailure } from '../failure.ts';
-import { firstStart } from '../first-start/first-start.ts';
-import { nodeFromFile } from '../first-start/node-from-file.ts';
+import { firstStart } from '../bootstrap/first-start.ts';
+import { nodeFromFile } from '../bootstrap/node-from-file.ts';
 import { json } from '../output.ts';
 import type { Terminal } from '../terminal.ts';
 

@@ -33,7 +33,7 @@ function quorumFinding(quorum: JsonObject): Finding {
   if (Number(quorum['failures_tolerated']) === 0)
     return warning(
       `the cluster can't tolerate a failure (voters: ${voters}); three voters tolerate one`,
-      'lockstep cluster invite -field=token > join-token   (docs/membership.md)',
+      'lockstep cluster invite -field=token > join-token   (docs/operations/membership.md)',
     );
   if (left <= 0) return problem('one more voter failure will stop all writes', 'lockstep cluster members');
   return ok(`${voters} voters, of which ${left} more may fail`);
@@ -55,7 +55,7 @@ function sealFindings({ seals }: JsonObject): readonly Finding[] {
     ...missing.map(({ name }) =>
       warning(
         `this node can't use the seal ${spelled(name)}: its configuration lacks it`,
-        'add it to the node’s configuration, and restart the node   (docs/seals.md)',
+        'add it to the node’s configuration, and restart the node   (docs/operations/seals.md)',
       ),
     ),
   ];
@@ -73,6 +73,6 @@ function auditFinding(audit: JsonObject): Finding {
     ? ok(`${devices} audit devices`)
     : warning(
         "only one audit device: requests fail whenever it can't write",
-        'add a second device under "audit" in each node’s configuration, and restart the nodes one by one   (docs/audit.md)',
+        'add a second device under "audit" in each node’s configuration, and restart the nodes one by one   (docs/operations/audit.md)',
       );
 }

@@ -56,7 +56,7 @@ function spaceFinding(folder: string): readonly Finding[] {
     return [
       warning(
         `the audit directory ${folder} has ${Math.floor(free / 1024 ** 2)} MiB free`,
-        `df -h ${folder}   (docs/audit.md, rotation)`,
+        `df -h ${folder}   (docs/operations/audit.md, rotation)`,
       ),
     ];
   } catch {

@@ -29,26 +29,26 @@ export function nodeFindings(node: NodeState, now: Date): readonly Finding[] {
     ];
   if (health['initialized'] === false)
     return [
-      problem(`${name} is not initialized`, 'lockstep init   (for a new cluster; to join one, see docs/membership.md)'),
+      problem(`${name} is not initialized`, 'lockstep init   (for a new cluster; to join one, see docs/operations/membership.md)'),
     ];
   const found: Finding[] = [];
   if (health['removed_from_cluster'] === true)
     found.push(
       problem(
         `${name} is no longer a member`,
-        'stop it, and join again with an empty directory   (docs/membership.md)',
+        'stop it, and join again with an empty directory   (docs/operations/membership.md)',
       ),
     );
   if (health['sealed'] === true) found.push(problem(`${name} is sealed`, `lockstep unseal -address=${address}`));
   if (health['quarantined'] === true)
-    found.push(problem(`${name} is quarantined: its disk was rolled back`, 'see "A rolled-back disk" in docs/disk.md'));
+    found.push(problem(`${name} is quarantined: its disk was rolled back`, 'see "A rolled-back disk" in docs/operations/disk.md'));
   if (health['state'] === 'damaged')
     found.push(problem(`${name} has a damaged state`, `on ${name}: systemctl restart lockstep`));
   if (typeof health['disk'] === 'string' && health['disk'] !== 'ok')
     found.push(
       (health['disk'] === 'low' ? warning : problem)(
         `${name}: its disk is ${health['disk']}`,
-        `on ${name}: df -h; docs/disk.md`,
+        `on ${name}: df -h; docs/operations/disk.md`,
       ),
     );
   if (Math.abs(off) > clockOffMax)

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import type { Json, JsonObject } from '@lockstep/client/client';
-import { strictYaml } from '../declared/strict-yaml.ts';
+import { strictYaml } from '../declarative/strict-yaml.ts';
 import { localFailure } from '../failure.ts';
 
 /** What no Vault tells, by the paths that it is written to. A value may be `{ env: NAME }` or `{ file: PATH }`. */

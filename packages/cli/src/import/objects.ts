@@ -1,5 +1,5 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { differences, withOlderNames } from '../declared/compare.ts';
+import { differences, withOlderNames } from '../declarative/compare.ts';
 import { spelled } from '../output.ts';
 import type { ObjectKind } from './kinds.ts';
 import { each, type Move, namesAt, removeHere, reportLoss } from './move.ts';

@@ -1,5 +1,5 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { differences } from '../declared/compare.ts';
+import { differences } from '../declarative/compare.ts';
 import { compareIdentity } from './compare-identity.ts';
 import { objectsIn, textsIn } from './identity.ts';
 import { findingsMax } from './limits.ts';

@@ -6,10 +6,10 @@ import { s3Servers, startS3 } from '@lockstep/server/features/snapshots/stores/s
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { run } from '../program.ts';
 
-// The systemd unit's commands, and those of docs/snapshots.md that need auto-unseal or a bucket.
+// The systemd unit's commands, and those of docs/operations/snapshots.md that need auto-unseal or a bucket.
 const read = (path: string): string => readFileSync(join(import.meta.dirname, '../../../..', path), 'utf8');
 const all = (text: string, pattern: RegExp): string[] => [...text.matchAll(pattern)].map(([, found = '']) => found);
-const page = read('docs/snapshots.md');
+const page = read('docs/operations/snapshots.md');
 const commands = all(page, /^ {4}lockstep (.*)$/gm);
 const folder = mkdtempSync(join(tmpdir(), 'lockstep-schedule-'));
 let node: RealNode;

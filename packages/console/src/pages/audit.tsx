@@ -3,9 +3,9 @@ import { useState } from 'preact/hooks';
 import { type Fields, fieldsOf, textOf } from '../api/fields.ts';
 import { type Session, useSession } from '../api/session.ts';
 import { refusalOf, useRead } from '../api/use-read.ts';
-import { ActionForm, Choice, Field } from '../pieces/forms.tsx';
-import { Empty, Reading, Refused, Trouble } from '../pieces/notices.tsx';
-import { localTime } from '../pieces/time.tsx';
+import { ActionForm, Choice, Field } from '../components/forms.tsx';
+import { Empty, Reading, Refused, Trouble } from '../components/notices.tsx';
+import { localTime } from '../components/time.tsx';
 import { go, linkTo, type Place } from '../place.ts';
 
 const asked = ['path', 'operation', 'display_name', 'since'] as const;

@@ -1,5 +1,5 @@
 import type { JSX } from 'preact';
-import { useNow } from '../pieces/time.tsx';
+import { useNow } from '../components/time.tsx';
 
 export interface Span {
   readonly fromMs: number;

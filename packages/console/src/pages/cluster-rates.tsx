@@ -4,8 +4,8 @@ import { type Look, lookAtNode, ratesBetween, type Rates as Rate } from '../api/
 import { useSession } from '../api/session.ts';
 import type { Refusal } from '../api/ask.ts';
 import { refusalOf } from '../api/use-read.ts';
-import { Chart } from '../pieces/chart.tsx';
-import { Refused } from '../pieces/notices.tsx';
+import { Chart } from '../components/chart.tsx';
+import { Refused } from '../components/notices.tsx';
 
 const lookEveryMs = 2_000;
 /** Ten minutes. */

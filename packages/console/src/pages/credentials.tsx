@@ -5,9 +5,9 @@ import { textOf } from '../api/fields.ts';
 import { listAt, mountsOfType } from '../api/pki.ts';
 import { type Session, useSession } from '../api/session.ts';
 import { useRead } from '../api/use-read.ts';
-import { Hidden } from '../pieces/hidden.tsx';
-import { Empty, Reading, Refused, Trouble } from '../pieces/notices.tsx';
-import { Lifeline } from '../pieces/time.tsx';
+import { Hidden } from '../components/hidden.tsx';
+import { Empty, Reading, Refused, Trouble } from '../components/notices.tsx';
+import { Lifeline } from '../components/time.tsx';
 import type { Place } from '../place.ts';
 import { Leases } from './leases.tsx';
 
@@ -44,7 +44,7 @@ export function Credentials({ query }: Place): JSX.Element {
       {roles.kind === 'reading' ? <Reading what="roles" /> : null}
       {roles.kind === 'read' && roles.value.length === 0 ? (
         <Empty title="No database role that you may see">
-          <p>A role gives out database logins that end by themselves. docs/database.md shows how to make one.</p>
+          <p>A role gives out database logins that end by themselves. docs/engines/database.md shows how to make one.</p>
         </Empty>
       ) : null}
       {roles.kind === 'read' ? (

@@ -4,8 +4,8 @@ import { type Fields, hasFields } from '../api/fields.ts';
 import { type KvMount, shownValue, writeSecret } from '../api/kv.ts';
 import { useSession } from '../api/session.ts';
 import { refusalOf } from '../api/use-read.ts';
-import { ActionForm } from '../pieces/forms.tsx';
-import { Trouble } from '../pieces/notices.tsx';
+import { ActionForm } from '../components/forms.tsx';
+import { Trouble } from '../components/notices.tsx';
 
 interface EditProps {
   readonly mount: KvMount;

@@ -3,7 +3,7 @@ import { useEffect, useState } from 'preact/hooks';
 import { findSecrets, type Found } from '../api/find-secrets.ts';
 import { useSession } from '../api/session.ts';
 import { refusalOf } from '../api/use-read.ts';
-import { Empty, Trouble } from '../pieces/notices.tsx';
+import { Empty, Trouble } from '../components/notices.tsx';
 import { linkTo, type Place } from '../place.ts';
 
 const shownAtOnce = 200;

@@ -4,9 +4,9 @@ import { type Fields, listOf, textOf } from '../api/fields.ts';
 import { listAt } from '../api/pki.ts';
 import { useSession } from '../api/session.ts';
 import { useRead } from '../api/use-read.ts';
-import { ActionForm, Choice, Dialog, Field } from '../pieces/forms.tsx';
-import { Copy, Hidden } from '../pieces/hidden.tsx';
-import { Empty, Reading, Refused } from '../pieces/notices.tsx';
+import { ActionForm, Choice, Dialog, Field } from '../components/forms.tsx';
+import { Copy, Hidden } from '../components/hidden.tsx';
+import { Empty, Reading, Refused } from '../components/notices.tsx';
 
 export function Issue({ mount, onClose }: { readonly mount: string; readonly onClose: () => void }): JSX.Element {
   const session = useSession();

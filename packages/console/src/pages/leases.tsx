@@ -4,8 +4,8 @@ import { textOf } from '../api/fields.ts';
 import { listAt } from '../api/pki.ts';
 import { type Session, useSession } from '../api/session.ts';
 import { refusalOf, useRead } from '../api/use-read.ts';
-import { Empty, Reading, Refused, Trouble } from '../pieces/notices.tsx';
-import { Lifeline } from '../pieces/time.tsx';
+import { Empty, Reading, Refused, Trouble } from '../components/notices.tsx';
+import { Lifeline } from '../components/time.tsx';
 import { linkTo } from '../place.ts';
 
 interface Lease {

@@ -5,9 +5,9 @@ import { type Fields, fieldsOf, textOf } from '../api/fields.ts';
 import { loginAtProvider } from '../api/oidc.ts';
 import { lookUpSelf } from '../api/session.ts';
 import { refusalOf } from '../api/use-read.ts';
-import { Field } from '../pieces/forms.tsx';
-import { ClusterMark } from '../pieces/cluster-mark.tsx';
-import { Trouble } from '../pieces/notices.tsx';
+import { Field } from '../components/forms.tsx';
+import { ClusterMark } from '../components/cluster-mark.tsx';
+import { Trouble } from '../components/notices.tsx';
 
 type Way = 'token' | 'userpass' | 'oidc';
 const ways: readonly (readonly [Way, string])[] = [

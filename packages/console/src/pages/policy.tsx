@@ -3,8 +3,8 @@ import { useRef, useState } from 'preact/hooks';
 import { textOf } from '../api/fields.ts';
 import { useSession } from '../api/session.ts';
 import { useRead } from '../api/use-read.ts';
-import { ActionForm, Dialog, Field } from '../pieces/forms.tsx';
-import { Reading, Refused } from '../pieces/notices.tsx';
+import { ActionForm, Dialog, Field } from '../components/forms.tsx';
+import { Reading, Refused } from '../components/notices.tsx';
 import { go, linkTo } from '../place.ts';
 
 const firstRule = 'path "secret/data/team/*" {\n  capabilities = ["read"]\n}\n';

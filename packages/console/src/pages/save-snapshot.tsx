@@ -2,7 +2,7 @@ import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { useSession } from '../api/session.ts';
 import { refusalOf } from '../api/use-read.ts';
-import { Trouble } from '../pieces/notices.tsx';
+import { Trouble } from '../components/notices.tsx';
 
 const idle = { isSaving: false, trouble: '' };
 

@@ -3,8 +3,8 @@ import { useState } from 'preact/hooks';
 import { type KvMount, namesIn } from '../api/kv.ts';
 import { useSession } from '../api/session.ts';
 import { useRead } from '../api/use-read.ts';
-import { ActionForm, Dialog, Field } from '../pieces/forms.tsx';
-import { Empty, Reading, Refused } from '../pieces/notices.tsx';
+import { ActionForm, Dialog, Field } from '../components/forms.tsx';
+import { Empty, Reading, Refused } from '../components/notices.tsx';
 import { go, linkTo } from '../place.ts';
 
 /** A folder of tens of thousands is shown in steps, so that the page answers at once. */

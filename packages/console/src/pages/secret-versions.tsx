@@ -4,8 +4,8 @@ import type { Fields } from '../api/fields.ts';
 import { type KvMount, kvPath, type SecretHistory, shownValue, valueOf, type Version } from '../api/kv.ts';
 import { useSession } from '../api/session.ts';
 import { refusalOf, useRead } from '../api/use-read.ts';
-import { Reading, Refused, Trouble } from '../pieces/notices.tsx';
-import { inWords, localTime, useNow } from '../pieces/time.tsx';
+import { Reading, Refused, Trouble } from '../components/notices.tsx';
+import { inWords, localTime, useNow } from '../components/time.tsx';
 import { linkTo } from '../place.ts';
 
 interface VersionsProps {

@@ -14,9 +14,9 @@ import {
 } from '../api/kv.ts';
 import { useSession } from '../api/session.ts';
 import { type Read, useRead } from '../api/use-read.ts';
-import { ActionForm, Dialog } from '../pieces/forms.tsx';
-import { Copy, Hidden } from '../pieces/hidden.tsx';
-import { Empty, Reading, Refused } from '../pieces/notices.tsx';
+import { ActionForm, Dialog } from '../components/forms.tsx';
+import { Copy, Hidden } from '../components/hidden.tsx';
+import { Empty, Reading, Refused } from '../components/notices.tsx';
 import { go, linkTo } from '../place.ts';
 import { EditSecret } from './edit-secret.tsx';
 import { Versions } from './secret-versions.tsx';

@@ -2,7 +2,7 @@ import type { JSX } from 'preact';
 import { kvMount, kvMounts } from '../api/kv.ts';
 import { useSession } from '../api/session.ts';
 import { useRead } from '../api/use-read.ts';
-import { Empty, Reading, Refused } from '../pieces/notices.tsx';
+import { Empty, Reading, Refused } from '../components/notices.tsx';
 import { linkTo, type Place } from '../place.ts';
 import { Folder } from './secret-folder.tsx';
 import { SecretPage } from './secret.tsx';

@@ -3,8 +3,8 @@ import { useState } from 'preact/hooks';
 import { ask } from '../api/ask.ts';
 import { type Fields, numberOf, textOf } from '../api/fields.ts';
 import { refusalOf } from '../api/use-read.ts';
-import { Field } from '../pieces/forms.tsx';
-import { Trouble } from '../pieces/notices.tsx';
+import { Field } from '../components/forms.tsx';
+import { Trouble } from '../components/notices.tsx';
 
 /** A node that is sealed shows nothing until enough shares have come. */
 export function Unseal({ status }: { readonly status: Fields }): JSX.Element {

@@ -2,9 +2,9 @@ import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { type Fields, fieldsOf, listOf, textOf } from '../api/fields.ts';
 import { useSession } from '../api/session.ts';
-import { ActionForm, Field } from '../pieces/forms.tsx';
-import { Copy } from '../pieces/hidden.tsx';
-import { localTime } from '../pieces/time.tsx';
+import { ActionForm, Field } from '../components/forms.tsx';
+import { Copy } from '../components/hidden.tsx';
+import { localTime } from '../components/time.tsx';
 import { linkTo } from '../place.ts';
 import { Highlighted } from './policy.tsx';
 

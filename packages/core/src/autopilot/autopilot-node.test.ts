@@ -1,9 +1,9 @@
 import { NodeId } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
 import { autopilotBeginMs, autopilotEveryMs, autopilotRetryMs } from '../limits.ts';
-import { change, cluster, diskOf, joined, learn, member, membershipOf, remove } from '../members/test-members.ts';
+import { change, cluster, diskOf, joined, learn, member, membershipOf, remove } from '../members/test-members.fixture.ts';
 import type { AutopilotOutcome } from '../port.ts';
-import { spaceOf, type TestNode, type TestNodes } from '../test-nodes.ts';
+import { spaceOf, type TestNode, type TestNodes } from '../test-nodes.fixture.ts';
 import type { AutopilotHost, StepOutcome } from './autopilot.ts';
 import type { AutopilotStep } from './next-step.ts';
 import type { AutopilotRules } from './rules.ts';

@@ -5,7 +5,7 @@ import { autopilotGapMsMax } from '../limits.ts';
 import type { MembersView } from '../members/members-view.ts';
 import { defaultRules } from '../members/plan-change.ts';
 import { changeMembership } from '../raft/membership.ts';
-import { member } from '../members/test-members.ts';
+import { member } from '../members/test-members.fixture.ts';
 import type { OwnReport } from '../members/member-reports.ts';
 import { defaultTimings } from '../clocks/timings.ts';
 import { type AutopilotStep, nextStep } from './next-step.ts';

@@ -2,7 +2,7 @@ import { NodeId } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
 import { clockOffMsMax } from '../limits.ts';
 import type { ReadOutcome } from '../port.ts';
-import { TestNodes } from '../test-nodes.ts';
+import { TestNodes } from '../test-nodes.fixture.ts';
 
 const year = 365 * 24 * 3_600_000;
 

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import { exhaustedShare, handOverEveryMs, reportMs, stallCalmTimeouts } from '../limits.ts';
-import type { MemoryLogImage } from '../log/memory-log.ts';
+import type { MemoryLogImage } from '../log/memory-log.fixture.ts';
 import type { Footprint, PeerMemory } from '../members/member-reports.ts';
 import type { ProposeOutcome, ReadOutcome } from '../port.ts';
-import { spaceOf, type TestNode, TestMachine, TestNodes, type TestStart } from '../test-nodes.ts';
+import { spaceOf, type TestNode, TestMachine, TestNodes, type TestStart } from '../test-nodes.fixture.ts';
 import { defaultTimings } from '../clocks/timings.ts';
 
 const electionMs = defaultTimings.tickMs * defaultTimings.electionTicks;

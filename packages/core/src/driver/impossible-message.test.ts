@@ -1,9 +1,9 @@
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
 import { termLeapMax, termMax } from '../limits.ts';
-import { batch, hardState } from '../log/log-samples.ts';
+import { batch, hardState } from '../log/log-samples.fixture.ts';
 import type { Entry, Message } from '../raft/types.ts';
-import { TestNodes } from '../test-nodes.ts';
+import { TestNodes } from '../test-nodes.fixture.ts';
 import { latestTerm, whyImpossible } from './impossible-message.ts';
 
 const [member, leader, self] = [NodeId(3), NodeId(2), NodeId(1)];

@@ -16,7 +16,7 @@ export function whyUnproven(
   core: Pick<Raft, 'holds' | 'lastIndex'>,
   known: Pick<StateMachine, 'isFounding' | 'isGenuine'> & { readonly members: readonly Member[] },
 ): string | undefined {
-  const unseal = `, and node ${from} leads without having shown the keys that this node has: see docs/disk.md`;
+  const unseal = `, and node ${from} leads without having shown the keys that this node has: see docs/operations/disk.md`;
   // A newcomer has nothing to lose, and no other way in.
   if (core.lastIndex === 0) return undefined;
   if (message.type === 'snapshot') return `it brings another state${unseal}`;

@@ -18,7 +18,7 @@ import {
   snapshotAt,
   threeVoters,
   write,
-} from './log-samples.ts';
+} from './log-samples.fixture.ts';
 import type { LogStore } from './log-store.ts';
 
 const cleanups: (() => Promise<void>)[] = [];

@@ -18,9 +18,9 @@ import {
   threeVoters,
   withLearner,
   write,
-} from './log-samples.ts';
+} from './log-samples.fixture.ts';
 import type { LogStore, StoredLog } from './log-store.ts';
-import { emptyMemoryLogImage, MemoryLog, type MemoryLogImage } from './memory-log.ts';
+import { emptyMemoryLogImage, MemoryLog, type MemoryLogImage } from './memory-log.fixture.ts';
 
 /** A disk with one log at a time open on it. */
 interface Disk {

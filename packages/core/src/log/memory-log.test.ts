@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { batch, compact, entries, entry, hardState, saveMembership, snapshotAt, threeVoters } from './log-samples.ts';
-import { emptyMemoryLogImage, MemoryLog, type MemoryLogOptions, type MemoryLogWork } from './memory-log.ts';
+import { batch, compact, entries, entry, hardState, saveMembership, snapshotAt, threeVoters } from './log-samples.fixture.ts';
+import { emptyMemoryLogImage, MemoryLog, type MemoryLogOptions, type MemoryLogWork } from './memory-log.fixture.ts';
 
 interface Disk {
   readonly log: MemoryLog;

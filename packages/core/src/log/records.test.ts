@@ -19,9 +19,9 @@ import {
   snapshotAt,
   threeVoters,
   write,
-} from './log-samples.ts';
+} from './log-samples.fixture.ts';
 import type { LogStore } from './log-store.ts';
-import { emptyMemoryLogImage, MemoryLog } from './memory-log.ts';
+import { emptyMemoryLogImage, MemoryLog } from './memory-log.fixture.ts';
 
 const cleanups: (() => Promise<void>)[] = [];
 afterEach(async () => {

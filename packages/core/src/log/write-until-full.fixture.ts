@@ -1,6 +1,6 @@
 import { NodeId } from '@lockstep/contract/ids';
 import { openLevelLog } from './level-log.ts';
-import { batch, entry, threeVoters } from './log-samples.ts';
+import { batch, entry, threeVoters } from './log-samples.fixture.ts';
 
 /*
  * Run by level-log.test.ts in a process of its own, whose files may not grow past a limit: writes entries until that fails,

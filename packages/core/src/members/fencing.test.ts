@@ -1,9 +1,9 @@
 import { NodeId } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
 import type { PeerEvents, Peers, StandingRefusal } from '../peers/peers.ts';
-import { TestMachine, type TestNodes } from '../test-nodes.ts';
+import { TestMachine, type TestNodes } from '../test-nodes.fixture.ts';
 import { encodeClaim } from './fencing.ts';
-import { cluster, diskOf, write } from './test-members.ts';
+import { cluster, diskOf, write } from './test-members.fixture.ts';
 
 const [n1, n2, n3] = [NodeId(1), NodeId(2), NodeId(3)];
 const voters = [n1, n2].map((node) => ({ node, address: `${node}:1` }));

@@ -4,7 +4,7 @@ import type { PeerMessage } from '../peers/peers.ts';
 import type { Membership, Roster } from '../raft/types.ts';
 import { withIntroduced } from './founding.ts';
 import { Introductions, isNews } from './introductions.ts';
-import { member } from './test-members.ts';
+import { member } from './test-members.fixture.ts';
 
 const [n1, n2, n3, n4] = [NodeId(1), NodeId(2), NodeId(3), NodeId(4)];
 

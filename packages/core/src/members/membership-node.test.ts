@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { promotionLagEntriesMax } from '../limits.ts';
 import { membershipStepsMax } from '../raft/limits.ts';
 import type { HandOverOutcome, HostOutcome } from '../port.ts';
-import { TestNodes } from '../test-nodes.ts';
+import { TestNodes } from '../test-nodes.fixture.ts';
 import { defaultTimings } from '../clocks/timings.ts';
 import {
   caughtUp,
@@ -21,7 +21,7 @@ import {
   remove,
   update,
   write,
-} from './test-members.ts';
+} from './test-members.fixture.ts';
 
 const textsMax = 'x'.repeat(65);
 

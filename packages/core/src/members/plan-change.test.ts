@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import type { MembershipStep, Roster } from '../raft/types.ts';
 import type { MembersView } from './members-view.ts';
 import { type ChangePlan, type ChangeRules, planChange, type WantedChange } from './plan-change.ts';
-import { learn, member, promote, remove, update } from './test-members.ts';
+import { learn, member, promote, remove, update } from './test-members.fixture.ts';
 
 const silentMsMax = 2_000;
 const lagEntriesMax = 10;

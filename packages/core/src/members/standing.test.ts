@@ -2,7 +2,7 @@ import { LogIndex, NodeId } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
 import type { Membership, Roster } from '../raft/types.ts';
 import { isSilenced, leftBehind, standingAfter, standingIn } from './standing.ts';
-import { member } from './test-members.ts';
+import { member } from './test-members.fixture.ts';
 
 const roster: Roster = {
   index: LogIndex(5),

@@ -30,7 +30,7 @@ import { asIs, pullSnapshotMethod, receiveMethod, toBuffer } from './peer-method
 import { pinOf } from './peer-pin.ts';
 import type { PeerAddress, PeerMessage, StandingRefusal } from './peers.ts';
 import type { SnapshotSource } from './snapshot-transfer.ts';
-import { certificatesFor, hasOpenssl, type TestTls } from './test-certificates.ts';
+import { certificatesFor, hasOpenssl, type TestTls } from './test-certificates.fixture.ts';
 
 const n1 = NodeId(1);
 const n2 = NodeId(2);

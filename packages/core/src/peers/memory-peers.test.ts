@@ -1,6 +1,6 @@
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
-import { type MemoryDelivery, type MemoryEndpoint, MemoryNetwork } from './memory-peers.ts';
+import { type MemoryDelivery, type MemoryEndpoint, MemoryNetwork } from './memory-peers.fixture.ts';
 import type { PeerMessage } from './peers.ts';
 import type { SnapshotSource } from './snapshot-transfer.ts';
 

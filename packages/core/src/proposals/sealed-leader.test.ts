@@ -2,7 +2,7 @@ import { NodeId } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
 import { unfitTimeoutsMax } from '../limits.ts';
 import type { ProposeOutcome, ReadOutcome } from '../port.ts';
-import { type TestNode, TestNodes } from '../test-nodes.ts';
+import { type TestNode, TestNodes } from '../test-nodes.fixture.ts';
 import { defaultTimings } from '../clocks/timings.ts';
 
 // A sealed node stores and votes. Where nobody else can lead it leads, orders nothing for clients, and hands over as soon as it can.

@@ -1,7 +1,7 @@
 import { NodeId } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
 import type { PeerMessage } from '../peers/peers.ts';
-import { TestMachine } from '../test-nodes.ts';
+import { TestMachine } from '../test-nodes.fixture.ts';
 import { Forgeries } from '../driver/forgeries.ts';
 import { SealedMessages } from './sealed-messages.ts';
 

@@ -5,7 +5,7 @@ import type { LeaderAsk } from '../peers/leader-asks.ts';
 import type { PeerMessage } from '../peers/peers.ts';
 import { encodeMembershipChange } from '../raft/membership-codec.ts';
 import type { Entry } from '../raft/types.ts';
-import { type TestNode, TestNodes } from '../test-nodes.ts';
+import { type TestNode, TestNodes } from '../test-nodes.fixture.ts';
 
 // Whoever has a member's disk has its TLS key, and so speaks in its name. He has not got the cluster's keys.
 

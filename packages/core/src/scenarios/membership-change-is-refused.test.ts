@@ -10,7 +10,7 @@ import {
   membershipOf,
   promote,
   remove,
-} from '../members/test-members.ts';
+} from '../members/test-members.fixture.ts';
 
 test('while another is pending: one of two asked at once is made, the log holds no second', () => {
   const nodes = cluster(3);

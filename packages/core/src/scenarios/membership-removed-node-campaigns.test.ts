@@ -11,8 +11,8 @@ import {
   promote,
   remove,
   write,
-} from '../members/test-members.ts';
-import type { TestNodes } from '../test-nodes.ts';
+} from '../members/test-members.fixture.ts';
+import type { TestNodes } from '../test-nodes.fixture.ts';
 
 /** One that does not lead. */
 function follower(nodes: TestNodes): number {

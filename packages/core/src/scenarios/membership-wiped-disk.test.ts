@@ -1,7 +1,7 @@
 import { NodeId } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
-import { change, cluster, diskOf, joined, member, remove, update, write } from '../members/test-members.ts';
-import type { TestNode, TestNodes } from '../test-nodes.ts';
+import { change, cluster, diskOf, joined, member, remove, update, write } from '../members/test-members.fixture.ts';
+import type { TestNode, TestNodes } from '../test-nodes.fixture.ts';
 
 const ids = [1, 2, 3].map(NodeId);
 

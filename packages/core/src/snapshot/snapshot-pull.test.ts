@@ -1,6 +1,6 @@
 import { NodeId } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
-import { type MemoryDelivery, MemoryNetwork } from '../peers/memory-peers.ts';
+import { type MemoryDelivery, MemoryNetwork } from '../peers/memory-peers.fixture.ts';
 import type { PullHandlers, PullSnapshot, SnapshotSource } from '../peers/snapshot-transfer.ts';
 import { pullAttemptsMax, pullIdleMs, pullRetryMs } from './limits.ts';
 import { type SnapshotPullOptions, startSnapshotPull } from './snapshot-pull.ts';

@@ -1,7 +1,7 @@
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
 import { ApplyFeed } from './apply-feed.ts';
-import { emptyMemoryLogImage, MemoryLog } from '../log/memory-log.ts';
+import { emptyMemoryLogImage, MemoryLog } from '../log/memory-log.fixture.ts';
 import type { StateMachine } from '../port.ts';
 import type { Entry, SnapshotMeta } from '../raft/types.ts';
 

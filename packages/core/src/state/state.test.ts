@@ -1,7 +1,7 @@
 import { LogIndex } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
 import { refetchAskMs, reportMs } from '../limits.ts';
-import { type TestNode, TestNodes } from '../test-nodes.ts';
+import { type TestNode, TestNodes } from '../test-nodes.fixture.ts';
 import { defaultTimings } from '../clocks/timings.ts';
 
 /** Until a commit is applied on every node: who does not wait for it may hear of it with the next tick. */

@@ -2,7 +2,7 @@
 import { unchanged } from '@lockstep/contract/engine';
 import { isObject } from '@lockstep/contract/fields';
 import { predatesRollback } from '@lockstep/contract/rollback';
-import { uuid } from '../authorities/authority-key.ts';
+import { uuid } from '../issuers/authority-key.ts';
 import { idOf } from '../apply.ts';
 import { type AcmeAnswer, type AcmeAsked, type KnownAccount, requireUsableAccount } from './acme-request.ts';
 import { generateAnonymousAccountId, noEviction, reserveAccount } from './capacity.ts';

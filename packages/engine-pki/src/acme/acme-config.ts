@@ -5,8 +5,8 @@ import { booleanField, type FieldSpec, listField, textField } from '@lockstep/co
 import type { JsonObject } from '@lockstep/contract/json';
 import type { ReadableState } from '@lockstep/contract/state';
 import { networkOf } from '@lockstep/x509/general-names';
-import { uuid } from '../authorities/authority-key.ts';
-import { findIssuer } from '../authorities/load-issuer.ts';
+import { uuid } from '../issuers/authority-key.ts';
+import { findIssuer } from '../issuers/load-issuer.ts';
 import type { PkiFact } from '../facts.ts';
 import { isoTime } from '../iso-time.ts';
 import { roleKey } from '../keys.ts';

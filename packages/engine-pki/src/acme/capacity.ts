@@ -3,7 +3,7 @@
 import { createHmac } from 'node:crypto';
 import { type Call, type Expect, unchanged } from '@lockstep/contract/engine';
 import { ipBytes, shortestIp } from '@lockstep/x509/general-names';
-import { uuid } from '../authorities/authority-key.ts';
+import { uuid } from '../issuers/authority-key.ts';
 import type { AcmeFact } from './facts.ts';
 import { accountKey, accountOrdersPrefix, accountPrefix, accountUsedKey, orderKey } from './keys.ts';
 import { accountOrdersMax, accountsMax, evictionCandidatesMax, ordersMax } from './limits.ts';

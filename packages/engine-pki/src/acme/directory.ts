@@ -2,7 +2,7 @@
 import { type Call, type Expect, unchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { memoise } from '@lockstep/contract/state';
-import { findIssuer } from '../authorities/load-issuer.ts';
+import { findIssuer } from '../issuers/load-issuer.ts';
 import { notBeforeSecondsDefault } from '../limits.ts';
 import { type Role, role as roleRecord } from '../records.ts';
 import { type FoundRole, requireRole, roleProfile } from '../roles/role-profile.ts';

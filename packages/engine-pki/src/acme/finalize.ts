@@ -6,7 +6,7 @@ import { parseName } from '@lockstep/x509/hostnames';
 import { csrBytesMax, rsaBitsMin } from '@lockstep/x509/limits';
 import { pem } from '@lockstep/x509/pem';
 import { type VerifiedCsr, verifyCsrDer } from '@lockstep/x509/verify-csr';
-import { issuerOfId } from '../authorities/load-issuer.ts';
+import { issuerOfId } from '../issuers/load-issuer.ts';
 import { decideLeaf } from '../certificates/issue-certificate.ts';
 import type { PkiFact } from '../facts.ts';
 import { certificateKey } from '../keys.ts';

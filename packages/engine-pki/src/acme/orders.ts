@@ -5,7 +5,7 @@ import { isObject } from '@lockstep/contract/fields';
 import type { ReadableState } from '@lockstep/contract/state';
 import { ipBytes, ipText } from '@lockstep/x509/general-names';
 import { parseName } from '@lockstep/x509/hostnames';
-import { uuid } from '../authorities/authority-key.ts';
+import { uuid } from '../issuers/authority-key.ts';
 import { isoTime } from '../iso-time.ts';
 import { type AskedNames, checkNames } from '../roles/name-rules.ts';
 import type { FoundRole } from '../roles/role-profile.ts';

@@ -5,7 +5,7 @@ import { parseCertificate } from '@lockstep/x509/parse-certificate';
 import { isoTime } from '../iso-time.ts';
 import { certificateKey } from '../keys.ts';
 import { certificate as certificateRecord } from '../records.ts';
-import { issuerOfId } from '../authorities/load-issuer.ts';
+import { issuerOfId } from '../issuers/load-issuer.ts';
 import type { AcmeAnswer } from './acme-request.ts';
 import type { Directory } from './directory.ts';
 import { renewalAskedSeconds } from './limits.ts';

@@ -5,7 +5,7 @@ import { parseDuration } from '@lockstep/contract/duration';
 import { type FieldSpec, textField } from '@lockstep/contract/fields';
 import type { ReadableState } from '@lockstep/contract/state';
 import { ipBytes, ipText } from '@lockstep/x509/general-names';
-import { findIssuer } from '../authorities/load-issuer.ts';
+import { findIssuer } from '../issuers/load-issuer.ts';
 import {
   certificateKey,
   certificatePrefix,

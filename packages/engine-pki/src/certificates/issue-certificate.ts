@@ -9,7 +9,7 @@ import type { PkiFact } from '../facts.ts';
 import { askedNames, type FormatValues, type IssuerInPath, type IssueValues, type TimeValues } from './issue-fields.ts';
 import { certificateKey } from '../keys.ts';
 import { issueLeaf } from './leaf.ts';
-import { type FoundIssuer, locationsFor, requireSigner, signingKeyOf } from '../authorities/load-issuer.ts';
+import { type FoundIssuer, locationsFor, requireSigner, signingKeyOf } from '../issuers/load-issuer.ts';
 import { type AskedNames, type CheckedNames, checkNames } from '../roles/name-rules.ts';
 import type { Role } from '../records.ts';
 import { issuanceReply, type KeyStoreLock } from './reply-format.ts';

@@ -6,7 +6,7 @@ import { keyIdentifier, type PublicKey } from '@lockstep/x509/public-key';
 import { type SigningKey, signatureAlgorithm } from '@lockstep/x509/sign-der';
 import { writeCertificate } from '@lockstep/x509/write-certificate';
 import { subjectName } from '@lockstep/x509/subject';
-import type { ParsedIssuer } from '../authorities/load-issuer.ts';
+import type { ParsedIssuer } from '../issuers/load-issuer.ts';
 import type { CheckedNames } from '../roles/name-rules.ts';
 import type { RoleProfile } from '../roles/role-profile.ts';
 

@@ -5,7 +5,7 @@ import { writeKeyStore } from '@lockstep/x509/pkcs12';
 import { pem } from '@lockstep/x509/pem';
 import { colonSerial } from '@lockstep/x509/serials';
 import type { FormatValues } from './issue-fields.ts';
-import type { ParsedIssuer } from '../authorities/load-issuer.ts';
+import type { ParsedIssuer } from '../issuers/load-issuer.ts';
 
 export interface Issuance {
   readonly certificate: Buffer;

@@ -4,7 +4,7 @@ import type { Call } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { isoTime } from '../iso-time.ts';
 import { lastTimeMs } from '../limits.ts';
-import type { ParsedIssuer } from '../authorities/load-issuer.ts';
+import type { ParsedIssuer } from '../issuers/load-issuer.ts';
 import type { Role } from '../records.ts';
 import type { TimeValues } from './issue-fields.ts';
 

@@ -3,7 +3,7 @@
 import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
 import type { Happening } from '@lockstep/contract/happening';
 import type { ReadableState } from '@lockstep/contract/state';
-import { issuerOfId } from '../authorities/load-issuer.ts';
+import { issuerOfId } from '../issuers/load-issuer.ts';
 import type { PkiFact } from '../facts.ts';
 import { isoTime } from '../iso-time.ts';
 import { endingFrom, expiryScanKey, inventoryOf, inventoryPrefix, issuerPrefix, tailOf } from '../keys.ts';

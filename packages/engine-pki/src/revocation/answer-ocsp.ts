@@ -14,7 +14,7 @@ import {
   writeOcspResponse,
 } from '@lockstep/x509/ocsp';
 import { crlConfigOf } from '../apply.ts';
-import { findIssuer, issuerOfId, type ParsedIssuer, signingKeyOf } from '../authorities/load-issuer.ts';
+import { findIssuer, issuerOfId, type ParsedIssuer, signingKeyOf } from '../issuers/load-issuer.ts';
 import type { PkiFact } from '../facts.ts';
 import { certificateKey, crlConfigKey, issuerPrefix } from '../keys.ts';
 import { issuersMax } from '../limits.ts';

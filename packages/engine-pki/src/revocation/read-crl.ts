@@ -12,7 +12,7 @@ import { writeCrl } from '@lockstep/x509/crl';
 import { crlNumber, deltaCrlIndicator, issuingDistributionPoint } from '@lockstep/x509/extensions';
 import { pem } from '@lockstep/x509/pem';
 import { crlConfigOf } from '../apply.ts';
-import { type FoundIssuer, findIssuer, noDefaultIssuer, signingKeyOf, urlsOf } from '../authorities/load-issuer.ts';
+import { type FoundIssuer, findIssuer, noDefaultIssuer, signingKeyOf, urlsOf } from '../issuers/load-issuer.ts';
 import type { IssuerInPath } from '../certificates/issue-fields.ts';
 import { emptyReply } from '../certificates/read-certificates.ts';
 import type { PkiFact } from '../facts.ts';

@@ -9,7 +9,7 @@ import { derFromPem } from '@lockstep/x509/pem';
 import { canonicalSerial, colonSerial, parseSerial } from '@lockstep/x509/serials';
 import { withCanonicalForm } from '@lockstep/contract/canonical';
 import { crlConfigOf } from '../apply.ts';
-import { issuerOfId } from '../authorities/load-issuer.ts';
+import { issuerOfId } from '../issuers/load-issuer.ts';
 import type { CertificateRevoked, PkiFact } from '../facts.ts';
 import { certificateKey, crlConfigKey, issuerPrefix } from '../keys.ts';
 import { issuersMax } from '../limits.ts';

@@ -5,7 +5,7 @@ import { keySpec } from '@lockstep/x509/generate-key';
 import { rsaBitsMax } from '@lockstep/x509/limits';
 import { signatureBitsAllowed } from '@lockstep/x509/sign-der';
 import type { PkiFact } from '../facts.ts';
-import { findIssuer } from '../authorities/load-issuer.ts';
+import { findIssuer } from '../issuers/load-issuer.ts';
 import { typeOf } from '../certificates/issue-certificate.ts';
 import { roleKey } from '../keys.ts';
 import { parseOtherName } from './name-rules.ts';

@@ -1,8 +1,8 @@
 // What has expired long enough, found by the indexes that are in order of the end.
 import type { Call, Expect } from '@lockstep/contract/engine';
 import { crlConfigOf } from '../apply.ts';
-import { allAuthorities, issuerFacts } from '../authorities/all-authorities.ts';
-import { findIssuer } from '../authorities/load-issuer.ts';
+import { allAuthorities, issuerFacts } from '../issuers/all-authorities.ts';
+import { findIssuer } from '../issuers/load-issuer.ts';
 import { accountPrefix } from '../acme/keys.ts';
 import type { PkiFact } from '../facts.ts';
 import { certificateKey, crlConfigKey, duePrefix, inventoryPrefix, tailOf } from '../keys.ts';

@@ -40,7 +40,7 @@ export interface MemberConfig {
   readonly grpcAddress: string;
 }
 
-/** When a disk is too full; see docs/disk.md. */
+/** When a disk is too full; see docs/operations/disk.md. */
 export interface DiskConfig {
   readonly warnFreeBytes: number;
   readonly stopFreeBytes: number;
@@ -69,7 +69,7 @@ export interface NodeConfig {
   readonly isJoining: boolean;
   /** Of the disk, where it was drawn before there was a log. */
   readonly incarnation: number | undefined;
-  /** With whom it founds a cluster or joins one by itself; see docs/membership.md. */
+  /** With whom it founds a cluster or joins one by itself; see docs/operations/membership.md. */
   readonly gathering?: Gathering | undefined;
   /** Started with the cluster's file: `sys/init` is refused, since whoever called it first would get the root token. */
   readonly initialisesItself?: boolean;
@@ -87,7 +87,7 @@ export interface NodeConfig {
   readonly environment: { readonly [name: string]: string | undefined };
   /** Undefined: nobody is told what requests do. */
   readonly traces?: TracesConfig | undefined;
-  /** See docs/database-plugins.md. */
+  /** See docs/engines/database-plugins.md. */
   readonly databasePlugins: readonly PluginFile[];
   /** Where the files of the plugin catalog are; undefined: this node starts none of them. */
   readonly pluginDirectory: string | undefined;

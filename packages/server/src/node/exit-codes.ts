@@ -1,4 +1,4 @@
-// How a node ends, for its supervisor: docs/disk.md.
+// How a node ends, for its supervisor: docs/operations/disk.md.
 
 /** As sysexits' EX_DATAERR: what is on the disk is damaged. To start the node again would not help, so a supervisor should not. */
 export const exitDamaged = 65;

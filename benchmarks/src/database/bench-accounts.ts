@@ -1,0 +1,90 @@
+import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+import { startDevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
+import { OtherLoad } from '../busy-cores.ts';
+import { cpuSeconds } from '@lockstep/test/support/cpu-time';
+import { rounded } from '@lockstep/test/support/histogram';
+import { type LoadResult, runLoad } from '../load.ts';
+import { machineReport } from '@lockstep/test/support/machine';
+import { clientOf, type Door } from '@lockstep/test/support/pki-cluster';
+import { temporaryFolder } from '@lockstep/test/support/temporary-folder';
+import { enableAccounts } from '@lockstep/test/faults/database/enable-accounts';
+
+export interface AccountBenchOptions {
+  readonly seconds: number;
+  readonly concurrency: number;
+  readonly door: Door;
+}
+
+const warmUpMs = 5_000;
+/** Nobody's lease ends while it is measured: dropping is another matter. */
+const ttlSeconds = 3_600;
+
+/** Measures accounts of a real PostgreSQL a second, each leased, made there and answered, through three nodes on this machine. */
+export async function benchAccounts(options: AccountBenchOptions, report: (line: string) => void): Promise<object> {
+  const folder = temporaryFolder('lockstep-bench-');
+  const postgresql = await startDevPostgresql(18_400);
+  if (!('port' in postgresql)) throw new Error(`no PostgreSQL: ${postgresql.missing}`);
+  try {
+    const choice = { directory: folder.path, nodes: 3, basePort: 18_200, plainHttp: false };
+    const cluster = await DevCluster.start(choice, { report });
+    try {
+      await enableAccounts(cluster, postgresql, ttlSeconds);
+      report(`warming up for ${warmUpMs / 1_000} s`);
+      await askFor(cluster, options, warmUpMs);
+      report(`measuring for ${options.seconds} s`);
+      const named = [...cluster.nodes.map(({ name, process: { pid } }) => ({ name, pid: pid ?? 0 })), client];
+      const before = named.map(({ pid }) => cpuSeconds(pid) ?? Number.NaN);
+      const others = new OtherLoad(named.map(({ pid }) => pid));
+      const result = await askFor(cluster, options, options.seconds * 1_000);
+      const spent = named.map(({ name, pid }, at) => {
+        const seconds = (cpuSeconds(pid) ?? Number.NaN) - (before[at] ?? Number.NaN);
+        return [name, rounded((seconds * 1_000) / Math.max(1, result.counts.applied))];
+      });
+      return {
+        bench: 'database-users',
+        ...options,
+        machine: machineReport(),
+        leader: (await cluster.leader())?.name ?? 'none',
+        ...summary(result),
+        cpu_ms_per_user: Object.fromEntries(spent),
+        cores_busy_with_postgresql_and_others: others.read(),
+      };
+    } finally {
+      await cluster.stop();
+    }
+  } finally {
+    await postgresql.stop();
+    folder.remove();
+  }
+}
+
+const client = { name: 'client', pid: process.pid };
+
+function summary({ counts, elapsedMs, latencies }: LoadResult): object {
+  return {
+    users: counts.applied,
+    failed: counts.refused + counts.unknown,
+    rate_per_second: Math.round((counts.applied * 1_000) / elapsedMs),
+    p50_ms: rounded(latencies.quantile(0.5)),
+    p99_ms: rounded(latencies.quantile(0.99)),
+  };
+}
+
+/** Each node is asked for an equal share. */
+async function askFor(
+  cluster: DevCluster,
+  { concurrency, door }: AccountBenchOptions,
+  ms: number,
+): Promise<LoadResult> {
+  const clients = cluster.nodes.map((node) => clientOf(cluster, node, door));
+  try {
+    return await runLoad({
+      workers: concurrency,
+      ms,
+      send: async (worker) =>
+        (await clients[worker % clients.length]?.request('read', 'database/creds/app'))?.kind ?? 'refused',
+    });
+  } finally {
+    for (const one of clients) one.close();
+  }
+}

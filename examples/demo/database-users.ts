@@ -1,0 +1,52 @@
+import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+import type { startDevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
+import { AccountLoad } from '@lockstep/test/faults/database/account-load';
+import { checkAccounts } from '@lockstep/test/faults/database/check-accounts';
+import { enableAccounts } from '@lockstep/test/faults/database/enable-accounts';
+import { devDatabase } from '@lockstep/test/faults/database/outside-database';
+
+/** Services beside those that ask for certificates, which they must not slow down. */
+const restMs = 250;
+/** A user whom nobody renews: gone before the certificates are read back. */
+const briefSeconds = 3;
+
+export interface DatabaseUsers {
+  readonly stop: () => Promise<void>;
+  /** After `stop`: what became of them, for the demo's table. */
+  readonly check: () => Promise<{
+    readonly rows: readonly (readonly [string, string])[];
+    readonly failures: readonly string[];
+  }>;
+}
+
+/** Services that log in by AppRole and get users of a real PostgreSQL, where one could be started. */
+export async function startDatabaseUsers(
+  cluster: DevCluster,
+  starting: ReturnType<typeof startDevPostgresql>,
+  { random, report }: { readonly random: () => number; readonly report: (line: string) => void },
+): Promise<DatabaseUsers> {
+  const postgresql = await starting;
+  if (!('port' in postgresql)) {
+    report(`no PostgreSQL, so the demo goes on without it: ${postgresql.missing}`);
+    const rows = [['PostgreSQL users', 'none: it could not be started here']] as const;
+    return { stop: () => Promise.resolve(), check: () => Promise.resolve({ rows, failures: [] }) };
+  }
+  const login = await enableAccounts(cluster, postgresql, briefSeconds);
+  const databases = [devDatabase(postgresql)];
+  const load = new AccountLoad(cluster, { login, databases, random, restMs, briefSeconds });
+  return {
+    stop: () => load.stop(),
+    check: async () => {
+      const { violations, alive, ended } = await checkAccounts({ cluster, databases }, load.accounts);
+      const isRight = violations.length === 0;
+      return {
+        failures: [...load.violations, ...violations].slice(0, 5),
+        rows: [
+          ['PostgreSQL users', `${load.accounts.length} given to services, each its own`],
+          ['users whose lease ended', isRight ? `${ended}: every one is gone, and no other` : `${ended}: see below`],
+          ['users whose lease lives', isRight ? `${alive}: every one logs in` : `${alive}: see below`],
+        ],
+      };
+    },
+  };
+}

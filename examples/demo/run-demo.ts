@@ -1,0 +1,160 @@
+import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+import { startDevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
+import { Histogram } from '@lockstep/test/support/histogram';
+import { setUpPki } from '@lockstep/test/support/pki-cluster';
+import { seededRandom } from '@lockstep/test/support/random';
+import { temporaryFolder } from '@lockstep/test/support/temporary-folder';
+import { startDatabaseUsers } from './database-users.ts';
+import { Demand } from './demand.ts';
+import { type KillRound, killLeader, writeWithinMs } from './kill-round.ts';
+import { Ledger } from '@lockstep/test/faults/chaos/ledger';
+import { missingFrom } from '@lockstep/test/faults/chaos/read-back';
+import { verifyCertificates } from './verify-certificates.ts';
+
+export interface DemoOptions {
+  readonly rounds: number;
+  readonly seed: number;
+  readonly sabotage: boolean;
+}
+
+export interface DemoResult {
+  readonly rows: readonly (readonly [string, string])[];
+  /** What did not hold; empty for a demo that passed. */
+  readonly failures: readonly string[];
+  readonly lost: number;
+}
+
+const acknowledgedMin = 5_000;
+const acknowledgedAfterKillMin = 500;
+/** The kill comes at a random instant of this span of each round's load. */
+const killAfterMs = { least: 1_000, span: 1_500 };
+const settleMs = 500;
+
+/** Starts three nodes, asks for certificates, kills the leader meanwhile, and checks everything that was acknowledged. */
+export async function runDemo(options: DemoOptions, report: (line: string) => void): Promise<DemoResult> {
+  const folder = temporaryFolder('lockstep-demo-');
+  const random = seededRandom(options.seed);
+  const nodeArguments = options.sabotage ? ['--import', new URL('../../test/faults/chaos/ack-before-quorum.mjs', import.meta.url).href] : [];
+  // Beside the nodes' start, which takes longer.
+  const postgresql = startDevPostgresql(28_400);
+  const cluster = await DevCluster.start(
+    { directory: folder.path, nodes: 3, basePort: 28_200, plainHttp: false },
+    { report, nodeArguments },
+  );
+  try {
+    const [authority, users] = await Promise.all([
+      setUpPki(cluster),
+      startDatabaseUsers(cluster, postgresql, { random: seededRandom(options.seed + 1), report }),
+    ]);
+    const ledger = new Ledger();
+    const latencies = new Histogram();
+    const started = performance.now();
+    const demand = new Demand(cluster, { ledger, latencies });
+    let steadyRate: number | undefined;
+    const rounds: KillRound[] = [];
+    const afterKill: number[] = [];
+    for (let round = 1; round <= options.rounds; round++) {
+      if (options.rounds > 1) report(`round ${round} of ${options.rounds}`);
+      await pause(killAfterMs.least + random() * killAfterMs.span);
+      steadyRate ??= ledger.certificates.size / ((performance.now() - started) / 1_000);
+      rounds.push(await killLeader(cluster, ledger, report));
+      await pause(settleMs);
+      afterKill.push(ledger.sinceKill);
+    }
+    await users.stop();
+    while (ledger.certificates.size < acknowledgedMin && ledger.msSinceAcknowledged < writeWithinMs) await pause(100);
+    await demand.stop();
+    report(`${ledger.certificates.size} certificates acknowledged; reading each from each node`);
+    const [lost, verified, database] = await Promise.all([
+      missingFrom(cluster, ledger.certificates),
+      verifyCertificates(authority, [...ledger.certificates.values()]),
+      users.check(),
+    ]);
+    report(`verified ${verified.accepted} certificates with ${verified.by}`);
+    return {
+      failures: [...failuresOf(ledger, rounds, afterKill), ...complaints(lost, verified, ledger), ...database.failures],
+      lost: lost.length,
+      rows: rowsOf({
+        ledger,
+        latencies,
+        rounds,
+        steadyRate: steadyRate ?? 0,
+        lost: lost.length,
+        verifiedBy: verified.by,
+        nodes: cluster.nodes.length,
+        databaseRows: database.rows,
+      }),
+    };
+  } finally {
+    await cluster.stop();
+    const started = await postgresql;
+    if ('port' in started) await started.stop();
+    folder.remove();
+  }
+}
+
+function failuresOf(ledger: Ledger, rounds: readonly KillRound[], afterKill: readonly number[]): readonly string[] {
+  const failures: string[] = [];
+  if (ledger.certificates.size < acknowledgedMin)
+    failures.push(`only ${ledger.certificates.size} requests were acknowledged, of at least ${acknowledgedMin}`);
+  rounds.forEach((round, at) => {
+    if (round.writeGapMs === undefined) failures.push(`kill ${at + 1}: no write succeeded within ${writeWithinMs} ms`);
+    if ((afterKill[at] ?? 0) < acknowledgedAfterKillMin)
+      failures.push(
+        `kill ${at + 1}: only ${afterKill[at]} acknowledged after it, of at least ${acknowledgedAfterKillMin}`,
+      );
+    if (!round.installedSnapshot) failures.push(`kill ${at + 1}: the killed node did not come back by a snapshot`);
+  });
+  return failures;
+}
+
+function complaints(
+  lost: readonly string[],
+  verified: { readonly accepted: number; readonly complaints: readonly string[] },
+  ledger: Ledger,
+): readonly string[] {
+  const failures = lost.slice(0, 5).map((serial) => `lost: ${serial}`);
+  if (lost.length > failures.length) failures.push(`lost: ${lost.length - failures.length} more`);
+  if (verified.accepted !== ledger.certificates.size)
+    failures.push(
+      `${ledger.certificates.size - verified.accepted} certificates do not verify: ${verified.complaints.join('; ')}`,
+    );
+  return failures;
+}
+
+interface Measured {
+  readonly ledger: Ledger;
+  readonly latencies: Histogram;
+  readonly rounds: readonly KillRound[];
+  /** Certificates a second before the first kill. */
+  readonly steadyRate: number;
+  readonly lost: number;
+  readonly verifiedBy: string;
+  readonly nodes: number;
+  readonly databaseRows: DemoResult['rows'];
+}
+
+function rowsOf(measured: Measured): readonly (readonly [string, string])[] {
+  const { ledger, latencies, rounds, steadyRate, lost } = measured;
+  const last = rounds.at(-1);
+  return [
+    ['nodes', String(measured.nodes)],
+    [
+      'leader before and after',
+      rounds.length === 1
+        ? `${last?.leaderBefore} → ${last?.leaderAfter}`
+        : `${rounds[0]?.leaderBefore} → ${last?.leaderAfter}, ${rounds.length} kills`,
+    ],
+    ['certificates issued', `${ledger.certificates.size}, verified with ${measured.verifiedBy}`],
+    ['errors that a service saw', String(ledger.refused + ledger.unknown)],
+    ['rate before the kill', `${Math.round(steadyRate)} a second`],
+    ['time for one, p50 / p99', `${latencies.quantile(0.5).toFixed(1)} ms / ${latencies.quantile(0.99).toFixed(1)} ms`],
+    ['longest wait, for the new leader', `${(ledger.longestGapMs / 1_000).toFixed(1)} s`],
+    ...measured.databaseRows,
+    ['certificates lost', String(lost)],
+  ];
+}
+
+function pause(ms: number): Promise<void> {
+  return new Promise((resolve) => setTimeout(resolve, ms));
+}

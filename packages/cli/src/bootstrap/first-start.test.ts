@@ -1,0 +1,210 @@
+import { type ChildProcess, spawn } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { connect, createServer } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { pipeline } from 'node:stream';
+import { rootCertificates } from 'node:tls';
+import { fileURLToPath } from 'node:url';
+import { Secret } from '@lockstep/contract/secret';
+import { anyBasePort, pickPorts } from '@lockstep/dev-cluster/free-ports';
+import { firstRootToken } from '@lockstep/server/features/cluster/auto-join/first-root-token';
+import { gatheringKeys } from '@lockstep/server/features/cluster/auto-join/gathering';
+import { IdentityFolder } from '@lockstep/server/node/bootstrap/node-identity';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { stringify } from 'yaml';
+import { run } from '../program.ts';
+
+// From nothing to three unsealed nodes: each a process of its own, all with one file, and no step by hand.
+const home = mkdtempSync(join(tmpdir(), 'lockstep-first-start-'));
+const file = join(home, 'cluster.yaml');
+const names = ['node-1', 'node-2', 'node-3'] as const;
+type Name = (typeof names)[number];
+const processes = new Map<Name, ChildProcess>();
+const addresses = new Map<Name, string>();
+const environment = { MIA_PASSWORD: 'change-me-soon', SHOP_PASSWORD: 'canary-shop' };
+const withinMs = 120_000;
+
+const page = readFileSync(new URL('../../../../docs/operations/cluster-file.md', import.meta.url), 'utf8');
+const example = /```yaml\n(?<file>[\s\S]*?)```/.exec(page)?.groups?.['file'] ?? '';
+let cluster = '';
+
+beforeAll(async () => {
+  writeFileSync(join(home, 'kubernetes-ca.pem'), rootCertificates[0] ?? '');
+  writeFileSync(join(home, 'seal.key'), randomBytes(32), { mode: 0o600 });
+  writeFileSync(join(home, 'secret'), randomBytes(32).toString('base64'));
+  const ports = await pickPorts(names.length, anyBasePort());
+  const nodes = names.map((name, at) => {
+    const { http, grpc, peer } = ports[at] ?? expect.unreachable();
+    addresses.set(name, `https://127.0.0.1:${http}`);
+    const audit = [{ type: 'file', path: `${name}.audit` }];
+    const doors = { http, grpc, peer };
+    const own = Object.entries(doors).map(([door, port]) => [door, { address: `127.0.0.1:${port}` }]);
+    return [name, { ...Object.fromEntries(own), data_dir: name, audit }];
+  });
+  const seal = { type: 'static', key_file: 'seal.key' };
+  const disk = { ballast_bytes: 0 };
+  cluster = stringify({ cluster: { nodes: Object.fromEntries(nodes), secret_file: 'secret', seal, disk } });
+});
+
+afterAll(async () => {
+  await Promise.all(names.map(end));
+  rmSync(home, { recursive: true });
+});
+
+function start(name: Name): void {
+  const log = openSync(join(home, `${name}.log`), 'a');
+  const program = fileURLToPath(new URL('../main.ts', import.meta.url));
+  const child = spawn(process.execPath, [program, 'server', '-f', file, '--node', name], {
+    stdio: ['ignore', log, log],
+    env: { ...process.env, ...environment },
+  });
+  closeSync(log);
+  processes.set(name, child);
+}
+
+async function end(name: Name): Promise<void> {
+  const child = processes.get(name);
+  processes.delete(name);
+  if (child === undefined || child.exitCode !== null || child.signalCode !== null) return;
+  const ended = new Promise((resolve) => child.once('exit', resolve));
+  child.kill('SIGKILL');
+  await ended;
+}
+
+const logOf = (name: Name): string => {
+  const log = join(home, `${name}.log`);
+  return existsSync(log) ? readFileSync(log, 'utf8') : '';
+};
+
+async function until(what: string, isSo: () => boolean | Promise<boolean>): Promise<void> {
+  const logs = (): string => names.map((name) => logOf(name).slice(-2_000)).join('\n');
+  await expect
+    .poll(async () => ((await isSo()) ? what : `${what}: not yet\n${logs()}`), { timeout: withinMs, interval: 100 })
+    .toBe(what);
+}
+
+async function lockstep(
+  at: Name,
+  ...args: readonly string[]
+): Promise<{ readonly code: number; readonly out: string; readonly err: string }> {
+  let out = '';
+  let err = '';
+  const code = await run(args, {
+    print: (line) => (out += line),
+    printError: (line) => (err += line),
+    readStdin: async () => '',
+    askHidden: undefined,
+    environment: { VAULT_ADDR: addresses.get(at), VAULT_CACERT: join(home, at, 'identity', 'ca.pem'), ...environment },
+    homeDirectory: home,
+  });
+  return { code, out, err };
+}
+
+/** What mia may: all that the page's example has her do, and all that the file needs. */
+const everything = `
+  operator: |
+    path "*" { capabilities = ["create", "read", "update", "delete", "list", "sudo"] }
+`;
+
+test('a stranger who relays the other nodes’ ports to the first node makes it found nothing', {
+  timeout: withinMs,
+}, async () => {
+  const portOf = (name: Name): number => Number(new URL(addresses.get(name) ?? '').port);
+  const relays = names
+    .slice(1)
+    .map((name) =>
+      createServer((socket) => pipeline(socket, connect(portOf('node-1'), '127.0.0.1'), socket, () => {})).listen(
+        portOf(name),
+        '127.0.0.1',
+      ),
+    );
+  writeFileSync(file, cluster);
+  start('node-1');
+  await until('it has its own answers', () => /founding|answers as/.test(logOf('node-1')));
+  await end('node-1');
+  for (const relay of relays) relay.close();
+  expect(logOf('node-1')).not.toContain('founding');
+});
+
+test('the other nodes finish the first start of a founder that is killed half-way', { timeout: withinMs }, async () => {
+  // The last object can't be made yet.
+  const early = example
+    .replace('policies:\n', `policies:${everything}`)
+    .replace('token_ttl: 1h }', 'token_policies: [operator] }');
+  writeFileSync(
+    file,
+    `${cluster}${early.replace('  sys/quotas/rate-limit/logins: { path: auth/userpass', '  sys/quotas/rate-limit/logins: { path: auth/none')}`,
+  );
+  names.forEach(start);
+  await until('the file is refused', () => logOf('node-1').includes('first-start-waits'));
+  expect(logOf('node-1')).toMatch(/cluster\.yaml:\d+: sys\/quotas\/rate-limit\/logins/);
+  const { clusterId } = new IdentityFolder(join(home, 'node-1')).read() ?? expect.unreachable();
+  const keys = gatheringKeys(Secret.fromText(readFileSync(join(home, 'secret'), 'utf8')));
+  const rootToken = firstRootToken({ nodes: [], keys }, clusterId).revealText();
+  expect((await lockstep('node-1', 'login', rootToken)).code).toBe(0);
+  await until('all vote', allVote);
+  await end('node-1');
+  writeFileSync(file, `${cluster}${early}`);
+  await until('it is done', () => names.some((name) => logOf(name).includes('first-start-done')));
+  expect((await lockstep('node-2', 'token', 'lookup')).err).toMatch(/permission denied/);
+  expect(names.map(logOf).join()).not.toContain(rootToken);
+  start('node-1');
+  await until('node-1 serves', async () => (await lockstep('node-1', 'status')).code === 0);
+  // The same refusal holds from the moment that a node listens.
+  for (const name of names)
+    expect((await lockstep(name, 'write', '-force', 'sys/init')).err).toMatch(/initializes itself/);
+});
+
+test('all of the file is there, on each node, for whom the file lets in', { timeout: withinMs }, async () => {
+  await until('node-3 serves', async () => (await lockstep('node-3', 'status')).code === 0);
+  const login = await lockstep(
+    'node-3',
+    'login',
+    '-method=userpass',
+    'username=mia',
+    `password=${environment.MIA_PASSWORD}`,
+  );
+  expect(login).toMatchObject({ code: 0 });
+  expect((await lockstep('node-2', 'kv', 'get', '-field=password', 'apps/web/db')).out).toMatch(/^[\w-]{32}$/m);
+  expect((await lockstep('node-1', 'write', 'pki/issue/web', 'common_name=a.example.com')).out).toContain(
+    'BEGIN CERTIFICATE',
+  );
+  expect(await lockstep('node-2', 'drift', '-f', file)).toEqual({ code: 0, out: 'Nothing differs.\n', err: '' });
+  await until('all vote', allVote);
+});
+
+async function allVote(): Promise<boolean> {
+  const { out } = await lockstep('node-1', 'cluster', 'members');
+  return names.every((name) => new RegExp(`${name} +voter`).test(out));
+}
+
+test('a change by hand is found, and mended', { timeout: withinMs }, async () => {
+  await lockstep('node-1', 'delete', 'pki/roles/web');
+  expect(await lockstep('node-3', 'drift', '-f', file)).toMatchObject({
+    code: 2,
+    out: expect.stringMatching(/^\+ pki\/roles\/web/),
+  });
+  expect((await lockstep('node-3', 'apply', '-f', file)).code).toBe(0);
+  expect((await lockstep('node-1', 'drift', '-f', file)).code).toBe(0);
+});
+
+test('a founder that lost its disk founds no second cluster, and comes back once its old self is removed', {
+  timeout: withinMs,
+}, async () => {
+  await end('node-1');
+  rmSync(join(home, 'node-1'), { recursive: true });
+  rmSync(join(home, 'node-1.log'));
+  start('node-1');
+  const why = /node-1 at \S+ is a member already, with another disk: remove it first \(lockstep cluster remove \d+\)/;
+  await until('it says why it waits', () => why.test(logOf('node-1')));
+  await until('it is removed', async () => (await lockstep('node-2', 'cluster', 'remove', 'node-1')).code === 0);
+  await until(
+    'it serves',
+    async () =>
+      existsSync(join(home, 'node-1', 'identity', 'ca.pem')) && (await lockstep('node-1', 'status')).code === 0,
+  );
+  expect(logOf('node-1')).not.toMatch(/founding|cluster-initialized/);
+  expect((await lockstep('node-1', 'drift', '-f', file)).out).toBe('Nothing differs.\n');
+});

@@ -1,0 +1,259 @@
+import { X509Certificate } from 'node:crypto';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { rootCertificates } from 'node:tls';
+import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { parse } from 'yaml';
+import { run } from '../program.ts';
+
+// One file against a real node: planned, applied, and nothing left to do.
+let node: RealNode;
+let home: string;
+beforeAll(async () => {
+  home = mkdtempSync(join(tmpdir(), 'lockstep-declared-'));
+  writeFileSync(join(home, 'kubernetes-ca.pem'), rootCertificates[0] ?? '');
+  node = await openRealNode();
+});
+afterAll(async () => {
+  await node.close();
+  rmSync(home, { recursive: true });
+});
+
+const environment = { MIA_PASSWORD: 'change-me-soon', SHOP_PASSWORD: 'canary-shop' };
+
+async function lockstep(verb: string, text?: string, more: readonly string[] = [], own: object = {}) {
+  const file = join(home, 'cluster.yaml');
+  if (text !== undefined) writeFileSync(file, text);
+  let out = '';
+  let err = '';
+  const code = await run([verb, ...(text === undefined ? [] : ['-f', file]), ...more], {
+    print: (line) => (out += line),
+    printError: (line) => (err += line),
+    readStdin: async () => '',
+    askHidden: undefined,
+    environment: { VAULT_ADDR: node.files.http, VAULT_TOKEN: node.rootToken, ...environment, ...own },
+    homeDirectory: home,
+  });
+  return { code, out, err: err.replaceAll(`${home}/`, '') };
+}
+
+const page = readFileSync(new URL('../../../../docs/operations/cluster-file.md', import.meta.url), 'utf8');
+const example = /```yaml\n(?<file>[\s\S]*?)```/.exec(page)?.groups?.['file'] ?? '';
+
+test("the page's example is planned, applied, and then nothing differs", async () => {
+  const planned = await lockstep('plan', example);
+  expect(planned.out).toMatch(/^\+ sys\/mounts\/apps\n/);
+  expect(planned.out).not.toMatch(/change-me-soon|canary-shop/);
+  expect((await node.call('GET', 'sys/mounts/apps')).status).toBe(400);
+  expect(await lockstep('apply', example)).toMatchObject({ code: 0, err: expect.stringContaining('created pki\n') });
+  expect(await lockstep('drift', example)).toEqual({ code: 0, out: 'Nothing differs.\n', err: '' });
+  const login = await node.call('POST', 'auth/userpass/login/mia', { body: { password: 'change-me-soon' } });
+  const { client_token: token } = login.body['auth'] as { readonly client_token: string };
+  const { body } = await node.call('GET', 'apps/data/web/db', { token });
+  expect(body['data']).toMatchObject({ data: { user: 'web', password: expect.stringMatching(/^[\w-]{32}$/) } });
+});
+
+test('the authorities are one under the other, and give out certificates', async () => {
+  const issued = await node.call('POST', 'pki/issue/web', { body: { common_name: 'a.example.com' } });
+  const { certificate, ca_chain: chain } = issued.body['data'] as { certificate: string; ca_chain: readonly string[] };
+  const [own, above] = [certificate, ...chain].map((pem) => new X509Certificate(pem));
+  expect(above?.subject).toBe('CN=Example Services');
+  expect(own?.checkIssued(above as X509Certificate)).toBe(true);
+  expect(above?.issuer).toBe('CN=Example Root');
+});
+
+test('what is exported is what there is: applied, it changes nothing', async () => {
+  const { out } = await lockstep('export');
+  expect(out).not.toMatch(/change-me-soon|canary-shop/);
+  expect(parse(out)).toMatchObject({
+    pki: { pki: { common_name: 'Example Services', issuer: 'pki-root' } },
+    objects: {
+      'pki/roles/web': { allowed_domains: ['example.com'] },
+      'database/config/shop': { username: 'lockstep' },
+    },
+    identity: { 'groups/operators': { members: ['mia'] }, 'entities/mia': { aliases: { 'auth/userpass': 'mia' } } },
+  });
+  expect(await lockstep('drift', out, ['--prune'])).toEqual({ code: 0, out: 'Nothing differs.\n', err: '' });
+});
+
+test('what may not be read is no new thing, whatever it is called', async () => {
+  const { body } = await node.call('POST', 'auth/token/create', { body: { policies: ['default'] } });
+  const { client_token: token } = body['auth'] as { readonly client_token: string };
+  const refused = await lockstep('plan', 'policies:\n  "404": ""', [], { VAULT_TOKEN: token });
+  expect(refused).toMatchObject({
+    code: 2,
+    out: '',
+    err: expect.stringContaining('cluster.yaml:2: sys/policies/acl/404'),
+  });
+});
+
+test('the schema has the fields of every path', async () => {
+  const schema = JSON.parse((await lockstep('schema')).out);
+  const { patternProperties: objects } = schema.properties.objects;
+  expect(objects['^auth/userpass/users/[^/]+$'].properties.password.anyOf).toHaveLength(2);
+  expect(objects['^pki/config/urls$'].properties).toHaveProperty('crl_distribution_points');
+});
+
+test('with --prune, what the file does not name goes, but for secrets and what came with the cluster', async () => {
+  await node.call('POST', 'sys/policies/acl/forgotten', { body: { policy: 'path "a" { capabilities = ["read"] }' } });
+  await node.call('POST', 'auth/userpass/users/mallory', { body: { password: 'change-me-soon' } });
+  await node.call('POST', 'sys/mounts/old', { body: { type: 'transit' } });
+  await node.call('POST', 'apps/data/web/other', { body: { data: { a: 'b' } } });
+  expect((await lockstep('plan', example)).out).toBe('Nothing differs.\n');
+  const gone = ['auth/userpass/users/mallory', 'sys/policies/acl/forgotten', 'sys/mounts/old'];
+  const planned = await lockstep('plan', example, ['--prune']);
+  for (const path of gone) expect(planned.out).toContain(`- ${path}\n`);
+  expect(planned.out).not.toMatch(/apps|policies\/acl\/(root|default)|cubbyhole|auth\/token/);
+  expect(await lockstep('apply', example, ['--prune'])).toMatchObject({ code: 0 });
+  expect((await lockstep('plan', example, ['--prune'])).out).toBe('Nothing differs.\n');
+  expect((await node.call('GET', 'apps/data/web/other')).status).toBe(200);
+});
+
+test('what somebody changed by hand is named, with exit code 2; a secret by its fields alone', async () => {
+  await node.call('POST', 'auth/userpass/users/mia', { body: { token_ttl: '2h' } });
+  await node.call('POST', 'apps/data/web/db', { body: { data: { user: 'mallory', password: 'p', more: 'kept' } } });
+  const drifted = await lockstep('drift', example);
+  expect(drifted.code).toBe(2);
+  expect(drifted.out).toBe('~ auth/userpass/users/mia\n    token_ttl: 7200 → 1h\n~ apps/web/db\n    user\n');
+  expect((await lockstep('apply', example)).code).toBe(0);
+  const { body } = await node.call('GET', 'apps/data/web/db');
+  expect(body['data']).toMatchObject({ data: { user: 'web', password: 'p', more: 'kept' } });
+});
+
+test.each([
+  ['mounts: [a]', 'cluster.yaml:1: mounts must have engines by their paths'],
+  ['a: {}', 'cluster.yaml:1: there is no section "a"; there are mounts, auth, policies, pki,'],
+  ['mounts:\n  a: {}', 'cluster.yaml:2: a must have a type'],
+  ['policies:\n  a: {}', 'cluster.yaml:2: policy a must be text'],
+  ['secrets:\n  a: { b: { env: GONE } }', 'cluster.yaml:2: b wants the environment variable GONE, which is not set'],
+  ['secrets:\n  a: { b: { generate: 1 } }', 'cluster.yaml:2: b must be a value, { env: NAME }'],
+  ['a: b: c', 'cluster.yaml:1: invalid YAML at column 4'],
+  ['', 'cluster.yaml must have sections'],
+  ['pki:\n  a: {}', 'cluster.yaml:2: a must have a common_name'],
+  ['pki:\n  a: { common_name: a, issuer: b }\n  b: { common_name: b, issuer: a }', 'cluster.yaml:2: a is under itself'],
+  ['identity:\n  ops: {}', 'cluster.yaml:2: ops must be entities/NAME or groups/NAME'],
+  ['objects:\n  apps/config: { max_versions: many }', 'cluster.yaml:2: apps/config: PUT'],
+  ['mounts:\n  apps: { type: transit }', "apps has another type, which can't be changed"],
+])('refuses %j before it changes anything', async (text, message) => {
+  const { code, err } = await lockstep('apply', text);
+  expect(err).toContain(message);
+  expect(code).not.toBe(0);
+});
+
+const bomb = Array.from({ length: 9 }, (_, n) => `    a${n + 1}: &a${n + 1} [${`*a${n},`.repeat(9)}]`).join('\n');
+
+test.each([
+  ['a syntax error', 'secrets:\n  apps/a: { b: "canary }', /cluster\.yaml:2: /],
+  ['text after a block indicator', 'secrets:\n  apps/a:\n    b: |canary', /cluster\.yaml:3: /],
+  ['a key twice', 'secrets:\n  apps/a: { b: canary, b: canary }', /cluster\.yaml:2: .*duplicate key/],
+  ['an unknown tag', 'secrets:\n  apps/a: { b: !canary x }', /cluster\.yaml:2: .*tag/],
+  ['an unknown alias', 'secrets:\n  apps/a: { b: *canary }', /cluster\.yaml:2: .*alias/],
+  ['a circular alias', 'secrets:\n  apps/a: &a { b: [*a] }', /cluster\.yaml:2: .*alias/],
+  ['an alias bomb', `secrets:\n  apps/a:\n    a0: &a0 x\n${bomb}`, /cluster\.yaml: .*aliases/],
+  ['a number that loses its zero', 'secrets:\n  apps/a: { pin: 0123 }', /cluster\.yaml:2: .*quote/],
+  ['a number that is rounded', 'secrets:\n  apps/a: { id: 12345678901234567891 }', /cluster\.yaml:2: .*quote/],
+  ['a list as a key', 'policies:\n  [a]: ""', /cluster\.yaml:2: .*key/],
+  [
+    'a misspelt field',
+    'objects:\n  auth/userpass/users/typo: { password: canary, token_bound_cidr: 127.0.0.1/32 }',
+    /cluster\.yaml:2: .*no field token_bound_cidr/,
+  ],
+])('%s is refused with its place, and no value is shown', async (_, text, message) => {
+  const { code, out, err } = await lockstep('apply', text);
+  expect(err).toMatch(message);
+  expect(out + err).not.toContain('canary');
+  expect(code).not.toBe(0);
+});
+
+test('merge keys are merged', async () => {
+  const text = 'secrets:\n  apps/one: &base { a: b }\n  apps/two: { <<: *base, c: d }';
+  expect((await lockstep('plan', text)).out).toContain('+ apps/two\n    a\n    c\n');
+});
+
+test.each([
+  'objects:\n  auth/userpass/users/new: { password: canary }',
+  'objects:\n  database/config/new: { connection_url: "postgresql://u:canary@127.0.0.1:1/a" }',
+  'objects:\n  apps/data/new: { data: { a: canary } }',
+  'audit:\n  web: { type: http, options: { headers: "Authorization: canary" } }',
+])('a plan shows no credential of %j', async (text) => {
+  const { code, out } = await lockstep('plan', text);
+  expect([code, out]).toEqual([0, expect.not.stringContaining('canary')]);
+});
+
+test('secrets are compared exactly', async () => {
+  await lockstep('apply', 'secrets:\n  apps/exact: { a: "60", b: "x ", c: [1, 2] }');
+  const { out } = await lockstep('plan', 'secrets:\n  apps/exact: { a: 1m, b: x, c: [2, 1] }');
+  expect(out).toBe('~ apps/exact\n    a\n    b\n    c\n');
+});
+
+test('a change of another field does not put back the first password', async () => {
+  await node.call('POST', 'auth/userpass/users/mia', { body: { password: 'her-own', token_ttl: '3h' } });
+  await lockstep('apply', example);
+  expect((await node.call('POST', 'auth/userpass/login/mia', { body: { password: 'her-own' } })).status).toBe(200);
+});
+
+test('--prune keeps secrets, keys, mounts in use and names in another case; export shows no secret', async () => {
+  const setUp = `
+mounts: { plain: { type: kv }, transit: { type: transit } }
+policies: { mixed: 'path "a" { capabilities = ["read"] }' }
+objects: { transit/keys/a: {}, transit/keys/b: {} }
+secrets: { plain/config: { a: canary } }`;
+  expect((await lockstep('apply', setUp)).code).toBe(0);
+  expect((await lockstep('export')).out).not.toContain('canary');
+  const text = `
+mounts: { other: { type: kv } }
+policies: { Mixed: 'path "a" { capabilities = ["read"] }' }
+objects: { transit/keys/a: {}, /database/roles/web: { db_name: shop } }`;
+  const { out } = await lockstep('plan', text, ['--prune']);
+  expect(out.match(/^- .*/gm)).toEqual(['- sys/policies/acl/web']);
+});
+
+test.each([
+  ["a field under Vault's older name", 'auth/older/role/a: { VALUE }', 'token_policies: a', 'policies: b'],
+  ['an empty list, which reads as null', 'auth/older/role/b: { secret_id_bound_cidrs: VALUE }', '[]', '[127.0.0.1/32]'],
+  ["a transit key's setting", 'changing/keys/a: { type: aes256-gcm96, auto_rotate_period: VALUE }', '24h', '48h'],
+])('a change of %s is found and applied', async (_, object, first, second) => {
+  const text = `mounts: { changing: { type: transit } }\nauth: { older: { type: approle } }\nobjects:\n  ${object}`;
+  expect((await lockstep('apply', text.replace('VALUE', first))).code).toBe(0);
+  const changed = text.replace('VALUE', second);
+  expect(await lockstep('drift', changed)).toMatchObject({ code: 2, err: '' });
+  expect((await lockstep('apply', changed)).err).toMatch(/^changed \S+\n$/);
+  expect((await lockstep('drift', changed)).code).toBe(0);
+});
+
+test('apply fails if the cluster ignores a change, and still applies the rest', async () => {
+  await lockstep('apply', 'mounts: { unversioned: { type: kv } }');
+  const { code, err } = await lockstep('apply', 'mounts: { unversioned: { type: kv-v2 }, later: { type: kv } }');
+  expect(err).toMatch(
+    /created sys\/mounts\/later\n.*cluster\.yaml:1: sys\/mounts\/unversioned still differs in options/,
+  );
+  expect(code).toBe(2);
+});
+
+test('an SSH CA is created once', async () => {
+  const text = 'mounts: { ssh: { type: ssh } }\nobjects: { ssh/config/ca: { key_type: ed25519 } }';
+  expect(await lockstep('apply', text)).toMatchObject({
+    code: 0,
+    err: expect.stringContaining('created ssh/config/ca'),
+  });
+  expect((await lockstep('drift', text)).code).toBe(0);
+});
+
+test('an exported CA has its key type and lifetime', async () => {
+  expect(parse((await lockstep('export')).out).pki).toMatchObject({
+    'pki-root': { key_type: 'ec', key_bits: 256, ttl: '87600h' },
+    pki: { ttl: '43800h' },
+  });
+});
+
+test('drift exits with 1 if it cannot compare', async () => {
+  expect((await lockstep('drift', example, [], { VAULT_TOKEN: 'wrong' })).code).toBe(1);
+});
+
+test("server --print-config prints a node's configuration", async () => {
+  const text = 'cluster: { nodes: { a: localhost }, secret_file: secret, seal: { type: static, key_file: key } }';
+  const { out } = await lockstep('server', text, ['--node', 'a', '--print-config']);
+  expect(JSON.parse(out)).toMatchObject({ node: { name: 'a' }, seal: { key_file: 'key' } });
+});

@@ -1,0 +1,78 @@
+// Shared by the checks that are written in JavaScript. test/compatibility/clients/runner/fixtures.ts describes their environment.
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import http from 'node:http';
+import https from 'node:https';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { setTimeout } from 'node:timers/promises';
+
+const waitMs = 60_000;
+export const { VAULT_ADDR: address, VAULT_TOKEN: rootToken } = process.env;
+export const ca = readFileSync(process.env.VAULT_CACERT);
+export const fixturePath = (name) => join(process.env.FIXTURES, name);
+export const fixture = (name) => readFileSync(fixturePath(name), 'utf8');
+export const hasDatabase = Boolean(process.env.POSTGRES_URL);
+export const hasLdap = Boolean(process.env.LDAP_URL);
+
+/** Runs one check and prints its result. One whose name starts with `ldap` or `database` is skipped without that service. */
+export async function check(name, work) {
+  if ((name.startsWith('ldap') && !hasLdap) || (name.startsWith('database') && !hasDatabase)) {
+    console.log('skip', name);
+    return;
+  }
+  try {
+    await work();
+    console.log('ok', name);
+  } catch (fault) {
+    console.log('FAIL', `${name}: ${String(fault)}`.replaceAll(/\s+/g, ' '));
+  }
+}
+
+/** Sends one request. `options` are those of `https.request`. A string body is sent as it is. */
+export async function send(method, path, body, options) {
+  const [transport, base] = options.socketPath === undefined ? [https, address] : [http, 'http://localhost'];
+  const response = await new Promise((resolve, reject) => {
+    const all = { method, ca, agent: false, signal: AbortSignal.timeout(waitMs), ...options };
+    const request = transport.request(`${base}/v1/${path}`, all, resolve).on('error', reject);
+    request.end(typeof body === 'string' ? body : JSON.stringify(body));
+  });
+  const content = await text(response);
+  const isJson = content !== '' && response.headers['content-type']?.includes('json');
+  return { status: response.statusCode, headers: response.headers, body: isJson ? JSON.parse(content) : content };
+}
+
+/** Returns the body of a successful response, or throws an error with the status. */
+export async function call(method, path, body, options = { headers: { 'X-Vault-Token': rootToken } }) {
+  const { status, body: answer } = await send(method, path, body, options);
+  if (status < 300) return answer;
+  throw Object.assign(new Error(`${method} ${path} returned ${status}: ${JSON.stringify(answer)}`), { status });
+}
+
+/** Repeats `attempt` until it doesn't throw. */
+export async function eventually(attempt) {
+  const deadline = performance.now() + waitMs;
+  while (performance.now() < deadline) {
+    try {
+      return await attempt();
+    } catch {
+      await setTimeout(200);
+    }
+  }
+  return await attempt();
+}
+
+const types = {
+  string: (value) => typeof value === 'string',
+  boolean: (value) => typeof value === 'boolean',
+  integer: Number.isInteger,
+  time: (value) => /^\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:\d\d)$/.test(value),
+  strings: (value) => Array.isArray(value) && value.every(types.string),
+};
+
+/** Asserts the JSON types of fields, given as `{ integer: 'ttl num_uses' }`. */
+export function assertTypes(object, fieldsByType) {
+  for (const [type, names] of Object.entries(fieldsByType))
+    for (const name of names.split(' '))
+      assert.ok(types[type](object[name]), `${name} is ${JSON.stringify(object[name])}, expected ${type}`);
+}

@@ -1,0 +1,103 @@
+// `npm run clients` runs clients of Vault's API against a new cluster. docs/reference/clients.md describes the options.
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { delimiter, join } from 'node:path';
+import { parseArgs } from 'node:util';
+import { type Client, clients } from './runner/catalog.ts';
+import { prepareFixtures } from './runner/fixtures.ts';
+import { install, installed, isOnPath } from './runner/install.ts';
+import { type Result, resultOf, withRow } from './runner/result.ts';
+import { runProgram } from './runner/run-program.ts';
+import { startLockstep, startOpenBao } from './runner/servers.ts';
+import { root } from '../../../scripts/source-tree.ts';
+
+/** The slowest client needs about a minute on an idle machine. */
+const clientTimeoutMs = 600_000;
+const page = join(root, 'docs', 'clients.md');
+
+const { values: options, positionals: names } = parseArgs({
+  allowPositionals: true,
+  options: {
+    all: { type: 'boolean', default: false },
+    openbao: { type: 'boolean', default: false },
+    follower: { type: 'boolean', default: false },
+    update: { type: 'boolean', default: false },
+    verbose: { type: 'boolean', default: false },
+    'base-port': { type: 'string', default: '28900' },
+  },
+});
+const isQuickRun = names.length === 0 && !options.all;
+
+async function main(): Promise<number> {
+  const known = clients.map(({ name }) => name);
+  if (names.some((name) => !known.includes(name)) || (options.openbao && options.follower)) {
+    console.error('usage: npm run clients -- [NAME… | --all] [--openbao | --follower] [--update] [--verbose]');
+    console.error(`names: ${known.join(', ')}`);
+    return 2;
+  }
+  const chosen = clients.filter(({ name, isQuick }) => (isQuickRun ? isQuick : options.all || names.includes(name)));
+  const results = await checkAll(chosen);
+  const count = (kind: 'passed' | 'failed' | 'skipped'): number => results.flatMap((result) => result[kind]).length;
+  const skipped = count('skipped') > 0 ? `, ${count('skipped')} skipped` : '';
+  console.log(`${count('passed')} passed, ${count('failed')} failed${skipped}`);
+  return count('failed') > 0 ? 1 : 0;
+}
+
+async function checkAll(chosen: readonly Client[]): Promise<readonly Result[]> {
+  const directory = mkdtempSync(join(tmpdir(), 'lockstep-clients-'));
+  const stops: (() => Promise<void>)[] = [];
+  const place = { directory, basePort: Number(options['base-port']), stops };
+  try {
+    const server = options.openbao ? await startOpenBao(place) : await startLockstep(place, options.follower ? 3 : 1);
+    const env = {
+      // The caller's own settings must not send a client to another server.
+      ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^(VAULT|BAO|TF)_/.test(name))),
+      ...(await prepareFixtures(server, place)),
+      SERVER: options.openbao ? 'openbao' : 'lockstep',
+    };
+    const results: Result[] = [];
+    for (const client of chosen) {
+      const startedMs = performance.now();
+      const result = await check(client, join(directory, client.name), env);
+      report(client, result, performance.now() - startedMs);
+      results.push(result);
+    }
+    return results;
+  } finally {
+    await Promise.all(stops.map((stop) => stop()));
+    rmSync(directory, { recursive: true, force: true });
+  }
+}
+
+/** Each client gets an empty folder as its working and home directory. */
+async function check({ needs, command }: Client, folder: string, env: NodeJS.ProcessEnv): Promise<Result> {
+  const nothing = { version: '', passed: [], failed: [], skipped: [] };
+  if (needs !== undefined && !isOnPath(needs.installer))
+    return { ...nothing, [isQuickRun ? 'skipped' : 'failed']: [`${needs.installer} is not installed`] };
+  try {
+    if (needs !== undefined) await install(needs);
+  } catch (error) {
+    return { ...nothing, failed: [String(error)] };
+  }
+  mkdirSync(folder);
+  const path = needs === undefined ? env['PATH'] : [join(installed, needs.name, 'bin'), env['PATH']].join(delimiter);
+  const ended = await runProgram(command, {
+    cwd: folder,
+    env: { ...env, HOME: folder, PATH: path },
+    timeout: clientTimeoutMs,
+  });
+  if (options.verbose) console.log(ended.output);
+  return resultOf(ended);
+}
+
+function report(client: Client, result: Result, tookMs: number): void {
+  console.log(`${client.name} (${result.version}): ${result.passed.length} passed in ${Math.round(tookMs / 1000)} s`);
+  for (const what of result.skipped) console.log(`  skipped: ${what}`);
+  for (const why of result.failed) console.log(`  FAIL ${why}`);
+  if (options.update && result.version !== '') {
+    const column = options.openbao ? 'OpenBao' : 'Lockstep';
+    writeFileSync(page, withRow(readFileSync(page, 'utf8'), client.name, column, result));
+  }
+}
+
+process.exitCode = await main();

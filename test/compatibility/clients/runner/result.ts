@@ -1,0 +1,32 @@
+import type { Ended } from './run-program.ts';
+
+/** Characters of a crashed client's output that are shown: a stack trace fits. */
+const tailMax = 2_000;
+
+export interface Result {
+  readonly version: string;
+  readonly passed: readonly string[];
+  readonly failed: readonly string[];
+  readonly skipped: readonly string[];
+}
+
+/** A client prints `version V`, and `ok NAME`, `FAIL NAME: WHY` or `skip NAME` for each check. A crash or an empty run is a failure. */
+export function resultOf({ status, output }: Ended): Result {
+  const after = (word: string): string[] =>
+    output.split('\n').flatMap((line) => (line.startsWith(`${word} `) ? [line.slice(word.length + 1)] : []));
+  const [passed, failed] = [after('ok'), after('FAIL')];
+  if (status !== 0) failed.push(`the client exited with ${status}: ${output.trim().slice(-tailMax)}`);
+  else if (passed.length + failed.length === 0) failed.push('the client ran no check');
+  return { version: after('version')[0] ?? '', passed, failed, skipped: after('skip') };
+}
+
+/** Writes a result into the client's row of docs/reference/clients.md. The last three cells are the version and the two servers' counts. */
+export function withRow(page: string, name: string, column: 'Lockstep' | 'OpenBao', result: Result): string {
+  const row = page.split('\n').find((line) => line.startsWith(`| [\`${name}\`]`));
+  if (row === undefined) throw new Error(`docs/reference/clients.md has no row for ${name}`);
+  const { version, passed, failed, skipped } = result;
+  const count = `${passed.length} of ${passed.length + failed.length + skipped.length}`;
+  const cells = row.slice(2, -2).split(' | ');
+  const changed = cells.with(-3, version).with(column === 'Lockstep' ? -2 : -1, count);
+  return page.replace(row, () => `| ${changed.join(' | ')} |`);
+}

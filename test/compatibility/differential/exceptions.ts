@@ -1,0 +1,38 @@
+import type { AdminAnswer } from '@lockstep/dev-cluster/admin-call';
+import type { ApiRequest } from './scenario.ts';
+
+/** A request that Lockstep deliberately accepts although OpenBao rejects it. */
+interface Exception {
+  readonly appliesTo: (request: ApiRequest) => boolean;
+  readonly openBaoError: RegExp;
+  readonly reason: string;
+}
+
+/** Add an entry only if the difference gives no access that an operator has withheld, and list it in docs/reference/compatibility.md. */
+const exceptions: readonly Exception[] = [
+  {
+    appliesTo: ({ path }) => path === 'auth/token/revoke-orphan',
+    openBaoError: /token to revoke not found/,
+    reason: 'revoking a revoked token succeeds, so that a revocation can be retried',
+  },
+  {
+    appliesTo: ({ path }) => path === 'identity/group-alias',
+    openBaoError: /alias name is already in use/,
+    reason: 'writing an existing alias updates it, so that the write can be retried',
+  },
+  {
+    appliesTo: ({ body }) => body?.['bind_secret_id'] === 'false',
+    openBaoError: /permission denied/,
+    reason: 'allowed_parameters treats false and "false" as one value, as the handler does',
+  },
+  {
+    // OpenBao rejects invalid credentials and addresses with other messages.
+    appliesTo: ({ path, body }) => path.endsWith('/login') && body?.['role_id'] !== undefined,
+    openBaoError: /permission denied/,
+    reason: 'failed logins do not lock an AppRole, so one client cannot lock out all others',
+  },
+];
+
+export function findException(request: ApiRequest, openBao: AdminAnswer): Exception | undefined {
+  return exceptions.find(({ appliesTo, openBaoError }) => appliesTo(request) && openBaoError.test(openBao.text));
+}

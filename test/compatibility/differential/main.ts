@@ -1,0 +1,117 @@
+// npm run differential: checks that Lockstep never allows a request that OpenBao denies.
+import { parseArgs } from 'node:util';
+import { Choices, UsageError } from '../../support/choices.ts';
+import { type CheckOptions, checkScenario } from './check-scenario.ts';
+import { createSecrets } from './probes.ts';
+import { revertedFixes } from './reverted-fixes.ts';
+import type { Scenario } from './scenario.ts';
+import { parameters, paths } from './scenarios/acl.ts';
+import { entities, externalGroups } from './scenarios/identity.ts';
+import { approle, jwt, kubernetes, userpass } from './scenarios/logins.ts';
+import { tokenRoles, tokens, useLimits } from './scenarios/tokens.ts';
+import { wrapping } from './scenarios/wrapping.ts';
+import { Sequence } from './sequence.ts';
+import { type Servers, withServers } from './servers.ts';
+
+const scenarios = [
+  paths,
+  parameters,
+  wrapping,
+  tokens,
+  tokenRoles,
+  useLimits,
+  userpass,
+  approle,
+  jwt,
+  kubernetes,
+  entities,
+  externalGroups,
+];
+const scenarioNames = scenarios.map(({ name }) => name);
+const defaultRuns = 20;
+
+const usage = `usage: npm run differential -- [options]
+
+Sends generated request sequences to Lockstep and to OpenBao (\`bao\` on the PATH).
+Fails if Lockstep allows a request that OpenBao denies.
+
+  --seed N         seed of the generator; by default a new one, which is printed
+  --runs ${defaultRuns}        sequences per scenario
+  --scenario NAME  run only this scenario; may be repeated
+  --sabotage FIX   revert a security fix and run its scenario, which must then fail
+  --survey         report every kind of divergence instead of shrinking the first
+  --verbose        count the outcomes of each operation, including requests that only Lockstep denies
+
+Scenarios: ${scenarioNames.join(', ')}
+Fixes: ${revertedFixes.map(({ name }) => name).join(', ')}
+`;
+
+try {
+  const {
+    values: { scenario: requested, ...values },
+  } = parseArgs({
+    options: {
+      seed: { type: 'string' },
+      runs: { type: 'string' },
+      scenario: { type: 'string', multiple: true },
+      sabotage: { type: 'string' },
+      survey: { type: 'boolean' },
+      verbose: { type: 'boolean' },
+      help: { type: 'boolean', short: 'h' },
+    },
+  });
+  if (values.help === true) {
+    process.stdout.write(usage);
+    process.exit(0);
+  }
+  const fix = revertedFixes.find(({ name }) => name === values.sabotage);
+  if (values.sabotage !== undefined && fix === undefined) throw new UsageError(`unknown fix "${values.sabotage}"`);
+  const nodeArguments =
+    fix === undefined ? [] : ['--import', `${new URL('./sabotage.mjs', import.meta.url).href}?${fix.name}`];
+  const names = requested ?? (fix === undefined ? scenarioNames : [fix.scenario]);
+  const unknown = names.find((name) => !scenarioNames.includes(name));
+  if (unknown !== undefined) throw new UsageError(`unknown scenario "${unknown}"`);
+  const choices = new Choices(values);
+  const options = {
+    seed: choices.count('seed', (Date.now() % 2 ** 30) + 1, 2 ** 31 - 1),
+    runs: choices.count('runs', defaultRuns, 100_000),
+    mode: choices.has('survey') ? 'survey' : 'shrink',
+    isVerbose: choices.has('verbose'),
+  } as const;
+  const selected = scenarios.filter(({ name }) => names.includes(name));
+  console.log(`seed ${options.seed}`);
+  const failed = await withServers(nodeArguments, async (servers) => await runScenarios(servers, selected, options));
+  console.log(`${selected.length - failed} passed, ${failed} failed`);
+  process.exitCode = failed === 0 ? 0 : 1;
+} catch (error) {
+  const isParseError = error instanceof TypeError && 'code' in error && String(error.code).startsWith('ERR_PARSE_ARGS');
+  if (!(error instanceof UsageError || isParseError)) throw error;
+  process.stderr.write(`differential: ${error.message}\n\n${usage}`);
+  process.exitCode = 2;
+}
+
+/** Prints the result of each scenario, and returns the number that failed. */
+async function runScenarios(
+  servers: Servers,
+  selected: readonly Scenario[],
+  options: CheckOptions & { readonly isVerbose: boolean },
+): Promise<number> {
+  await new Sequence(servers, () => {}).prepare(createSecrets);
+  let failed = 0;
+  for (const scenario of selected) {
+    const startedMs = performance.now();
+    const { failures, outcomes } = await checkScenario(servers, scenario, options);
+    const requests = [...outcomes.values()].reduce((sum, count) => sum + count, 0);
+    const seconds = ((performance.now() - startedMs) / 1000).toFixed(1);
+    console.log(
+      `${failures.length === 0 ? 'ok  ' : 'FAIL'} ${scenario.name}: ${requests} requests compared in ${seconds} s`,
+    );
+    if (options.isVerbose)
+      for (const key of [...outcomes.keys()].sort()) console.log(`${String(outcomes.get(key)).padStart(9)} ${key}`);
+    if (failures.length === 0) continue;
+    failed++;
+    for (const failure of failures) console.log(`  ${failure}`);
+    console.log(`  Reproduce with --seed ${options.seed} --runs ${options.runs} --scenario ${scenario.name}`);
+  }
+  return failed;
+}

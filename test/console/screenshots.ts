@@ -1,0 +1,82 @@
+// `npm run console-pictures`: the pictures of docs/operations/console.md, of a made-up company's cluster, in light and dark.
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+import { enableDatabase, startDevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
+import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
+import type { Browser, Page } from 'playwright-core';
+import { root } from '../../scripts/source-tree.ts';
+import { chromiumPath, logIn, openBrowser, visit } from './browser.ts';
+import { fillCluster } from './made-up.ts';
+
+const folder = join(root, 'docs', 'pictures');
+const shots: readonly { readonly name: string; readonly hash: string; readonly ready: string }[] = [
+  { name: 'find', hash: '#/find?q=shop', ready: 'found among' },
+  { name: 'secret', hash: '#/secrets/secret/web/session-key', ready: 'Versions' },
+  { name: 'certificates', hash: '#/certificates', ready: 'node-1.example.com' },
+  { name: 'credentials', hash: '#/credentials', ready: 'Lent out' },
+  { name: 'access', hash: '#/access/policy/web', ready: 'deny' },
+  { name: 'audit', hash: '#/audit?path=secret%2F*', ready: 'secret/metadata' },
+  { name: 'cluster', hash: '#/cluster', ready: 'voters are there' },
+];
+/** So that the graphs have something to show. */
+const workMs = 20_000;
+
+const executable = chromiumPath();
+if (executable === undefined) throw new Error("chromium is not installed: Debian's package has that name");
+const data = mkdtempSync(join(tmpdir(), 'lockstep-pictures-'));
+const cluster = await DevCluster.start(
+  { directory: data, nodes: 3, basePort: anyBasePort(), plainHttp: false },
+  { report: (line) => console.log(line) },
+);
+const database = await startDevPostgresql(anyBasePort());
+const browser = await openBrowser(executable);
+try {
+  await fillCluster(cluster);
+  if ('missing' in database) throw new Error(database.missing);
+  await enableDatabase(cluster, database);
+  mkdirSync(folder, { recursive: true });
+  for (const colorScheme of ['light', 'dark'] as const) await take(browser, colorScheme);
+} finally {
+  await browser.close();
+  await cluster.stop();
+  if (!('missing' in database)) await database.stop();
+  rmSync(data, { recursive: true, force: true });
+}
+
+async function take(browser: Browser, colorScheme: 'light' | 'dark'): Promise<void> {
+  const context = await browser.newContext({
+    ignoreHTTPSErrors: true,
+    locale: 'en-GB',
+    colorScheme,
+    viewport: { width: 1180, height: 760 },
+  });
+  const { page } = await visit(context, cluster.nodes[0]?.http ?? '');
+  await page.getByRole('heading', { name: /^Log in to/ }).waitFor();
+  await page.screenshot({ path: join(folder, `console-login-${colorScheme}.png`) });
+  await logIn(page, cluster.rootToken);
+  for (const { name, hash, ready } of shots) {
+    await page.evaluate(`location.hash = ${JSON.stringify(hash)}`);
+    await page.getByText(ready).first().waitFor();
+    if (name === 'credentials') {
+      await page.getByRole('button', { name: 'Get a login' }).click();
+      await page.getByText('database/creds/app/').first().waitFor();
+    }
+    if (name === 'cluster') await work(page);
+    await page.waitForLoadState('networkidle');
+    await page.screenshot({ path: join(folder, `console-${name}-${colorScheme}.png`) });
+    console.log(`${name}, ${colorScheme}`);
+  }
+  await context.close();
+}
+
+async function work(page: Page): Promise<void> {
+  const until = performance.now() + workMs;
+  const [node] = cluster.nodes;
+  while (node !== undefined && performance.now() < until) {
+    await cluster.call(node, 'POST', 'pki/issue/web', { common_name: 'node-1.example.com', ttl: '24h' });
+    await cluster.call(node, 'GET', 'secret/data/orders/db');
+  }
+  await page.getByText('voters are there').waitFor();
+}

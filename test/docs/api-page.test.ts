@@ -1,0 +1,56 @@
+import { isObject } from '@lockstep/contract/fields';
+import { openRealNode, type RealNode } from '../support/real-node.fixture.ts';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { root } from '../../scripts/source-tree.ts';
+
+// docs/reference/api.md is what a node tells of itself. `npx vitest run test/docs/api-page.test.ts --update` writes it anew.
+const engines = ['kv-v1', 'kv-v2', 'pki', 'transit', 'database', 'ssh', 'totp'];
+const logins = ['approle', 'cert', 'jwt', 'kubernetes', 'ldap', 'userpass'];
+const withinMs = 120_000;
+let node: RealNode;
+
+beforeAll(async () => {
+  node = await openRealNode();
+  const enable = async (path: string, type: string): Promise<void> =>
+    expect((await node.call('POST', path, { body: { type } })).status, path).toBe(204);
+  for (const kind of engines) await enable(`sys/mounts/${kind}`, kind);
+  for (const kind of logins) await enable(`sys/auth/${kind}`, kind);
+}, withinMs);
+afterAll(async () => await node?.close(), withinMs);
+
+it('docs/reference/api.md lists every path there is', { timeout: withinMs }, async () => {
+  const { body } = await node.call('GET', 'sys/internal/specs/openapi');
+  const paths = Object.entries(isObject(body['paths']) ? body['paths'] : {}).filter(
+    ([path]) => !path.startsWith('/secret/') && !path.startsWith('/sys/internal/help'),
+  );
+  await expect(pageOf(paths)).toMatchFileSnapshot(join(root, 'docs', 'api.md'));
+});
+
+function pageOf(paths: readonly (readonly [string, unknown])[]): string {
+  const byMount = Map.groupBy(paths, ([path]) => (/^\/(auth\/[^/]+|[^/]+)\//.exec(path) ?? [])[1] ?? '');
+  const sections = [...byMount].map(([mount, rows]) =>
+    [`## ${mount}/`, '', '| path | | |', '| --- | --- | --- |', ...rows.flatMap(rowsOf)].join('\n'),
+  );
+  return `# Every path
+
+What a node answers below \`/v1/\`, with each engine and login method mounted under the name of its kind. A node tells it of itself, with all
+fields: \`sys/internal/specs/openapi\` is an OpenAPI document, and \`?help=1\` on any path explains that one.
+
+${sections.join('\n\n')}
+`;
+}
+
+function rowsOf([path, item]: readonly [string, unknown]): readonly string[] {
+  return Object.entries(isObject(item) ? item : {}).flatMap(([method, operation]) => {
+    if (!isObject(operation)) return [];
+    const row = (verb: string, summary: unknown): string =>
+      `| \`${path.slice(1)}\` | ${verb} | ${String(summary).replaceAll('|', '\\|')} |`;
+    const parameters = Array.isArray(operation['parameters']) ? operation['parameters'].filter(isObject) : [];
+    const listings = parameters.filter(({ name, schema }) => /^(list|scan)$/.test(String(name)) && isObject(schema));
+    return [
+      ...(operation['x-vault-list'] === true ? [] : [row(method.toUpperCase(), operation['summary'])]),
+      ...listings.map(({ name, description }) => row(String(name).toUpperCase(), description)),
+    ];
+  });
+}

@@ -1,0 +1,57 @@
+import { execFile } from 'node:child_process';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { openRealNode, type RealNode } from '../support/real-node.fixture.ts';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { aroundCommands, commandsOf } from './page-commands.ts';
+import { root } from '../../scripts/source-tree.ts';
+
+// docs/operations/audit.md, command for command, on one node that allows devices in a directory.
+const directory = mkdtempSync(join(tmpdir(), 'lockstep-audit-page-'));
+const devices = join(directory, 'devices');
+const withinMs = 180_000;
+let node: RealNode;
+
+beforeAll(async () => {
+  mkdirSync(devices);
+  const auditBounds = { directory: devices, addresses: [], allowsPrefix: false, rotation: undefined };
+  node = await openRealNode({ change: (config) => ({ ...config, auditBounds }) });
+}, withinMs);
+
+afterAll(async () => {
+  await node?.close();
+  rmSync(directory, { recursive: true, force: true });
+}, withinMs);
+
+test(
+  'every command of docs/operations/audit.md does what the page says',
+  async () => {
+    const script = commandsOf(readFileSync(join(root, 'docs', 'audit.md'), 'utf8'));
+    const env = {
+      ...aroundCommands,
+      HOME: directory,
+      COMMAND_LINE: join(root, 'packages', 'cli', 'src', 'main.ts'),
+      LOCKSTEP_ADDR: node.files.http,
+      LOCKSTEP_TOKEN: node.rootToken,
+      DEVICES: devices,
+      AUDIT: node.auditFile,
+    };
+    const command = 'lockstep() { node "$COMMAND_LINE" "$@"; }';
+    const ran = promisify(execFile)('bash', ['-c', `${command}\n${script}`], { cwd: directory, env });
+    const { stdout, stderr } = await ran.catch((error: unknown) => {
+      throw new Error(`the commands of the page failed: ${JSON.stringify(error, undefined, 2)}`);
+    });
+    expect(stdout).toContain('Success! Enabled the file audit device at: second/');
+    expect(stdout).toMatch(/^second\/ +file +\S+second\.log/m);
+    expect(stdout.match(/, 1 runs of device file of node \d+, 0 problems$/gm)).toHaveLength(2);
+    // Asked of the node, of its files, and as a program would.
+    const found = stdout.match(/update {2}sys\/config\/auditing\/request-headers\/X-Request-Id {2}answered$/gim);
+    expect(found).toHaveLength(2);
+    expect(stdout).toMatch(/"requests": \[\s+\{/);
+    expect(stdout).toMatch(/^hash +hmac-sha256:/m);
+    expect(stderr).not.toContain('WARNING');
+  },
+  withinMs,
+);

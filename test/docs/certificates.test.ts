@@ -1,0 +1,40 @@
+import { execFile, spawnSync } from 'node:child_process';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { openRealNode, type RealNode } from '../support/real-node.fixture.ts';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { aroundCommands, commandsOf } from './page-commands.ts';
+import { root } from '../../scripts/source-tree.ts';
+
+// docs/engines/pki.md, command for command, against one node.
+const directory = mkdtempSync(join(tmpdir(), 'lockstep-docs-'));
+let node: RealNode;
+beforeAll(async () => {
+  node = await openRealNode();
+}, 60_000);
+afterAll(async () => {
+  await node.close();
+  rmSync(directory, { recursive: true, force: true });
+});
+
+test('every command of docs/engines/pki.md does what the page says', { timeout: 240_000 }, async ({ skip }) => {
+  if (spawnSync('openssl', ['version']).status !== 0) skip('there is no openssl command');
+  const script = commandsOf(readFileSync(join(root, 'docs', 'certificates.md'), 'utf8'));
+  // By a variable: the checkout's path may hold anything.
+  const command = 'lockstep() { node "$COMMAND_LINE" "$@"; }';
+  const env = {
+    ...aroundCommands,
+    HOME: directory,
+    COMMAND_LINE: join(root, 'packages', 'cli', 'src', 'main.ts'),
+    LOCKSTEP_ADDR: node.files.http,
+    LOCKSTEP_TOKEN: node.rootToken,
+  };
+  const ran = promisify(execFile)('bash', ['-c', `${command}\n${script}`], { cwd: directory, env });
+  const { stdout } = await ran.catch((error: unknown) => {
+    // The token is the test's own.
+    throw new Error(`the page's commands failed: ${JSON.stringify(error, undefined, 2)}`);
+  });
+  expect(stdout).toContain('imported_issuers');
+});

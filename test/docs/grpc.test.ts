@@ -1,0 +1,46 @@
+import { execFile } from 'node:child_process';
+import { mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { promisify } from 'node:util';
+import { openRealNode, type RealNode } from '../support/real-node.fixture.ts';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { aroundCommands, commandsOf } from './page-commands.ts';
+import { root } from '../../scripts/source-tree.ts';
+
+const withinMs = 120_000;
+const folder = mkdtempSync(join(tmpdir(), 'lockstep-grpc-'));
+let node: RealNode;
+
+beforeAll(async () => {
+  node = await openRealNode({
+    change: ({ peer, ...config }) => ({
+      ...config,
+      peer,
+      grpc: { ...config.grpc, tls: { certPem: peer.certPem, keyPem: peer.keyPem } },
+    }),
+  });
+  // What npm would install there.
+  symlinkSync(join(root, 'packages/client/node_modules'), join(folder, 'node_modules'));
+}, withinMs);
+afterAll(async () => {
+  await node.close();
+  rmSync(folder, { recursive: true });
+});
+
+test('every command of docs/reference/grpc.md does what the page says', { timeout: withinMs }, async () => {
+  const standIn = `lockstep() { node "$LOCKSTEP_PROGRAM" "$@"; }\n`;
+  const env = {
+    ...aroundCommands,
+    HOME: folder,
+    LOCKSTEP_PROGRAM: join(root, 'packages/cli/src/main.ts'),
+    LOCKSTEP_ADDR: node.files.http,
+    LOCKSTEP_TOKEN: node.rootToken,
+    NODE: node.files.grpc,
+    CA: join(dirname(dirname(node.files.configFile)), 'ca.pem'),
+    PROTOS: join(root, 'protos'),
+  };
+  const script = standIn + commandsOf(readFileSync(join(root, 'docs/reference/grpc.md'), 'utf8'));
+  const { stdout } = await promisify(execFile)('bash', ['-c', script], { cwd: folder, env, timeout: withinMs - 5_000 });
+  expect(stdout.trim().split('\n').slice(-2)).toEqual(['sk_test_1', '1200 s more']);
+});

@@ -1,0 +1,167 @@
+import { execFile } from 'node:child_process';
+import { generateKeyPairSync, sign } from 'node:crypto';
+import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { client, startProvider } from '@lockstep/auth/jwt/provider.fixture';
+import { startDirectory } from '@lockstep/auth/ldap/slapd.fixture';
+import { startApiServer } from '@lockstep/auth/kubernetes/api-server.fixture';
+import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
+import { openRealNode, type RealNode } from '../support/real-node.fixture.ts';
+import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { aroundCommands, commandsOf } from './page-commands.ts';
+import { root } from '../../scripts/source-tree.ts';
+
+// The pages on logins, command for command: a node in a pod, the API server of its Kubernetes, a provider and a browser.
+const withinMs = 120_000;
+const folder = mkdtempSync(join(tmpdir(), 'lockstep-logins-'));
+const podFiles = join(folder, 'pod');
+let node: RealNode;
+let closeAll = async (): Promise<void> => {};
+let environment: { readonly [name: string]: string };
+
+beforeAll(async () => {
+  const [api, provider] = await Promise.all([startApiServer(() => Date.now()), startProvider({ groups: ['dev'] })]);
+  const { hostname, port } = new URL(api.url);
+  mkdirSync(podFiles);
+  const files = {
+    'pod/ca.crt': certificate,
+    'pod/token': await api.accounts.token('kube-system/reviewer'),
+    'other-ca.pem': certificate,
+    'other-token': await api.accounts.token('kube-system/reviewer'),
+    'web-token': await api.accounts.token('shop/web'),
+    'issuer-token': await api.accounts.token('cert-manager/lockstep-issuer', { audience: 'vault://lockstep' }),
+    kubectl: '#!/bin/sh\ncat issuer-token\n',
+    'provider-ca.pem': certificate,
+    'client-secret': client.secret,
+    ...pipeline(),
+    // A browser without a window.
+    'xdg-open': '#!/bin/sh\nexec curl -sSkL -o /dev/null --cookie-jar jar "$1"\n',
+  };
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
+  for (const program of ['xdg-open', 'kubectl']) chmodSync(join(folder, program), 0o755);
+  const pod = { KUBERNETES_SERVICE_HOST: hostname, KUBERNETES_SERVICE_PORT: port, LOCKSTEP_POD_FILES: podFiles };
+  node = await openRealNode({ change: (config) => ({ ...config, environment: pod }) });
+  environment = {
+    ...aroundCommands,
+    PATH: `${folder}:${aroundCommands.PATH}`,
+    HOME: folder,
+    LOCKSTEP_PROGRAM: join(root, 'packages', 'cli', 'src', 'main.ts'),
+    LOCKSTEP_ADDR: node.files.http,
+    LOCKSTEP_TOKEN: node.rootToken,
+    OTHER_CLUSTER: api.url,
+    PROVIDER: provider.url,
+  };
+  closeAll = async () => {
+    await Promise.all([node.close(), api.close(), provider.close()]);
+  };
+}, withinMs);
+afterAll(async () => {
+  await closeAll();
+  rmSync(folder, { recursive: true });
+});
+
+/** What a build's platform gives to it. */
+function pipeline(): { readonly [file: string]: string } {
+  const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
+  const seconds = Math.floor(Date.now() / 1000);
+  const claims = {
+    iss: 'https://ci.example.com',
+    aud: 'lockstep',
+    sub: 'repo:acme/shop',
+    repository: 'acme/shop',
+    ref: 'refs/heads/main',
+    iat: seconds,
+    exp: seconds + 600,
+  };
+  const said = [{ alg: 'ES256' }, claims]
+    .map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'))
+    .join('.');
+  const signature = sign('sha256', Buffer.from(said), { key: privateKey, dsaEncoding: 'ieee-p1363' });
+  return {
+    'issuer.pem': publicKey.export({ type: 'spki', format: 'pem' }).toString(),
+    'ci-token': `${said}.${signature.toString('base64url')}`,
+  };
+}
+
+/** Each page begins with a node that has none of its logins. */
+afterEach(async () => {
+  await node.call('DELETE', 'sys/auth/userpass');
+  await node.call('DELETE', 'sys/auth/kubernetes');
+});
+
+async function run(page: string, more: { readonly [name: string]: string } = {}): Promise<string> {
+  const script = commandsOf(readFileSync(join(root, 'docs', page), 'utf8')).replaceAll(
+    '/var/run/secrets/kubernetes.io/serviceaccount/token',
+    join(folder, 'pod-of-web', 'token'),
+  );
+  const standIn = 'lockstep() { node "$LOCKSTEP_PROGRAM" "$@"; }\n';
+  const options = { cwd: folder, env: { ...environment, ...more }, timeout: withinMs - 5_000 };
+  const { stdout } = await promisify(execFile)('bash', ['-c', standIn + script], options);
+  return stdout;
+}
+
+test('docs/auth/approle.md', { timeout: withinMs }, async () => {
+  const printed = await run('auth-approle.md');
+  expect(printed).toMatch(/^token_policies +\[build default\]$/m);
+  expect(printed).toMatch(/"client_token":"hvs\./);
+  expect(printed).toContain('Success! Data deleted');
+});
+
+test('docs/auth/tokens.md', { timeout: withinMs }, async () => {
+  const printed = await run('tokens.md');
+  expect(printed).toMatch(/^display_name +token-nightly$/m);
+  expect(printed).toMatch(/^creation_path +auth\/token\/create$/m);
+  expect(printed).toMatch(/^seen +yesterday$/m);
+});
+
+test('docs/auth/kubernetes.md', { timeout: withinMs }, async () => {
+  mkdirSync(join(folder, 'pod-of-web'));
+  writeFileSync(join(folder, 'pod-of-web', 'token'), readFileSync(join(folder, 'web-token')));
+  const printed = await run('auth-kubernetes.md', { LOCKSTEP_POD_FILES: join(folder, 'pod-of-web') });
+  expect(printed).toMatch(/^token_meta_service_account_name +web$/m);
+  expect(printed).toMatch(/"client_token":"hvs\./);
+});
+
+test('docs/engines/cert-manager.md', { timeout: withinMs }, async () => {
+  await run('cert-manager.md');
+  expect(readFileSync(join(folder, 'shop.pem'), 'utf8')).toContain('BEGIN CERTIFICATE');
+});
+
+test('docs/auth/jwt.md', { timeout: withinMs }, async () => {
+  const printed = await run('auth-jwt.md');
+  expect(printed).toMatch(/^token_policies +\[default people\]$/m);
+  expect(printed).toMatch(/^token_policies +\[default deploy\]$/m);
+});
+
+test('docs/auth/ldap.md', { timeout: withinMs }, async ({ skip }) => {
+  const directory = await startDirectory();
+  if (directory === undefined) return skip('slapd is not installed');
+  const files = {
+    'directory-ca.pem': directory.authority,
+    'bind-password': directory.admin.bindpass,
+    'ann-password': 'ann-password',
+  };
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
+  try {
+    const printed = await run('auth-ldap.md', { DIRECTORY: directory.url });
+    expect(printed).toMatch(/^token_policies +\[default on-call operator\]$/m);
+  } finally {
+    await directory.stop();
+  }
+});
+
+test('docs/auth/identity.md', { timeout: withinMs }, async () => {
+  const printed = await run('identity.md');
+  expect(printed).toContain(`"issuer":"${node.files.http}/v1/identity/oidc"`);
+  expect(printed).toMatch(/^active +true$/m);
+  const [, claims = ''] = readFileSync(join(folder, 'signed-token'), 'utf8').split('.');
+  const said = JSON.parse(Buffer.from(claims, 'base64url').toString());
+  expect(said).toMatchObject({ aud: 'shop', name: 'ann', groups: ['web'] });
+});
+
+test('docs/auth/userpass.md', { timeout: withinMs }, async () => {
+  const printed = await run('auth-userpass.md');
+  expect(printed).toMatch(/^token_policies +\[default web\]$/m);
+});

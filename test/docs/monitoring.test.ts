@@ -1,0 +1,69 @@
+import { execFileSync, spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { copyFileSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { anyBasePort, pickPorts } from '@lockstep/dev-cluster/free-ports';
+import { KeptNodes } from '../support/kept-nodes.fixture.ts';
+import { expect, test } from 'vitest';
+import { commandsOf } from './page-commands.ts';
+import { root } from '../../scripts/source-tree.ts';
+
+interface Query {
+  readonly expr: string;
+  readonly legendFormat?: string;
+}
+
+const read = (path: string): string => readFileSync(join(root, path), 'utf8');
+const page = read('docs/operations/monitoring.md');
+const dashboard: { panels: { targets: Query[] }[] } = JSON.parse(read('deploy/monitoring/dashboard.json'));
+const named = `${page}${read('deploy/monitoring/alerts.yaml')}`.match(/\b(vault|lockstep)_(?!traces)\w+/g) ?? [];
+const queries = [...dashboard.panels.flatMap(({ targets }) => targets), ...named.map((expr) => ({ expr }))];
+
+/** Whether the query returns a series that has the labels of its legend. */
+async function hasData(address: string, { expr, legendFormat = '' }: Query): Promise<boolean> {
+  const query = encodeURIComponent(expr.replaceAll('$job', 'vault'));
+  const answer = await fetch(`http://${address}/api/v1/query?query=${query}`);
+  const { data }: { data?: { result: { metric: object }[] } } = JSON.parse(await answer.text());
+  const labels = legendFormat.match(/(?<=\{\{)\w+/g) ?? [];
+  return data?.result.some(({ metric }) => labels.every((label) => label in metric)) ?? false;
+}
+
+test('Prometheus, set up as in docs/operations/monitoring.md, has data for every panel, alert and listed metric', {
+  timeout: 180_000,
+}, async ({ skip }) => {
+  for (const tool of ['prometheus', 'promtool'])
+    if (spawnSync(tool, ['--version']).status !== 0) skip(`${tool} is not installed`);
+  await using opened = new AsyncDisposableStack();
+  const cluster = opened.adopt(new KeptNodes(), (nodes) => nodes.close());
+  const node = await cluster.found('node-1');
+  const cwd = cluster.directory;
+  copyFileSync(node.caFile, join(cwd, 'ca.pem'));
+  copyFileSync(join(root, 'deploy/monitoring/alerts.yaml'), join(cwd, 'alerts.yaml'));
+  const script = commandsOf(page)
+    .replace(/targets: .*/, `targets: ['${new URL(node.address).host}']`)
+    .replace('15s', '1s');
+  const [hash] = execFileSync('bash', ['-c', script], { cwd, encoding: 'utf8' }).split('\n');
+  await node.process.stop();
+  node.configure({ metrics_token_sha256: hash });
+  node.process.start();
+
+  const [ports] = await pickPorts(1, anyBasePort());
+  const address = `127.0.0.1:${ports?.http}`;
+  const prometheus = spawn(
+    'prometheus',
+    ['--config.file=prometheus.yaml', '--storage.tsdb.path=series', `--web.listen-address=${address}`],
+    { cwd, stdio: 'ignore' },
+  );
+  const exited = once(prometheus, 'exit');
+  opened.defer(async () => {
+    prometheus.kill('SIGKILL');
+    await exited;
+  });
+  await node.untilServing();
+  await node.call('GET', 'no/such/mount');
+  const empty = async (): Promise<readonly Query[]> => {
+    const found = await Promise.all(queries.map((query) => hasData(address, query)));
+    return queries.filter((_query, at) => found[at] !== true);
+  };
+  await expect.poll(empty, { timeout: 60_000, interval: 500 }).toEqual([]);
+});

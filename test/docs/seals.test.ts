@@ -1,0 +1,76 @@
+import { execFile } from 'node:child_process';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { openVaultSealedNode, type VaultSealedNode } from '../support/vault-sealed-node.fixture.ts';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { aroundCommands, commandsOf } from './page-commands.ts';
+import { root } from '../../scripts/source-tree.ts';
+
+// One node with a key vault, whose shares are files beside the commands. The second page goes on where the first ends.
+const directory = mkdtempSync(join(tmpdir(), 'lockstep-seal-pages-'));
+const withinMs = 180_000;
+let sealed: VaultSealedNode;
+
+beforeAll(async () => {
+  sealed = await openVaultSealedNode({ recovery_shares: 3, recovery_threshold: 2 });
+  writeFileSync(join(directory, 'ann.pub'), annsKey);
+  sealed.recoveryKeys.forEach((share, at) => writeFileSync(join(directory, `share-${at + 1}`), `${share}\n`));
+}, withinMs);
+
+afterAll(async () => {
+  await sealed?.close();
+  rmSync(directory, { recursive: true, force: true });
+}, withinMs);
+
+/** Ann's public key, as `gpg --export ann | base64` gives it. */
+const annsKey =
+  'xjMEayp7bRYJKwYBBAHaRw8BAQdAFVkslgy1vSFQfIrMbkDtsoT7Y7eYjaQunUYJCMlQFeTNA2FubsLAEwQTFgoAhQWCayp7bQML' +
+  'CQcJELFDVsYluL0HRRQAAAAAABwAIHNhbHRAbm90YXRpb25zLm9wZW5wZ3Bqcy5vcmdC/1q16thOiRGno59azFIKPnnTir8sg3DH' +
+  'OE0a39VvggUVCggODAQWAAIBAhkBApsDAh4BFiEEB5UrmMCkF3zknaXSsUNWxiW4vQcAAJp1AQDCQwTmPm0TE2mb6XLivRuSLYPu' +
+  'gyNGa/98WHUAwXoO1AD5AYmMmpjjm/3H5W4+lrFIUyJ/eFhvKyPU/xwUupENGQjOOARrKnttEgorBgEEAZdVAQUBAQdAJrvbuLQ8' +
+  'nQhaMQkOHQABR98TkWJ3YOdOOJlmk0QvXlADAQgHwr4EGBYKAHAFgmsqe20JELFDVsYluL0HRRQAAAAAABwAIHNhbHRAbm90YXRp' +
+  'b25zLm9wZW5wZ3Bqcy5vcmeVMVMXWTN5HCnqSDKPHqG9vVN97X+2W752nTzkSyFkuwKbDBYhBAeVK5jApBd85J2l0rFDVsYluL0H' +
+  'AAAwqAD9Gxy/aCgOii5CZCvHXTphi8ZQLKJfwbqAXjWTRAXGM0cBALwpe49wK/KxSBb5R8k2qnViYnfyhdJIbNERVHTuG5AE';
+
+async function run(page: string): Promise<string> {
+  const script = commandsOf(readFileSync(join(root, 'docs', page), 'utf8'));
+  const { node } = sealed;
+  const env = {
+    ...aroundCommands,
+    HOME: directory,
+    COMMAND_LINE: join(root, 'packages', 'cli', 'src', 'main.ts'),
+    LOCKSTEP_ADDR: node.files.http,
+    LOCKSTEP_TOKEN: node.rootToken,
+  };
+  const command = 'lockstep() { node "$COMMAND_LINE" "$@"; }';
+  const ran = promisify(execFile)('bash', ['-c', `${command}\n${script}`], { cwd: directory, env });
+  const { stdout } = await ran.catch((error: unknown) => {
+    throw new Error(`the commands of ${page} failed: ${JSON.stringify(error, undefined, 2)}`);
+  });
+  return stdout;
+}
+
+test(
+  'every command of docs/operations/seals.md does what the page says',
+  async () => {
+    const printed = await run('seals.md');
+    expect(printed).toMatch(/^azure +azurekeyvault .*true$/m);
+    expect(printed).toContain('Success! static can no longer unseal the cluster.');
+    expect(printed).toMatch(/^Sealed +false$/m);
+  },
+  withinMs,
+);
+
+test(
+  'every command of docs/operations/key-rotation.md does what the page says',
+  async () => {
+    const printed = await run('key-rotation.md');
+    expect(printed).toMatch(/^term +2$/m);
+    expect(printed).toMatch(/^interval +2160h0m0s$/m);
+    expect(printed).toMatch(/policies +\[root\]/);
+    expect(printed).toMatch(/"keys_base64": \{\s+"[0-9a-f]{40}": \[/);
+  },
+  withinMs,
+);

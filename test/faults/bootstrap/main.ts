@@ -1,0 +1,190 @@
+// `npm run one-file [-- --kills]`: from nothing to three nodes with the example of docs/operations/cluster-file.md, a real PostgreSQL, and a stand-in for
+// the Kubernetes API server that reviews signed tokens. Meanwhile a stranger keeps calling sys/init on every node.
+import assert from 'node:assert/strict';
+import { randomBytes, X509Certificate } from 'node:crypto';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { request } from 'node:https';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
+import { type ApiServer, startApiServer } from '@lockstep/auth/kubernetes/api-server.fixture';
+import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
+import { type RealPostgresql, startPostgresql } from '@lockstep/engine-database/test-servers/postgresql.fixture';
+import { adminCall } from '@lockstep/dev-cluster/admin-call';
+import { anyBasePort, pickPorts } from '@lockstep/dev-cluster/free-ports';
+import { parseDocument } from 'yaml';
+import { at } from '../../compatibility/migration/client.ts';
+import { root } from '../../../scripts/source-tree.ts';
+import { Machines } from './machines.ts';
+
+const { values } = parseArgs({ options: { kills: { type: 'boolean', default: false } } });
+const killSteps = [
+  '"founding"',
+  '"cluster-initialized"',
+  '"sys/mounts/pki"',
+  '"path":"pki-root"',
+  '"path":"pki"',
+  '"identity/entity/name/mia"',
+  '"apps/web/db"',
+];
+const [promisedSeconds, giveUpMs, askEveryMs] = [60, 600_000, 200];
+const folder = mkdtempSync(join(tmpdir(), 'lockstep-one-file-'));
+const caFile = join(folder, 'node-1/identity/ca.pem');
+const password = randomBytes(16).toString('hex');
+const nodes = (await pickPorts(3, anyBasePort())).map((ports, n) => ({
+  name: `node-${n + 1}`,
+  address: `https://127.0.0.1:${ports.http}`,
+  ports,
+}));
+const [{ address: first } = assert.fail()] = nodes;
+
+await main();
+
+async function main(): Promise<void> {
+  await using started = new AsyncDisposableStack();
+  started.defer(() => rmSync(folder, { recursive: true }));
+  const database = started.adopt(await startPostgresql(), ({ stop }) => stop());
+  const kubernetes = started.adopt(await startApiServer(Date.now), ({ close }) => close());
+  await writeFiles(database, kubernetes);
+  const machines = new Machines(folder, { MIA_PASSWORD: password, SHOP_PASSWORD: database.admin.password });
+  started.defer(() => machines.stop());
+  if (values.kills) for (const step of killSteps) machines.killAt.add(step);
+  const startedMs = performance.now();
+  for (const { name } of nodes) machines.start(name);
+  const token = await untilReady(machines);
+  for (const { address } of nodes) await useAsPod(address, database, kubernetes);
+  const seconds = (performance.now() - startedMs) / 1000;
+  console.log(
+    `${seconds.toFixed(1)} s: three voters with TLS; on each a pod logged in and got a secret, a certificate and a database user`,
+  );
+  await checkDrift(machines, token);
+  assert(values.kills || seconds < promisedSeconds, `it must take less than ${promisedSeconds} s`);
+  console.log('1 passed, 0 failed');
+}
+
+async function writeFiles(database: RealPostgresql, kubernetes: ApiServer): Promise<void> {
+  const page = readFileSync(join(root, 'docs/operations/cluster-file.md'), 'utf8');
+  const file = parseDocument(/```yaml\n([\s\S]*?)```/.exec(page)?.[1] ?? '');
+  const set = (path: string, fields: object): void => {
+    for (const [field, value] of Object.entries(fields)) file.setIn(['objects', path, field], value);
+  };
+  set('auth/kubernetes/config', { kubernetes_host: kubernetes.url, token_reviewer_jwt: { file: 'reviewer' } });
+  set('database/config/shop', { connection_url: database.connectionUrl, verify_connection: true });
+  set('auth/userpass/users/mia', { token_policies: ['operator'] });
+  file.setIn(
+    ['policies', 'operator'],
+    'path "*" { capabilities = ["create", "read", "update", "delete", "list", "sudo"] }',
+  );
+  file.setIn(['cluster', 'secret_file'], 'secret');
+  file.setIn(['cluster', 'seal'], { type: 'static', key_file: 'seal.key' });
+  for (const { name, ports } of nodes) {
+    const [http, grpc, peer] = [ports.http, ports.grpc, ports.peer].map((port) => ({ address: `127.0.0.1:${port}` }));
+    file.setIn(['cluster', 'nodes', name], {
+      http,
+      grpc,
+      peer,
+      data_dir: name,
+      audit: [{ type: 'file', path: `${name}.audit` }],
+    });
+  }
+  const files = {
+    'cluster.yaml': file.toString(),
+    'kubernetes-ca.pem': certificate,
+    reviewer: await kubernetes.accounts.token('kube-system/reviewer'),
+    secret: randomBytes(32).toString('base64'),
+    'seal.key': randomBytes(32),
+  };
+  for (const [name, content] of Object.entries(files)) writeFileSync(join(folder, name), content, { mode: 0o600 });
+}
+
+/** Waits until all nodes serve and vote, and no root token is left. Returns an operator's token. */
+async function untilReady({ log }: Machines): Promise<string> {
+  let token = '';
+  for (const deadline = performance.now() + giveUpMs; ; await setTimeout(askEveryMs)) {
+    for (const { address } of nodes) assert.notEqual(await strangerInit(address), 200, 'a stranger got the root token');
+    try {
+      token ||= String(at(await call(first, '', 'auth/userpass/login/mia', { password }), 'auth', 'client_token'));
+      for (const accessor of [at(await call(first, token, 'auth/token/accessors?list=true'), 'data', 'keys')].flat())
+        assert.notDeepEqual(
+          at(await call(first, token, 'auth/token/lookup-accessor', { accessor }), 'data', 'policies'),
+          ['root'],
+        );
+      for (const { address } of nodes) {
+        await call(address, token, 'apps/data/web/db');
+        const servers = at(await call(address, token, 'sys/storage/raft/configuration'), 'data', 'config', 'servers');
+        assert.deepEqual(
+          [servers].flat().map((server) => at(server, 'voter')),
+          [true, true, true],
+        );
+      }
+      return token;
+    } catch (cause) {
+      if (performance.now() > deadline)
+        throw new Error(`the cluster is not ready:\n${log.slice(-40).join('\n')}`, { cause });
+    }
+  }
+}
+
+function strangerInit(address: string): Promise<number | undefined> {
+  return new Promise((resolve) => {
+    request(`${address}/v1/sys/init`, { method: 'PUT', rejectUnauthorized: false }, (response) =>
+      resolve(response.resume().statusCode),
+    )
+      .on('error', () => resolve(undefined))
+      .end('{}');
+  });
+}
+
+async function useAsPod(address: string, database: RealPostgresql, { accounts }: ApiServer): Promise<void> {
+  const logIn = async (account: string): Promise<unknown> =>
+    await call(address, '', 'auth/kubernetes/login', { role: 'web', jwt: await accounts.token(account) });
+  await assert.rejects(logIn('shop/db'), /: 40[03] /);
+  const token = String(at(await logIn('shop/web'), 'auth', 'client_token'));
+  const read = async (path: string, body?: { readonly common_name: string }): Promise<unknown> =>
+    at(await call(address, token, path, body), 'data');
+  await assert.rejects(read('apps/data/other'), /: 403 /);
+  assert.match(String(at(await read('apps/data/web/db'), 'data', 'password')), /^[\w-]{32}$/);
+  const issued = await read('pki/issue/web', { common_name: 'a.example.com' });
+  const leaf = new X509Certificate(String(at(issued, 'certificate')));
+  const issuer = new X509Certificate(String(at(issued, 'issuing_ca')));
+  const top = new X509Certificate(String(at(await read('pki-root/cert/ca'), 'certificate')));
+  assert(
+    leaf.verify(issuer.publicKey) && issuer.verify(top.publicKey) && issuer.subject !== top.subject,
+    'the chain must have two levels',
+  );
+  const user = await read('database/creds/web');
+  await database.logIn(String(at(user, 'username')), String(at(user, 'password')));
+}
+
+async function checkDrift(machines: Machines, token: string): Promise<void> {
+  const env = { LOCKSTEP_ADDR: first, LOCKSTEP_CACERT: caFile, LOCKSTEP_TOKEN: token };
+  const run = (verb: string): ReturnType<Machines['lockstep']> => machines.lockstep(`${verb} -f cluster.yaml`, env);
+  assert.deepEqual(await run('apply'), [0, 'Nothing differs.\n']);
+  console.log('applying again changes nothing');
+  await call(first, token, 'auth/kubernetes/role/web', { bound_service_account_names: ['*'] });
+  const [code, drift] = await run('drift');
+  assert(code === 2 && drift.startsWith('~ auth/kubernetes/role/web\n'), drift);
+  await run('apply');
+  assert.deepEqual(await run('drift'), [0, 'Nothing differs.\n']);
+  console.log(`a change by hand is found and mended:\n${drift}`);
+}
+
+/** A read, or with a body a write, over verified TLS. Throws on an error. */
+async function call(
+  address: string,
+  token: string,
+  path: string,
+  body?: { readonly [name: string]: unknown },
+): Promise<unknown> {
+  const answer = await adminCall({
+    address,
+    caFile,
+    token,
+    path,
+    method: body ? 'POST' : 'GET',
+    ...(body && { body }),
+  });
+  assert(answer.status < 300, `${path}: ${answer.status} ${answer.text}`);
+  return answer.body;
+}

@@ -1,0 +1,36 @@
+// npm run strangers: a crowd without a token does all that strangers can do, and costs nobody else their place.
+import { parseArgs } from 'node:util';
+import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
+import { Choices, UsageError } from '../../support/choices.ts';
+import { runStrangers } from './run-strangers.ts';
+
+const usage = `usage: npm run strangers -- [--strangers 1000] [--seconds 60]
+
+  --strangers 1000   each has seven connections: unfinished messages and bodies, silence, idle TLS, requests without a token
+  --seconds 60       how long they stay
+`;
+
+const startedMs = performance.now();
+const report = (line: string): void =>
+  console.log(`[${((performance.now() - startedMs) / 1000).toFixed(1).padStart(5)} s] ${line}`);
+
+try {
+  const { values } = parseArgs({
+    options: { strangers: { type: 'string' }, seconds: { type: 'string' }, help: { type: 'boolean', short: 'h' } },
+  });
+  if (values.help === true) {
+    process.stdout.write(usage);
+    process.exit(0);
+  }
+  const choices = new Choices(values);
+  const strangers = choices.count('strangers', 1_000, 10_000);
+  const seconds = choices.count('seconds', 60, 86_400);
+  const failures = await runStrangers({ strangers, seconds, basePort: anyBasePort() }, report);
+  for (const failure of failures) console.log(`FAILED: ${failure}`);
+  if (failures.length === 0) console.log('members and clients with a token had their place');
+  process.exit(failures.length === 0 ? 0 : 1);
+} catch (error) {
+  if (!(error instanceof UsageError)) throw error;
+  process.stderr.write(`strangers: ${error.message}\n\n${usage}`);
+  process.exit(2);
+}

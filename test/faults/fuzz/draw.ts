@@ -1,0 +1,61 @@
+import { seededRandom } from '../../support/random.ts';
+
+/** Choices of one exchange, which the same seed repeats. */
+export class Draw {
+  readonly #random: () => number;
+
+  constructor(seed: number, turn: number) {
+    // Neighbouring seeds of a xorshift begin alike.
+    this.#random = seededRandom(Math.imul(seed ^ 0x9e3779b9, 0x85ebca6b) ^ Math.imul(turn + 1, 0xc2b2ae35));
+    for (let skipped = 0; skipped < 8; skipped += 1) this.#random();
+  }
+
+  /** A whole number from 0 to below `end`. */
+  below(end: number): number {
+    return Math.floor(this.#random() * end);
+  }
+
+  chance(share: number): boolean {
+    return this.#random() < share;
+  }
+
+  one<T>(of: readonly T[]): T {
+    const found = of[this.below(of.length)];
+    if (found === undefined) throw new Error('there is nothing to choose from');
+    return found;
+  }
+
+  some<T>(most: number, make: () => T): readonly T[] {
+    return Array.from({ length: this.below(most + 1) }, make);
+  }
+
+  bytes(most: number): Buffer {
+    return Buffer.from(this.some(most, () => this.below(256)));
+  }
+
+  /** A few small changes: bytes that differ, are gone, are there twice, or come from elsewhere. */
+  mutated(bytes: Buffer): Buffer {
+    let changed = bytes;
+    for (let left = this.below(4); left > 0 && changed.length > 0; left -= 1) {
+      const at = this.below(changed.length);
+      const end = Math.min(changed.length, at + 1 + this.below(12));
+      const [before, piece, after] = [changed.subarray(0, at), changed.subarray(at, end), changed.subarray(end)];
+      const instead = this.one([
+        () => Buffer.alloc(0),
+        () => Buffer.concat([piece, piece]),
+        () => this.bytes(piece.length),
+        () => Buffer.alloc(piece.length, this.one([0, 0x20, 0x2f, 0x7f, 0x80, 0xff])),
+      ]);
+      changed = Buffer.concat([before, instead(), after]);
+    }
+    return changed;
+  }
+
+  /** Cut where packets may end. */
+  packets(bytes: Buffer): readonly Buffer[] {
+    const cuts = this.chance(0.6)
+      ? []
+      : [...this.some(3, () => this.below(bytes.length + 1))].toSorted((a, b) => a - b);
+    return [...cuts, bytes.length].map((end, at) => bytes.subarray(cuts[at - 1] ?? 0, end));
+  }
+}

@@ -1,0 +1,57 @@
+// npm run fuzz: no request may crash a node or block its event loop.
+import { parseArgs } from 'node:util';
+import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
+import { Choices, UsageError } from '../../support/choices.ts';
+import { runExpensive } from './run-expensive.ts';
+import { type FuzzOutcome, runFuzz } from './run-fuzz.ts';
+
+const usage = `usage: npm run fuzz -- [--seconds 20] [--nodes 3] [--seed N] [--turn N] [--expensive]
+
+  --seconds 20   how long to send malformed requests; generated expensive ones take a third as long
+  --nodes 3      how many nodes
+  --seed N       chooses what is sent; without it a fresh one, which is printed
+  --turn N       send only that exchange of the seed
+  --expensive    send only the valid but expensive requests
+`;
+
+const startedMs = performance.now();
+const report = (line: string): void =>
+  console.log(`[${((performance.now() - startedMs) / 1000).toFixed(1).padStart(5)} s] ${line}`);
+
+try {
+  const { values } = parseArgs({
+    options: {
+      seconds: { type: 'string' },
+      nodes: { type: 'string' },
+      seed: { type: 'string' },
+      turn: { type: 'string' },
+      expensive: { type: 'boolean' },
+      help: { type: 'boolean', short: 'h' },
+    },
+  });
+  if (values.help === true) {
+    process.stdout.write(usage);
+    process.exit(0);
+  }
+  const choices = new Choices(values);
+  const seconds = choices.count('seconds', 20, 86_400);
+  const nodes = choices.count('nodes', 3, 7);
+  const seed = choices.count('seed', (Date.now() % 2 ** 31) + 1, Number.MAX_SAFE_INTEGER);
+  const turn = choices.has('turn') ? choices.count('turn', 1, Number.MAX_SAFE_INTEGER) : undefined;
+  const turns = { from: turn ?? 1, to: turn ?? Number.MAX_SAFE_INTEGER };
+  report(`seed ${seed}`);
+  const outcomes: FuzzOutcome[] = [];
+  if (values.expensive !== true)
+    outcomes.push(await runFuzz({ nodes, seconds, seed, turns, basePort: anyBasePort() }, report));
+  if (turn === undefined)
+    outcomes.push(await runExpensive({ seconds: seconds / 3, seed, basePort: anyBasePort() }, report));
+  const sent = outcomes.reduce((sum, outcome) => sum + outcome.sent, 0);
+  const failures = outcomes.flatMap((outcome) => outcome.failures);
+  for (const failure of failures) console.log(`FAILED: ${failure}`);
+  console.log(`${sent} exchanges, seed ${seed}: ${failures.length === 0 ? 'every node still serves' : 'failed'}`);
+  process.exit(failures.length === 0 ? 0 : 1);
+} catch (error) {
+  if (!(error instanceof UsageError)) throw error;
+  process.stderr.write(`fuzz: ${error.message}\n\n${usage}`);
+  process.exit(2);
+}

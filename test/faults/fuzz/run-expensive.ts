@@ -1,0 +1,98 @@
+import { readFileSync } from 'node:fs';
+import { Agent } from 'node:http';
+import { isObject } from '@lockstep/contract/fields';
+import { type AdminAnswer, adminCall } from '@lockstep/dev-cluster/admin-call';
+import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import { temporaryFolder } from '../../support/temporary-folder.ts';
+import { Draw } from './draw.ts';
+import { largeRequest, mounts } from './routes.ts';
+import { faultsOf, type FuzzOptions, type FuzzOutcome } from './run-fuzz.ts';
+import { type Body, type Client, scenarios } from './scenarios.ts';
+
+/** The most CPU time that one request may use on the main thread without yielding. */
+const stallCpuMsMax = 250;
+
+/**
+ * Sends valid but expensive requests to one node: every scenario, then generated requests for `seconds`. Requests are
+ * sequential, so that each stall is attributed to one of them.
+ */
+export async function runExpensive(
+  { seconds, seed, basePort }: Pick<FuzzOptions, 'seconds' | 'seed' | 'basePort'>,
+  report: (line: string) => void,
+): Promise<FuzzOutcome> {
+  const folder = temporaryFolder('lockstep-fuzz-');
+  const nodeArguments = ['--import', new URL('./stall-probe.ts', import.meta.url).href];
+  const choice = { directory: folder.path, nodes: 1, basePort, plainHttp: true };
+  const cluster = await DevCluster.start(choice, { report, nodeArguments });
+  try {
+    const node = await cluster.waitForLeader();
+    for (const { path, data } of mounts) await cluster.call(node, 'POST', path, data);
+    const client = new MeasuringClient(node, cluster.rootToken);
+    const generated = async (): Promise<void> => {
+      const untilMs = performance.now() + seconds * 1000;
+      for (let turn = 1; performance.now() < untilMs; turn++) {
+        const { path, data } = largeRequest(new Draw(seed, turn));
+        await client.send('POST', path, data);
+      }
+    };
+    const all: typeof scenarios = { ...scenarios, 'largest field values': generated };
+    for (const [name, scenario] of Object.entries(all)) {
+      client.longest = { stallMs: 0, path: '' };
+      await scenario(client).catch((error: unknown) => client.failures.push(`${name}: ${String(error)}`));
+      report(`${name}: longest stall ${client.longest.stallMs} ms ${client.longest.path}`);
+    }
+    const failures = [...client.failures, ...faultsOf(node)];
+    return { sent: client.sent, failures: node.process.isRunning ? failures : [...failures, 'the node exited'] };
+  } finally {
+    await cluster.stop();
+    folder.remove();
+  }
+}
+
+class MeasuringClient implements Client {
+  readonly failures: string[] = [];
+  sent = 0;
+  longest = { stallMs: 0, path: '' };
+  readonly #node: DevNode;
+  readonly #rootToken: string;
+  readonly #agent = new Agent({ keepAlive: true });
+  #logOffset = 0;
+
+  constructor(node: DevNode, rootToken: string) {
+    this.#node = node;
+    this.#rootToken = rootToken;
+    // Start-up is not a request.
+    this.#readLongestStallMs();
+  }
+
+  async send(method: string, path: string, body?: Body, token = this.#rootToken): Promise<AdminAnswer> {
+    const target = { address: this.#node.http, caFile: '', agent: this.#agent, withinMs: 60_000 };
+    const headers = method === 'PATCH' ? { 'Content-Type': 'application/merge-patch+json' } : {};
+    const response = await adminCall({ ...target, method, path, token, headers, ...(body && { body }) });
+    // The probe's timer fires before the node reads another request.
+    await adminCall({ ...target, method: 'GET', path: 'sys/health' });
+    const stallMs = this.#readLongestStallMs();
+    this.sent++;
+    if (stallMs > this.longest.stallMs) this.longest = { stallMs, path };
+    if (stallMs > stallCpuMsMax) {
+      const fields = Object.entries(body ?? {}).map(([name, value]) => `${name}=${JSON.stringify(value).slice(0, 20)}`);
+      const request = `${method} ${path.slice(0, 80)} ${fields.slice(0, 8).join(' ')}`;
+      this.failures.push(`${stallMs} ms of CPU without yielding (status ${response.status}): ${request}`);
+    }
+    return response;
+  }
+
+  async write(path: string, body: Body, token?: string): Promise<Body> {
+    const response = await this.send('POST', path, body, token);
+    if (response.status >= 300) throw new Error(`${path} returned ${response.status}: ${response.text.slice(0, 300)}`);
+    return [response.body['auth'], response.body['data']].find(isObject) ?? {};
+  }
+
+  /** The longest stall that was logged since the previous call. */
+  #readLongestStallMs(): number {
+    const log = readFileSync(this.#node.logFile, 'latin1');
+    const stalls = [...log.slice(this.#logOffset).matchAll(/"event":"stall","cpuMs":(\d+)/g)];
+    this.#logOffset = log.length;
+    return Math.max(0, ...stalls.map(([, cpuMs]) => Number(cpuMs)));
+  }
+}

@@ -1,0 +1,103 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import { temporaryFolder } from '../../support/temporary-folder.ts';
+import { Draw } from './draw.ts';
+import { type Exchange, toldOf } from './exchange.ts';
+import { http2Exchange } from './http2-exchange.ts';
+import { httpExchange } from './http-exchange.ts';
+import { mounts } from './routes.ts';
+import { memberContext, sendExchange } from './send-exchange.ts';
+
+export interface FuzzOptions {
+  readonly nodes: number;
+  readonly seconds: number;
+  readonly seed: number;
+  /** Only these turns, to see one of them again. */
+  readonly turns: { readonly from: number; readonly to: number };
+  readonly basePort: number;
+}
+
+export interface FuzzOutcome {
+  readonly sent: number;
+  readonly failures: readonly string[];
+}
+
+/** Connections at once: enough to keep a node busy, few enough to tell which one ended it. */
+const atOnce = 16;
+/** Faults of the program that a request caused: nobody is told more than "internal error", but it is a mistake all the same. */
+const faultEvents = new Set(['fatal', 'door-fault', 'request-fault']);
+
+/** Sends what is nearly right to every port of a real cluster. No node may end, and none may answer with a fault of its own. */
+export async function runFuzz(options: FuzzOptions, report: (line: string) => void): Promise<FuzzOutcome> {
+  const folder = temporaryFolder('lockstep-fuzz-');
+  const choice = { directory: folder.path, nodes: options.nodes, basePort: options.basePort, plainHttp: false };
+  const cluster = await DevCluster.start(choice, { report });
+  const failures: string[] = [];
+  for (const node of cluster.nodes)
+    node.process.onUnexpectedExit((code, signal) => failures.push(`${node.name} ended (${signal ?? `exit ${code}`})`));
+  try {
+    for (const { path, data } of mounts) await cluster.call(await cluster.waitForLeader(), 'POST', path, data);
+    const recent = new Map<number, string>();
+    const sent = await sendAll(cluster, options, { failures, recent });
+    for (const node of cluster.nodes) if (node.process.isRunning) await cluster.waitUntilReady(node);
+    failures.push(...cluster.nodes.flatMap(faultsOf));
+    if (failures.length > 0) {
+      folder.keep();
+      const file = join(folder.path, 'last-exchanges');
+      writeFileSync(file, [...recent].map(([turn, told]) => `${turn} ${told}\n`).join(''));
+      report(`the last exchanges are in ${file}`);
+    }
+    return { sent, failures };
+  } finally {
+    await cluster.stop();
+    if (failures.length === 0) folder.remove();
+  }
+}
+
+async function sendAll(
+  cluster: DevCluster,
+  { seconds, seed, turns }: FuzzOptions,
+  { failures, recent }: { readonly failures: readonly string[]; readonly recent: Map<number, string> },
+): Promise<number> {
+  const until = performance.now() + seconds * 1000;
+  let next = turns.from;
+  const [first] = cluster.nodes;
+  if (first === undefined) throw new Error('a cluster has nodes');
+  const member = memberContext(first);
+  const others = cluster.nodes.filter((node) => node !== first);
+  const sendSome = async (): Promise<void> => {
+    while (next <= turns.to && performance.now() < until && failures.length === 0) {
+      const turn = next++;
+      const draw = new Draw(seed, turn);
+      const exchange = exchangeOf(draw, cluster.rootToken);
+      recent.set(turn, toldOf(exchange));
+      recent.delete(turn - 4 * atOnce);
+      // The stolen key is the first node's.
+      await sendExchange(
+        draw.one(exchange.port === 'peer' && others.length > 0 ? others : cluster.nodes),
+        exchange,
+        member,
+      );
+    }
+  };
+  await Promise.all(Array.from({ length: atOnce }, sendSome));
+  return next - turns.from;
+}
+
+function exchangeOf(draw: Draw, token: string): Exchange {
+  const port = draw.one(['http', 'http', 'grpc', 'grpc', 'peer'] as const);
+  return port === 'http' ? httpExchange(draw, token) : http2Exchange(draw, port, token);
+}
+
+/** A few of each kind. */
+export function faultsOf(node: DevNode): readonly string[] {
+  const seen = new Map<string, string>();
+  for (const line of readFileSync(node.logFile, 'utf8').split('\n')) {
+    const event = /"event":"([a-z-]+)"/.exec(line)?.[1];
+    if (event === undefined || !faultEvents.has(event)) continue;
+    const kind = `${event} ${/"(?:error|message|stack)":"((?:[^"\\]|\\.){0,300})/.exec(line)?.[1] ?? ''}`;
+    if (!seen.has(kind)) seen.set(kind, `${node.name}: ${line.slice(0, 1500)}`);
+  }
+  return [...seen.values()].slice(0, 10);
+}

@@ -1,0 +1,71 @@
+import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+import { killAtRandom } from '../chaos/kill-at-random.ts';
+import { clientAt } from '../../support/pki-cluster.ts';
+import { seededRandom } from '../../support/random.ts';
+import { temporaryFolder } from '../../support/temporary-folder.ts';
+import { checkLogins } from './check-logins.ts';
+import { enableLogins } from './enable-logins.ts';
+import { LoginLoad } from './login-load.ts';
+
+export interface LoginChaosOptions {
+  readonly services: number;
+  readonly beginPerSecond: number;
+  readonly seed: number;
+  readonly basePort: number;
+  /** Leaves the cluster's folder for a look at its logs. */
+  readonly keep: boolean;
+}
+
+export interface LoginChaosResult {
+  readonly rows: readonly (readonly [name: string, value: string])[];
+  readonly violations: readonly string[];
+  readonly leadersKilled: number;
+}
+
+/**
+ * Kills and halts nodes while services log in, renew, expire and are revoked; then each token and each lease must live, or be gone, on every
+ * node, as the cluster has said.
+ */
+export async function runLoginChaos(
+  options: LoginChaosOptions,
+  report: (line: string) => void,
+): Promise<LoginChaosResult> {
+  const folder = temporaryFolder('lockstep-chaos-');
+  if (options.keep) report(`the cluster's folder is ${folder.path}`);
+  const { basePort, services, beginPerSecond, seed } = options;
+  const random = seededRandom(seed);
+  try {
+    const choice = { directory: folder.path, nodes: 3, basePort, plainHttp: false };
+    const cluster = await DevCluster.start(choice, { report });
+    try {
+      const operator = clientAt(cluster, cluster.nodes, 'grpc');
+      const prove = await enableLogins(operator).finally(() => operator.close());
+      const load = new LoginLoad(cluster, { services, beginPerSecond, prove, random });
+      const { ledger } = load;
+      const progress = (): string => `${ledger.counts.logins} logins`;
+      const [{ kills, leaders }] = await Promise.all([
+        killAtRandom(cluster, { isOver: () => load.isOver, random, progress, report }),
+        load.run(),
+      ]).finally(() => load.close());
+      const checked = await checkLogins(cluster, ledger, report);
+      const { logins, renewals, revocations, lost, unserved } = ledger.counts;
+      return {
+        violations: [...ledger.violations, ...checked.violations],
+        leadersKilled: leaders,
+        rows: [
+          ['kills and halts', `${kills}, ${leaders} of them of the leader`],
+          ['services', `${services}; ${logins} logged in`],
+          ['tokens', `${ledger.tokens.length}; ${renewals} renewals; ${checked.tokensAlive} live`],
+          ['leases', `${ledger.leases.length}; ${checked.leasesAlive} live`],
+          ['revoked', `${revocations} by name, ${ledger.takenPaths.length} times all of a path`],
+          ['answers', `${lost} lost, ${unserved} refused for want of a leader or by a rule`],
+        ],
+      };
+    } finally {
+      await cluster.stop();
+    }
+  } finally {
+    if (options.keep) folder.keep();
+    else folder.remove();
+  }
+}

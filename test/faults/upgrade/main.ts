@@ -1,0 +1,50 @@
+// npm run upgrade: a cluster of the previous build is upgraded, downgraded, killed and restored under load.
+import { execFileSync } from 'node:child_process';
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { parseArgs } from 'node:util';
+import { temporaryFolder } from '../../support/temporary-folder.ts';
+import { runUpgrade } from './run-upgrade.ts';
+
+/** The last commit with the previous fact version. Move it when `newestFactVersion` is raised. */
+const previousRevision = '9449e753e2bb1fc4dafff7260bbb33df7253789c';
+const root = join(import.meta.dirname, '..', '..', '..');
+const usage = `usage: npm run upgrade -- [--from REVISION]
+
+  --from REVISION   the commit or tag to upgrade from (default ${previousRevision.slice(0, 7)}); its fact version must be lower than this build's
+`;
+
+/** Unpacks and installs a revision of this repository. Returns the file that starts its server. */
+function installBuild(revision: string, folder: string): string {
+  mkdirSync(folder);
+  execFileSync('git', ['archive', '--output', `${folder}.tar`, revision], { cwd: root });
+  execFileSync('tar', ['-xf', `${folder}.tar`, '-C', folder]);
+  execFileSync(process.execPath, ['scripts/setup.mjs'], { cwd: folder, stdio: 'pipe' });
+  return join(folder, 'packages', 'server', 'src', 'main.ts');
+}
+
+function readRevision(): string {
+  try {
+    const { values } = parseArgs({ options: { from: { type: 'string' }, help: { type: 'boolean', short: 'h' } } });
+    if (values.help !== true) return values.from ?? previousRevision;
+    process.stdout.write(usage);
+    return process.exit(0);
+  } catch (error) {
+    process.stderr.write(`upgrade: ${error instanceof Error ? error.message : String(error)}\n\n${usage}`);
+    return process.exit(2);
+  }
+}
+
+const revision = readRevision();
+const folder = temporaryFolder('lockstep-upgrade-');
+const report = (line: string): void => console.log(`[${(performance.now() / 1000).toFixed(1).padStart(5)} s] ${line}`);
+try {
+  report(`installing ${revision}`);
+  const oldProgram = installBuild(revision, join(folder.path, 'old'));
+  await runUpgrade({ oldProgram, directory: join(folder.path, 'cluster'), report });
+  folder.remove();
+} catch (error) {
+  folder.keep();
+  console.error('FAILED:', error, `\nThe nodes' files are in ${folder.path}`);
+  process.exitCode = 1;
+}

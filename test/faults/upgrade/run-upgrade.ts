@@ -1,0 +1,159 @@
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { setTimeout as pause } from 'node:timers/promises';
+import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
+import { exitOutdated } from '@lockstep/server/node/exit-codes';
+import { useEngines } from './use-engines.ts';
+import { WriteLoad } from './write-load.ts';
+
+/** Nodes report their build and state digest once a second. So many writes on each node take at least three seconds. */
+const writesForReports = 150;
+const exitWithinMs = 60_000;
+
+interface Choice {
+  /** The file that starts a server of the previous build. */
+  readonly oldProgram: string;
+  readonly directory: string;
+  readonly report: (line: string) => void;
+}
+
+interface Run extends Choice {
+  readonly cluster: DevCluster;
+  readonly load: WriteLoad;
+}
+
+/** Throws at the first promise of docs/operations/upgrade.md that does not hold. */
+export async function runUpgrade(choice: Choice): Promise<void> {
+  const { oldProgram: program, directory, report } = choice;
+  const cluster = await DevCluster.start(
+    { directory, nodes: 3, basePort: anyBasePort(), plainHttp: true },
+    { report, program },
+  );
+  const load = new WriteLoad(cluster);
+  const run = { ...choice, cluster, load };
+  try {
+    await load.progress();
+    await upgradeAndGoBack(run);
+    const snapshot = await save(run);
+    report('upgrading again, by killing each node');
+    for (const node of cluster.nodes) await replace(run, node, { by: 'kill', build: 'new' });
+    await finish(run);
+    await startOutdated(run, await cluster.waitForLeader());
+    await restore(run, snapshot);
+    requireHealthy(cluster);
+    const failures = JSON.stringify(Object.fromEntries(load.failures));
+    assert(!load.failures.has(500), `a node returned an internal error: ${failures}`);
+    report(`${load.acknowledged.length} writes acknowledged, 0 lost; failed, by status (0: node down): ${failures}`);
+  } finally {
+    await load.stop();
+    await cluster.stop();
+  }
+}
+
+async function upgradeAndGoBack(run: Run): Promise<void> {
+  const { cluster, load, report } = run;
+  const [first, second, last] = cluster.nodes;
+  assert(first !== undefined && second !== undefined && last !== undefined);
+  for (const node of [first, second]) await replace(run, node, { by: 'stop', build: 'new' });
+  report('using the engines through both builds');
+  await useEngines(cluster, { maker: first, user: last });
+  await useEngines(cluster, { maker: last, user: first });
+  assert.equal(await recordsNewFacts(cluster, 'before'), false);
+  await load.progress(writesForReports);
+  assert.match((await cluster.call(first, 'POST', 'sys/cluster/upgrade', {})).text, /node-3 .* update it/);
+  await replace(run, last, { by: 'stop', build: 'new' });
+  report('going back');
+  for (const node of cluster.nodes) await replace(run, node, { by: 'stop', build: 'old' });
+}
+
+async function replace(
+  run: Run,
+  node: DevNode,
+  how: { readonly by: 'stop' | 'kill'; readonly build: 'old' | 'new' },
+): Promise<void> {
+  await node.process[how.by]();
+  node.process.start({ program: how.build === 'old' ? run.oldProgram : undefined });
+  await run.cluster.waitUntilReady(node);
+  await run.load.progress();
+  requireHealthy(run.cluster);
+  run.report(`${node.name} runs the ${how.build} build`);
+}
+
+/** A node repairs a state that differs by itself, so only its log shows that two builds applied an entry differently. */
+function requireHealthy({ nodes }: DevCluster): void {
+  for (const { name, process, logFile } of nodes) {
+    const log = readFileSync(logFile, 'utf8');
+    assert(process.isRunning, `${name} has stopped: ${log.slice(-1_000)}`);
+    assert.equal(/^.*(state-differs|state-damaged).*$/m.exec(log)?.[0], undefined);
+  }
+}
+
+/** Returns whether the first node records facts of the newest version. Version 4 counts wrong TOTP codes. */
+async function recordsNewFacts(cluster: DevCluster, mount: string): Promise<boolean> {
+  const node = cluster.nodes[0] ?? assert.fail();
+  await cluster.call(node, 'POST', `sys/mounts/${mount}`, { type: 'totp' });
+  await cluster.call(node, 'POST', `${mount}/keys/a`, { generate: true, issuer: 'a', account_name: 'a', digits: 8 });
+  for (let attempt = 0; attempt < 10; attempt++) {
+    const { status, text } = await cluster.call(node, 'POST', `${mount}/code/a`, { code: '00000000' });
+    if (status === 429) return true;
+    assert.equal(status, 200, text);
+  }
+  return false;
+}
+
+async function finish({ cluster, load, report }: Run): Promise<void> {
+  await load.progress(writesForReports);
+  const { status, text } = await cluster.call(await cluster.waitForLeader(), 'POST', 'sys/cluster/upgrade', {});
+  assert.equal(status, 200, text);
+  assert.equal(await recordsNewFacts(cluster, 'after'), true);
+  report('the upgrade is finished');
+}
+
+async function startOutdated(run: Run, node: DevNode): Promise<void> {
+  await node.process.stop();
+  const exited = new Promise((resolve) => node.process.onUnexpectedExit(resolve));
+  node.process.start({ program: run.oldProgram });
+  assert.equal(await Promise.race([exited, pause(exitWithinMs, 'still running', { ref: false })]), exitOutdated);
+  run.report(`the old build exits with ${exitOutdated} on ${node.name}`);
+  await replace(run, node, { by: 'stop', build: 'new' });
+}
+
+interface Snapshot {
+  readonly file: ArrayBuffer;
+  readonly begunMs: number;
+  readonly endedMs: number;
+}
+
+async function save({ cluster }: Run): Promise<Snapshot> {
+  const begunMs = performance.now();
+  const file = await callSnapshots(cluster, { method: 'GET' });
+  return { file, begunMs, endedMs: performance.now() };
+}
+
+/** A restore drops the writes between the snapshot and itself, and no others. */
+async function restore(run: Run, snapshot: Snapshot): Promise<void> {
+  const { cluster, load, report } = run;
+  const before = [...load.acknowledged];
+  await load.verify(before, 'present');
+  report(`every node has all ${before.length} writes; restoring the old build's snapshot`);
+  await callSnapshots(cluster, { method: 'POST', body: snapshot.file });
+  const restoredMs = performance.now();
+  await replace(run, await cluster.waitForLeader(), { by: 'kill', build: 'new' });
+  await finish(run);
+  await load.stop();
+  const kept = load.acknowledged.filter(
+    ({ sentMs, acknowledgedMs }) => acknowledgedMs < snapshot.begunMs || sentMs > restoredMs,
+  );
+  const dropped = before.filter(({ sentMs }) => sentMs > snapshot.endedMs);
+  await load.verify(kept, 'present');
+  await load.verify(dropped, 'absent');
+}
+
+async function callSnapshots(cluster: DevCluster, request: RequestInit): Promise<ArrayBuffer> {
+  const { http } = await cluster.waitForLeader();
+  const headers = { 'X-Vault-Token': cluster.rootToken };
+  const response = await fetch(`${http}/v1/sys/storage/raft/snapshot`, { ...request, headers });
+  if (!response.ok) assert.fail(`${request.method} of a snapshot returns ${response.status} ${await response.text()}`);
+  return await response.arrayBuffer();
+}

@@ -1,0 +1,137 @@
+import { execFile, spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { cpSync, existsSync, globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { startLedger } from '@lockstep/database-plugin/example/ledger-server.fixture';
+import { KeptNodes } from '../support/kept-nodes.fixture.ts';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { commandsOf } from '../docs/page-commands.ts';
+import { root } from '../../scripts/source-tree.ts';
+import { installedIn, readManifest } from '../../scripts/package/manifests.ts';
+import { pack } from '../../scripts/package/pack.ts';
+
+/** Third-party packages in the minimal server. A new dependency needs its reason in docs/design/decisions.md. */
+const packagesMax = 95;
+const folder = mkdtempSync(join(tmpdir(), 'lockstep-install-'));
+const read = (page: string): string => readFileSync(join(root, 'docs', page), 'utf8');
+const section = (title: string): string =>
+  commandsOf(
+    read('install.md')
+      .split('\n## ')
+      .find((text) => text.startsWith(title)) ?? expect.unreachable(title),
+  );
+
+async function bash(script: string, cwd: string, env: NodeJS.ProcessEnv = {}): Promise<string> {
+  const options = { cwd, env: { ...process.env, ...env }, timeout: 380_000 };
+  return (await promisify(execFile)('bash', ['-ec', script], options)).stdout;
+}
+
+beforeAll(async () => {
+  pack(folder, true);
+  await bash(section('From the archive').replaceAll('/opt/', 'opt/'), folder);
+  const prefix = join(folder, 'npm');
+  await bash(section('With npm'), folder, { npm_config_prefix: prefix, PATH: `${prefix}/bin:${process.env['PATH']}` });
+});
+afterAll(() => rmSync(folder, { recursive: true, force: true }));
+
+describe.each([
+  ['the archive', 'opt/lockstep', 'opt/lockstep/bin'],
+  ['the npm package', 'npm/lib/node_modules/lockstep', 'npm/bin'],
+])('%s', (_name, path, bin) => {
+  const installed = join(folder, path);
+  // Without the Node of the checkout.
+  const env = { PATH: `${join(folder, bin)}:/usr/bin:/bin` };
+
+  test('runs a node with workers, gRPC and the console, which exits with 0 on SIGTERM', async () => {
+    await using opened = new AsyncDisposableStack();
+    const cluster = opened.adopt(new KeptNodes(), (nodes) => nodes.close());
+    const node = await cluster.make('node-1');
+    node.configure({ dev: false, disk: { ballast_bytes: 0 } });
+    await bash('lockstep cluster found --config node.json', node.folder, env);
+    const server = spawn('lockstep', ['server', '--config', node.configFile], { env, stdio: 'ignore' });
+    opened.defer(() => void server.kill('SIGKILL'));
+    const patiently = { timeout: 60_000 };
+    await expect.poll(() => node.data('GET', 'sys/leader'), patiently).toMatchObject({ is_self: true });
+    cluster.rootToken = String((await node.data('PUT', 'sys/init', {}))['root_token']);
+    await expect.poll(() => node.call('GET', 'sys/mounts'), patiently).toMatchObject({ status: 200 });
+
+    // Workers make RSA keys and hash passwords.
+    await node.data('POST', 'sys/mounts/pki', { type: 'pki' });
+    await node.data('POST', 'pki/root/generate/internal', { common_name: 'Root', key_type: 'rsa' });
+    await node.data('POST', 'sys/auth/userpass', { type: 'userpass' });
+    await node.data('POST', 'auth/userpass/users/ann', { password: 'ann-password' });
+    await node.data('POST', 'auth/userpass/login/ann', { password: 'ann-password' });
+    expect(JSON.stringify(await node.grpc('Members', {}))).toContain('node-1');
+    const script = /src="(\/ui\/[^"]+\.js)"/.exec((await node.call('GET', '../ui/')).text)?.[1];
+    expect((await node.call('GET', `..${script}`)).status).toBe(200);
+    server.kill('SIGTERM');
+    expect(await once(server, 'exit')).toEqual([0, null]);
+  });
+
+  test('writes a database plugin in TypeScript, and runs it', async () => {
+    await using opened = new AsyncDisposableStack();
+    const ledger = opened.adopt(await startLedger({ username: 'admin', password: 'change-me' }), (one) => one.stop());
+    const cwd = mkdtempSync(join(folder, 'plugin-'));
+    await bash(
+      `lockstep plugin new x; sed -i s/127.0.0.1:7070/${ledger.address}/ x/check.json; lockstep plugin check x`,
+      cwd,
+      env,
+    );
+    expect(readFileSync(join(cwd, 'x/plugin.ts'), 'utf8')).toBe(
+      readFileSync(join(root, 'packages/database-plugin/src/example/ledger.ts'), 'utf8'),
+    );
+  });
+
+  test('has an SBOM that lists exactly the packages in it, at locked versions', async ({ annotate }) => {
+    const id = ({ name, version }: { name: string; version: string }): string => `${name}@${version}`;
+    const found = installedIn(installed)
+      .map(readManifest)
+      .map(id)
+      .filter((name) => !name.startsWith('node-linux-'));
+    const node = existsSync(join(installed, 'node/bin/node')) ? [`node@${process.versions.node}`] : [];
+    const { components } = JSON.parse(readFileSync(join(installed, 'sbom.cdx.json'), 'utf8'));
+    expect(new Set(components.map(id))).toEqual(new Set([...found, ...node]));
+    const foreign = found.filter((name) => !name.startsWith('@lockstep/'));
+    const lock = readFileSync(join(root, 'pnpm-lock.yaml'), 'utf8').replaceAll("'", '');
+    expect(foreign.filter((name) => !lock.includes(`  ${name}:`))).toEqual([]);
+    expect(foreign.filter((name) => /^@(aws-sdk|azure|google-cloud)\//.test(name))).toEqual([]);
+    expect(foreign.length).toBeLessThanOrEqual(packagesMax);
+    await annotate(`${foreign.length} third-party packages`);
+  });
+
+  test("has no install script but the one that selects LevelDB's prebuild", () => {
+    const scripts = installedIn(installed).flatMap((at) => {
+      const { name, scripts: { preinstall, install, postinstall } = {} } = readManifest(at);
+      const implied = existsSync(join(at, 'binding.gyp')) ? 'node-gyp rebuild' : undefined;
+      return [preinstall, install ?? implied, postinstall].filter(Boolean).map((script) => `${name}: ${script}`);
+    });
+    expect(scripts).toEqual(['classic-level: node-gyp-build']);
+    expect(globSync('node_modules/classic-level/build', { cwd: installed })).toEqual([]);
+  });
+});
+
+test('the minimal server has no high or critical advisory', ({ skip }) => {
+  const audit = ['--yes', '--prefer-offline', 'pnpm@12.21.0', 'audit', '--prod', '--no-optional', '--audit-level=high'];
+  const { status, stdout, stderr } = spawnSync('npx', audit, { cwd: root, encoding: 'utf8', timeout: 120_000 });
+  if (/ERR_PNPM_AUDIT_(BAD_RESPONSE|ENDPOINT_NOT_EXISTS)/.test(stdout + stderr))
+    skip("NOT CHECKED: the registry's audit endpoint is not available");
+  expect(status, stdout + stderr).toBe(0);
+});
+
+test.for([
+  { tool: 'helm', script: commandsOf(read('kubernetes.md')), prints: /first-start-done/ },
+  { tool: 'docker-compose', script: section('As a container'), prints: /Sealed +false/ },
+])(
+  'the containers that $tool describes form a cluster, as the docs say',
+  async ({ tool, script, prints }, { skip }) => {
+    if (spawnSync(tool, ['version']).status !== 0) skip(`${tool} is not installed`);
+    if (spawnSync('bwrap', ['--unshare-user', '--ro-bind', '/', '/', 'true']).status !== 0)
+      skip('bubblewrap cannot run here');
+    const cwd = join(folder, tool);
+    cpSync(join(root, 'deploy'), join(cwd, 'deploy'), { recursive: true });
+    const env = { HOME: cwd, STAND_INS: join(import.meta.dirname, 'containers.sh') };
+    expect(await bash(`. "$STAND_INS"\n${script}`, cwd, env)).toMatch(prints);
+  },
+);

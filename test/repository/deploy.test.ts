@@ -1,0 +1,95 @@
+import { spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it, type TestContext } from 'vitest';
+import { parseAllDocuments } from 'yaml';
+import { filesWith, root } from '../../scripts/source-tree.ts';
+
+// Each file in deploy/, checked by its own tool. `npm run check-install` also runs the containers.
+const read = (path: string): string => readFileSync(join(root, path), 'utf8');
+const unit = 'deploy/systemd/lockstep.service';
+const snapshots = 'deploy/systemd/lockstep-snapshot';
+const chart = 'deploy/helm/lockstep';
+
+function run(
+  context: TestContext,
+  command: string,
+  input = '',
+): { status: number | null; stdout: string; stderr: string } {
+  const [tool = '', ...args] = command.split(' ');
+  const ran = spawnSync(tool, args, { cwd: root, encoding: 'utf8', input });
+  if (ran.error !== undefined && 'code' in ran.error && ran.error.code === 'ENOENT')
+    context.skip(`${tool} is not installed`);
+  return ran;
+}
+
+it.for([
+  // An exposure of at most 1.5, on a scale of 10.
+  `systemd-analyze security --offline=true --threshold=15 ${unit}`,
+  'hadolint --failure-threshold style deploy/container/Dockerfile',
+  'docker-compose -f deploy/container/compose.yaml config',
+  `helm lint --strict ${chart}`,
+  `helm lint --strict ${chart} -f ${chart}/ci/vault-values.yaml`,
+  'promtool check rules deploy/monitoring/alerts.yaml',
+  'promtool test rules deploy/monitoring/alerts.test.yaml',
+])('%s', (command, context) => {
+  const { status, stdout, stderr } = run(context, command);
+  expect(status, stdout + stderr).toBe(0);
+});
+
+it('systemd finds no fault with the unit', (context) => {
+  const { stderr } = run(context, `systemd-analyze verify ${unit} ${snapshots}.service ${snapshots}.timer`);
+  // That the program is not installed here is no fault of the unit.
+  expect(stderr.split('\n').filter((line) => line !== '' && !/is not executable/.test(line))).toEqual([]);
+});
+
+describe('the chart', () => {
+  const template = `helm template x ${chart}`;
+
+  it("renders every value of a file written for Vault's chart", (context) => {
+    const values = read(`${chart}/ci/vault-values.yaml`);
+    const { stdout, stderr, status } = run(context, `${template} -f -`, values);
+    expect(status, stderr).toBe(0);
+    expect(parseAllDocuments(stdout).flatMap(({ errors }) => errors)).toEqual([]);
+    const markers = (text: string): ReadonlySet<string> => new Set(text.match(/\bmy-[a-z]+/g));
+    expect(markers(stdout)).toEqual(markers(values));
+  });
+
+  it.for([
+    'server.ha.raft.config=x',
+    'server.ha.enabled=false',
+    'server.dev.enabled=true',
+    'server.auditStorage.enabled=false',
+    'server.service.active.enabled=true',
+    'server.replicas=5',
+    'global.tlsDisable=true',
+    'injector.enabled=true',
+  ])('refuses %s', (value, context) => {
+    const { status, stderr } = run(context, `${template} --set ${value}`);
+    expect([status, stderr]).toEqual([
+      1,
+      expect.stringMatching(new RegExp(`schema.*${value.split(/[.=]/).at(-2)}`, 's')),
+    ]);
+  });
+
+  it('scrapes each pod once, with the values of docs/operations/monitoring.md', (context) => {
+    const values = /```yaml\n(.*?)```/s.exec(read('docs/operations/monitoring.md'))?.[1];
+    const objects = parseAllDocuments(run(context, `${template} -f -`, values).stdout).map((one) => one.toJS());
+    const wanted = Object.entries(objects.find(({ kind }) => kind === 'ServiceMonitor').spec.selector.matchLabels);
+    const scraped = objects.filter(
+      ({ kind, metadata }) => kind === 'Service' && wanted.every(([label, value]) => metadata.labels[label] === value),
+    );
+    expect(scraped.map(({ metadata }) => metadata.name)).toEqual(['x-internal']);
+  });
+});
+
+it.each(['deploy/monitoring/alerts.yaml', 'deploy/monitoring/dashboard.json'])(
+  '%s queries only metrics that exist',
+  (path) => {
+    const code = filesWith(['.ts'], ['packages/server/src/telemetry/metrics', 'packages/server/src/features/usage'])
+      .map(read)
+      .join('\n');
+    const asked = new Set(read(path).match(/lockstep_[a-z_]+/g));
+    expect([...asked].filter((name) => !code.includes(name.replace(/_(bucket|sum|count)$/, '')))).toEqual([]);
+  },
+);
