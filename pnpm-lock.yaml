@@ -143,30 +143,12 @@ importers:
       '@biomejs/biome':
         specifier: 2.6.8
         version: 2.6.8
-      '@lockstep/auth':
-        specifier: workspace:*
-        version: link:packages/auth
-      '@lockstep/benchmarks':
-        specifier: workspace:*
-        version: link:benchmarks
       '@lockstep/client':
         specifier: workspace:*
         version: link:packages/client
-      '@lockstep/contract':
-        specifier: workspace:*
-        version: link:packages/contract
-      '@lockstep/database-plugin':
-        specifier: workspace:*
-        version: link:packages/database-plugin
       '@lockstep/dev-cluster':
         specifier: workspace:*
         version: link:packages/dev-cluster
-      '@lockstep/engine-database':
-        specifier: workspace:*
-        version: link:packages/engine-database
-      '@lockstep/server':
-        specifier: workspace:*
-        version: link:packages/server
       '@lockstep/test':
         specifier: workspace:*
         version: link:test
@@ -219,34 +201,15 @@ importers:
       '@lockstep/core':
         specifier: workspace:*
         version: link:../packages/core
-      '@lockstep/database-plugin':
-        specifier: workspace:*
-        version: link:../packages/database-plugin
       '@lockstep/dev-cluster':
         specifier: workspace:*
         version: link:../packages/dev-cluster
-      '@lockstep/engine-database':
-        specifier: workspace:*
-        version: link:../packages/engine-database
       '@lockstep/server':
         specifier: workspace:*
         version: link:../packages/server
-      '@lockstep/simulator':
-        specifier: workspace:*
-        version: link:../packages/simulator
       '@lockstep/test':
         specifier: workspace:*
         version: link:../test
-      fast-check:
-        specifier: 'catalog:'
-        version: 4.10.2
-      pg:
-        specifier: 'catalog:'
-        version: 8.23.1
-    devDependencies:
-      '@types/pg':
-        specifier: 'catalog:'
-        version: 8.23.1
 
   packages/audit:
     dependencies:
@@ -611,15 +574,6 @@ importers:
         specifier: 'catalog:'
         version: 3.1183.0
 
-  packages/simulator:
-    dependencies:
-      '@lockstep/contract':
-        specifier: workspace:*
-        version: link:../contract
-      '@lockstep/core':
-        specifier: workspace:*
-        version: link:../core
-
   packages/storage:
     dependencies:
       '@lockstep/contract':
@@ -667,12 +621,18 @@ importers:
       '@lockstep/auth':
         specifier: workspace:*
         version: link:../packages/auth
+      '@lockstep/client':
+        specifier: workspace:*
+        version: link:../packages/client
       '@lockstep/contract':
         specifier: workspace:*
         version: link:../packages/contract
       '@lockstep/core':
         specifier: workspace:*
         version: link:../packages/core
+      '@lockstep/database-plugin':
+        specifier: workspace:*
+        version: link:../packages/database-plugin
       '@lockstep/dev-cluster':
         specifier: workspace:*
         version: link:../packages/dev-cluster
@@ -712,6 +672,9 @@ importers:
       '@lockstep/x509':
         specifier: workspace:*
         version: link:../packages/x509
+      '@types/pg':
+        specifier: 'catalog:'
+        version: 8.23.1
       '@types/ws':
         specifier: 'catalog:'
         version: 8.18.2
@@ -721,6 +684,9 @@ importers:
       node-vault:
         specifier: 'catalog:'
         version: 0.12.0
+      pg:
+        specifier: 'catalog:'
+        version: 8.23.1
       ws:
         specifier: 'catalog:'
         version: 8.23.4

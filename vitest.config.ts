@@ -26,13 +26,8 @@ export default defineConfig({
         extends: true,
         test: {
           name: 'apart',
-          include: [
-            'packages/*/src/**/*.test.ts',
-            'test/**/*.test.ts',
-            'scripts/*.test.ts',
-            'benchmarks/src/**/*.test.ts',
-          ],
-          exclude: together,
+          include: ['packages/*/src/**/*.test.ts', 'test/**/*.test.ts', 'benchmarks/src/**/*.test.ts'],
+          exclude: [...together, 'test/install/**', '**/node_modules/**'],
         },
       },
     ],

@@ -1,11 +1,11 @@
-// npm run new -- engine NAME: a new engine that works from the start, named everywhere that it must be.
+// npm run generate -- engine NAME: a new engine that works from the start, named everywhere that it must be.
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { newEngineFiles, newEngineInsertions } from './new-engine.ts';
 import { root } from './source-tree.ts';
 
-const usage = 'usage: npm run new -- engine NAME      (one word in lower case, as in `secrets enable NAME`)';
+const usage = 'usage: npm run generate -- engine NAME      (one word in lower case, as in `secrets enable NAME`)';
 
 function main([what, name = '']: readonly string[]): number {
   if (what !== 'engine' || !/^[a-z][a-z0-9]{1,30}$/.test(name)) {
@@ -37,8 +37,8 @@ function main([what, name = '']: readonly string[]): number {
 It works already:
   npm test -- packages/engine-${name}
   npm start                     then: scripts/lockstep secrets enable ${name}
-Once its facts are settled, and for all tests to pass: tell them in test/integration/recordings/story.fixture.ts, then npm run record. Its
-routes go into docs/reference/api.md by npx vitest run test/docs/api-page.test.ts --update, its line into ARCHITECTURE.md's code map.`);
+Once its facts are settled, and for all tests to pass: tell them in test/integration/recordings/story.fixture.ts, then npm run generate -- recording. Its
+routes go into docs/reference/api.md by npm run generate -- api-docs, its line into ARCHITECTURE.md's code map.`);
   return 0;
 }
 

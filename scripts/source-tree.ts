@@ -23,7 +23,7 @@ export interface Import {
   readonly isLazy: boolean;
 }
 
-const memberFolders = ['packages', 'benchmarks', 'scripts', 'protos', 'test'];
+const memberFolders = ['packages', 'benchmarks', 'scripts', 'protos', 'test', 'examples'];
 const skipped: ReadonlySet<string> = new Set(['node_modules', 'dist', '.git', '.lockstep']);
 
 /** Every file below the folders, by extension; paths from the root in a fixed order. */
@@ -80,8 +80,7 @@ export function resolveImport(from: string, specifier: string): string | undefin
   const [, member = '', module = ''] = own;
   if (member === 'protos') return posix.join('protos', module);
   if (member === 'test') return posix.join('test', `${module}.ts`);
-  const folder = member === 'benchmarks' ? 'benchmarks' : posix.join('packages', member);
-  return posix.join(folder, 'src', `${module}.ts`);
+  return posix.join('packages', member, 'src', `${module}.ts`);
 }
 
 /** Tests, and what they start as processes of their own. */

@@ -34,7 +34,9 @@ const settleMs = 500;
 export async function runDemo(options: DemoOptions, report: (line: string) => void): Promise<DemoResult> {
   const folder = temporaryFolder('lockstep-demo-');
   const random = seededRandom(options.seed);
-  const nodeArguments = options.sabotage ? ['--import', new URL('../../test/faults/chaos/ack-before-quorum.mjs', import.meta.url).href] : [];
+  const nodeArguments = options.sabotage
+    ? ['--import', new URL('../../test/faults/chaos/ack-before-quorum.mjs', import.meta.url).href]
+    : [];
   // Beside the nodes' start, which takes longer.
   const postgresql = startDevPostgresql(28_400);
   const cluster = await DevCluster.start(

@@ -8,7 +8,7 @@ if [ $# -lt 4 ]; then
   exit 1
 fi
 here=$(cd "$(dirname "$0")" && pwd)
-protos=$here/../../../protos
+protos=$here/../../protos
 work=${LOCKSTEP_PYTHON_DIR:-${XDG_CACHE_HOME:-$HOME/.cache}/lockstep-python}
 
 mkdir -p "$work"

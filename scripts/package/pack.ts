@@ -20,7 +20,10 @@ export function pack(out: string, isMinimal: boolean): { readonly npm: string; r
   using work = mkdtempDisposableSync(join(tmpdir(), 'lockstep-package-'));
   const built = join(work.path, 'lockstep');
   buildProgram(built, isMinimal);
-  const pages = execFileSync('git', ['ls-files', 'docs', 'deploy', ':(glob)*.md'], { cwd: root, encoding: 'utf8' });
+  const pages = execFileSync('git', ['ls-files', 'docs', 'deploy', 'examples/python', ':(glob)*.md'], {
+    cwd: root,
+    encoding: 'utf8',
+  });
   for (const file of pages.trim().split('\n')) cpSync(realpathSync(join(root, file)), join(built, file));
   mkdirSync(out, { recursive: true });
   const manifest = readManifest(built);

@@ -1,4 +1,4 @@
-// `npm run console-pictures`: the pictures of docs/operations/console.md, of a made-up company's cluster, in light and dark.
+// `npm run generate -- screenshots`: the pictures of docs/operations/console.md, of a made-up company's cluster, in light and dark.
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,7 +10,7 @@ import { root } from '../../scripts/source-tree.ts';
 import { chromiumPath, logIn, openBrowser, visit } from './browser.ts';
 import { fillCluster } from './made-up.ts';
 
-const folder = join(root, 'docs', 'pictures');
+const folder = join(root, 'docs', 'images');
 const shots: readonly { readonly name: string; readonly hash: string; readonly ready: string }[] = [
   { name: 'find', hash: '#/find?q=shop', ready: 'found among' },
   { name: 'secret', hash: '#/secrets/secret/web/session-key', ready: 'Versions' },

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { root } from '../../scripts/source-tree.ts';
 
-// docs/reference/api.md is what a node tells of itself. `npx vitest run test/docs/api-page.test.ts --update` writes it anew.
+// docs/reference/api.md is what a node tells of itself. `npm run generate -- api-docs` writes it anew.
 const engines = ['kv-v1', 'kv-v2', 'pki', 'transit', 'database', 'ssh', 'totp'];
 const logins = ['approle', 'cert', 'jwt', 'kubernetes', 'ldap', 'userpass'];
 const withinMs = 120_000;
@@ -24,7 +24,7 @@ it('docs/reference/api.md lists every path there is', { timeout: withinMs }, asy
   const paths = Object.entries(isObject(body['paths']) ? body['paths'] : {}).filter(
     ([path]) => !path.startsWith('/secret/') && !path.startsWith('/sys/internal/help'),
   );
-  await expect(pageOf(paths)).toMatchFileSnapshot(join(root, 'docs', 'api.md'));
+  await expect(pageOf(paths)).toMatchFileSnapshot(join(root, 'docs/reference/api.md'));
 });
 
 function pageOf(paths: readonly (readonly [string, unknown])[]): string {

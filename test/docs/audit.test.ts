@@ -28,7 +28,7 @@ afterAll(async () => {
 test(
   'every command of docs/operations/audit.md does what the page says',
   async () => {
-    const script = commandsOf(readFileSync(join(root, 'docs', 'audit.md'), 'utf8'));
+    const script = commandsOf(readFileSync(join(root, 'docs/operations/audit.md'), 'utf8'));
     const env = {
       ...aroundCommands,
       HOME: directory,

@@ -36,7 +36,7 @@ test('every command of docs/auth/cert.md does what the page says', { timeout: wi
       LOCKSTEP_TOKEN: node.rootToken,
       PUBLISHER: `http://127.0.0.1:${port}`,
     };
-    const script = commandsOf(readFileSync(join(root, 'docs', 'auth-cert.md'), 'utf8'));
+    const script = commandsOf(readFileSync(join(root, 'docs/auth/cert.md'), 'utf8'));
     const standIn = 'lockstep() { node "$LOCKSTEP_PROGRAM" "$@"; }\n';
     const { stdout } = await promisify(execFile)('bash', ['-c', standIn + script], { cwd: folder, env });
     expect(stdout).toMatch(/^token_policies +\[default web\]$/m);

@@ -21,7 +21,7 @@ afterAll(async () => {
 
 test('every command of docs/engines/pki.md does what the page says', { timeout: 240_000 }, async ({ skip }) => {
   if (spawnSync('openssl', ['version']).status !== 0) skip('there is no openssl command');
-  const script = commandsOf(readFileSync(join(root, 'docs', 'certificates.md'), 'utf8'));
+  const script = commandsOf(readFileSync(join(root, 'docs/engines/pki.md'), 'utf8'));
   // By a variable: the checkout's path may hold anything.
   const command = 'lockstep() { node "$COMMAND_LINE" "$@"; }';
   const env = {

@@ -62,7 +62,7 @@ afterAll(async () => {
 test(
   'every command of docs/operations/disk.md does what the page says',
   async () => {
-    const script = commandsOf(readFileSync(join(root, 'docs', 'disk.md'), 'utf8'))
+    const script = commandsOf(readFileSync(join(root, 'docs/operations/disk.md'), 'utf8'))
       .replaceAll('https://node-1.example.com:8200', files.nodes[0]?.http ?? '')
       .replaceAll('/var/lib/lockstep', data);
     // By a variable: the checkout's path may hold anything.

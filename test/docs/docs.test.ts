@@ -3,11 +3,12 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { layers } from '../repository/layers.ts';
 import { filesWith, root } from '../../scripts/source-tree.ts';
+import { generators, systemTests } from '../../scripts/tasks.ts';
 
 const rootPages = ['README.md', 'ARCHITECTURE.md', 'CONTRIBUTING.md', 'SECURITY.md', 'CHANGELOG.md'];
 const pages = [
   ...rootPages,
-  ...filesWith(['README.md'], ['packages', 'protos', 'benchmarks', 'deploy']),
+  ...filesWith(['README.md'], ['packages', 'protos', 'benchmarks', 'deploy', 'test', 'examples']),
   ...filesWith(['.md'], ['docs']),
 ];
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');
@@ -19,7 +20,9 @@ const npmVerbs = new Set(['test', 'start']);
 
 /** Paths from the root in backticks or code: `test/repository/layers.ts`, `packages/core`, `.ci/run`. */
 function pathsIn(text: string): readonly string[] {
-  const found = text.matchAll(/(?<![\w/@.-])((?:packages|scripts|protos|deploy|benchmarks|\.ci)\/[\w./*<>-]*\w)/g);
+  const found = text.matchAll(
+    /(?<![\w/@.-])((?:packages|scripts|protos|deploy|benchmarks|test|examples|docs|\.ci)\/[\w./*<>-]*\w)/g,
+  );
   return [...found].map(([, path = '']) => path).filter((path) => !/[*<]/.test(path));
 }
 
@@ -30,10 +33,12 @@ describe.each(pages)('%s', (page) => {
   const text = read(page);
 
   it('names only commands that exist', () => {
-    const run = [...text.matchAll(/\bnpm run ([\w-]+)/g)].map(([, name = '']) => name);
+    const run = [...text.matchAll(/\bnpm run ([\w-]+(?::\w+)?)/g)].map(([, name = '']) => name);
     const verbs = [...text.matchAll(/\bnpm (test|start)\b/g)].map(([, name = '']) => name);
     expect([...run, ...verbs].filter((name) => !(name in manifest.scripts))).toEqual([]);
     expect(verbs.every((verb) => npmVerbs.has(verb))).toBe(true);
+    for (const [, script, name] of text.matchAll(/\bnpm run (test:system|generate) -- ([a-z][\w-]*)/g))
+      expect(Object.keys(script === 'generate' ? generators : systemTests)).toContain(name);
   });
 
   it('names only paths that exist', () => {
@@ -76,8 +81,15 @@ function resultOf(command: string): BenchResult {
 describe('package.json', () => {
   it('starts only files that exist', () => {
     const files = Object.values(manifest.scripts).flatMap((command) => command.match(/\S+\.(?:ts|mjs)/g) ?? []);
+    files.push(...[systemTests, generators].flatMap((tasks) => Object.values(tasks).map(({ file }) => file)));
     expect(files.filter((file) => !existsSync(join(root, file)))).toEqual([]);
   });
+});
+
+it('docs/README.md links to every page', () => {
+  const index = read('docs/README.md');
+  const unlisted = filesWith(['.md'], ['docs']).filter((page) => !index.includes(`](${page.slice('docs/'.length)})`));
+  expect(unlisted).toEqual(['docs/README.md']);
 });
 
 describe('ARCHITECTURE.md', () => {

@@ -22,12 +22,12 @@ afterAll(async () => {
 });
 
 test.for([
-  ['kv.md', 'Success! Tuned the secrets engine at: team/'],
-  ['transit.md', 'Success! Enabled the transit secrets engine at: other/'],
-  ['events.md', 'verified kv-v2/data-write shop/data/web/db'],
-  ['totp.md', 'otpauth://totp/Example:ada'],
-  ['quotas.md', 'block_interval    300'],
-  ['ssh.md', 'Type: ssh-ed25519-cert-v01@openssh.com user certificate'],
+  ['engines/kv.md', 'Success! Tuned the secrets engine at: team/'],
+  ['engines/transit.md', 'Success! Enabled the transit secrets engine at: other/'],
+  ['reference/events.md', 'verified kv-v2/data-write shop/data/web/db'],
+  ['engines/totp.md', 'otpauth://totp/Example:ada'],
+  ['operations/quotas.md', 'block_interval    300'],
+  ['engines/ssh.md', 'Type: ssh-ed25519-cert-v01@openssh.com user certificate'],
 ])(
   'every command of docs/%s does what the page says',
   { timeout: withinMs },
@@ -43,7 +43,7 @@ test.for([
     };
     const run = promisify(execFile);
     if (
-      page === 'ssh.md' &&
+      page === 'engines/ssh.md' &&
       (await run('bash', ['-c', 'command -v ssh-keygen'], { env }).catch(() => undefined)) === undefined
     )
       return context.skip('ssh-keygen is not installed');

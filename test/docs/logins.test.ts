@@ -103,14 +103,14 @@ async function run(page: string, more: { readonly [name: string]: string } = {})
 }
 
 test('docs/auth/approle.md', { timeout: withinMs }, async () => {
-  const printed = await run('auth-approle.md');
+  const printed = await run('auth/approle.md');
   expect(printed).toMatch(/^token_policies +\[build default\]$/m);
   expect(printed).toMatch(/"client_token":"hvs\./);
   expect(printed).toContain('Success! Data deleted');
 });
 
 test('docs/auth/tokens.md', { timeout: withinMs }, async () => {
-  const printed = await run('tokens.md');
+  const printed = await run('auth/tokens.md');
   expect(printed).toMatch(/^display_name +token-nightly$/m);
   expect(printed).toMatch(/^creation_path +auth\/token\/create$/m);
   expect(printed).toMatch(/^seen +yesterday$/m);
@@ -119,18 +119,18 @@ test('docs/auth/tokens.md', { timeout: withinMs }, async () => {
 test('docs/auth/kubernetes.md', { timeout: withinMs }, async () => {
   mkdirSync(join(folder, 'pod-of-web'));
   writeFileSync(join(folder, 'pod-of-web', 'token'), readFileSync(join(folder, 'web-token')));
-  const printed = await run('auth-kubernetes.md', { LOCKSTEP_POD_FILES: join(folder, 'pod-of-web') });
+  const printed = await run('auth/kubernetes.md', { LOCKSTEP_POD_FILES: join(folder, 'pod-of-web') });
   expect(printed).toMatch(/^token_meta_service_account_name +web$/m);
   expect(printed).toMatch(/"client_token":"hvs\./);
 });
 
 test('docs/engines/cert-manager.md', { timeout: withinMs }, async () => {
-  await run('cert-manager.md');
+  await run('engines/cert-manager.md');
   expect(readFileSync(join(folder, 'shop.pem'), 'utf8')).toContain('BEGIN CERTIFICATE');
 });
 
 test('docs/auth/jwt.md', { timeout: withinMs }, async () => {
-  const printed = await run('auth-jwt.md');
+  const printed = await run('auth/jwt.md');
   expect(printed).toMatch(/^token_policies +\[default people\]$/m);
   expect(printed).toMatch(/^token_policies +\[default deploy\]$/m);
 });
@@ -145,7 +145,7 @@ test('docs/auth/ldap.md', { timeout: withinMs }, async ({ skip }) => {
   };
   for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
   try {
-    const printed = await run('auth-ldap.md', { DIRECTORY: directory.url });
+    const printed = await run('auth/ldap.md', { DIRECTORY: directory.url });
     expect(printed).toMatch(/^token_policies +\[default on-call operator\]$/m);
   } finally {
     await directory.stop();
@@ -153,7 +153,7 @@ test('docs/auth/ldap.md', { timeout: withinMs }, async ({ skip }) => {
 });
 
 test('docs/auth/identity.md', { timeout: withinMs }, async () => {
-  const printed = await run('identity.md');
+  const printed = await run('auth/identity.md');
   expect(printed).toContain(`"issuer":"${node.files.http}/v1/identity/oidc"`);
   expect(printed).toMatch(/^active +true$/m);
   const [, claims = ''] = readFileSync(join(folder, 'signed-token'), 'utf8').split('.');
@@ -162,6 +162,6 @@ test('docs/auth/identity.md', { timeout: withinMs }, async () => {
 });
 
 test('docs/auth/userpass.md', { timeout: withinMs }, async () => {
-  const printed = await run('auth-userpass.md');
+  const printed = await run('auth/userpass.md');
   expect(printed).toMatch(/^token_policies +\[default web\]$/m);
 });

@@ -12,7 +12,7 @@ import { root } from '../../scripts/source-tree.ts';
 // docs/operations/membership.md, command for command: four machines, of which one founds a cluster, and leaves it in the end.
 const cluster = new KeptNodes();
 const withinMs = 300_000;
-const page = readFileSync(join(root, 'docs', 'membership.md'), 'utf8');
+const page = readFileSync(join(root, 'docs/operations/membership.md'), 'utf8');
 
 beforeAll(async () => {
   for (const name of ['node-1', 'node-2', 'node-3', 'node-4']) {
@@ -45,9 +45,11 @@ test('the page’s configuration is one', () => {
   expect(start).toMatchObject({ kind: 'kept', config: { advertised: { peer: 'node-1.example.com:8201' } } });
 });
 
-test('every command of docs/operations/membership.md and docs/operations/upgrade.md works', { timeout: withinMs }, async () => {
+test('every command of docs/operations/membership.md and docs/operations/upgrade.md works', {
+  timeout: withinMs,
+}, async () => {
   const first = named('node-1');
-  let script = commandsOf(page + readFileSync(join(root, 'docs', 'upgrade.md'), 'utf8'))
+  let script = commandsOf(page + readFileSync(join(root, 'docs/operations/upgrade.md'), 'utf8'))
     .replaceAll('/etc/lockstep/node.json', first.configFile)
     .replaceAll('/var/lib/lockstep', join(first.folder, 'data'));
   for (const { name, address } of cluster.nodes)

@@ -58,7 +58,7 @@ test('every command of docs/operations/migration.md does what the page says, and
   const { client_token: token } = (await call('POST', 'auth/token/create', { policies: ['app'] }))['auth'] as {
     client_token: string;
   };
-  const script = commandsOf(readFileSync(join(root, 'docs', 'moving-from-vault.md'), 'utf8'))
+  const script = commandsOf(readFileSync(join(root, 'docs/operations/migration.md'), 'utf8'))
     .replaceAll('https://vault.example.com:8200', old.address)
     .replaceAll('https://lockstep.example.com:8200', node.files.http);
   const env = {

@@ -63,7 +63,7 @@ ssh() { curl -sSf "$MACHINES/$3/newcomer"; }
 `;
 
 test('every command of docs/operations/recovery.md does what the page says', { timeout: withinMs }, async () => {
-  const script = commandsOf(readFileSync(join(root, 'docs', 'recovery.md'), 'utf8'))
+  const script = commandsOf(readFileSync(join(root, 'docs/operations/recovery.md'), 'utf8'))
     .replaceAll('/etc/lockstep/node.json', survivor.configFile)
     .replaceAll('https://node-1.example.com:8200', survivor.address);
   const control = await pageMachines((name) => (name === 'newcomer' ? newcomer : survivor));

@@ -55,7 +55,7 @@ async function run(page: string): Promise<string> {
 test(
   'every command of docs/operations/seals.md does what the page says',
   async () => {
-    const printed = await run('seals.md');
+    const printed = await run('operations/seals.md');
     expect(printed).toMatch(/^azure +azurekeyvault .*true$/m);
     expect(printed).toContain('Success! static can no longer unseal the cluster.');
     expect(printed).toMatch(/^Sealed +false$/m);
@@ -66,7 +66,7 @@ test(
 test(
   'every command of docs/operations/key-rotation.md does what the page says',
   async () => {
-    const printed = await run('key-rotation.md');
+    const printed = await run('operations/key-rotation.md');
     expect(printed).toMatch(/^term +2$/m);
     expect(printed).toMatch(/^interval +2160h0m0s$/m);
     expect(printed).toMatch(/policies +\[root\]/);

@@ -78,7 +78,7 @@ test(
   async () => {
     const authorities = join(directory, 'authorities.pem');
     writeFileSync(authorities, `${readFileSync(old.caFile, 'utf8')}\n${readFileSync(fresh.caFile, 'utf8')}`);
-    const script = commandsOf(readFileSync(join(root, 'docs', 'snapshots.md'), 'utf8'))
+    const script = commandsOf(readFileSync(join(root, 'docs/operations/snapshots.md'), 'utf8'))
       .replaceAll('https://old.example.com:8200', old.nodes[0]?.http ?? '')
       .replaceAll('https://new.example.com:8200', fresh.nodes[0]?.http ?? '');
     // By a variable: the checkout's path may hold anything.

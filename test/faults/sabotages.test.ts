@@ -4,13 +4,13 @@ import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 
 const folder = fileURLToPath(new URL('.', import.meta.url));
-const sabotages = globSync('*/*.mjs', { cwd: folder });
+const sabotages = globSync(['*/*.mjs', '../compatibility/differential/*.mjs'], { cwd: folder });
 
 /** All that a node is made of, loaded as `node --import SABOTAGE` would. */
 const loadNode = "await import('@lockstep/server/node/open-node')";
 
 test('there are builds that lie', () => {
-  expect(sabotages).toContain('test/faults/chaos/ack-before-quorum.mjs');
+  expect(sabotages).toContain('chaos/ack-before-quorum.mjs');
 });
 
 const load = (of: readonly string[]): { readonly status: number | null; readonly stderr: string } =>
@@ -24,7 +24,7 @@ test('one whose module is not loaded says so', { timeout: loadWithinMs }, () => 
     "import { patchSources } from '../support/patch-sources.ts'; patchSources([{ module: '/nowhere.ts', from: 'a', to: 'b' }]);";
   const { status, stderr } = load([
     '--import',
-    `data:text/javascript,${encodeURIComponent(patch.replace('./', `${import.meta.url}/../`))}`,
+    `data:text/javascript,${encodeURIComponent(patch.replace('../', `${import.meta.url}/../../`))}`,
   ]);
   expect(stderr).toContain('not loaded, so not changed: /nowhere.ts');
   expect(status).toBe(1);

@@ -1,8 +1,8 @@
 import { execFile, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, existsSync, globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, globSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
 import { promisify } from 'node:util';
 import { startLedger } from '@lockstep/database-plugin/example/ledger-server.fixture';
 import { KeptNodes } from '../support/kept-nodes.fixture.ts';
@@ -18,7 +18,7 @@ const folder = mkdtempSync(join(tmpdir(), 'lockstep-install-'));
 const read = (page: string): string => readFileSync(join(root, 'docs', page), 'utf8');
 const section = (title: string): string =>
   commandsOf(
-    read('install.md')
+    read('operations/install.md')
       .split('\n## ')
       .find((text) => text.startsWith(title)) ?? expect.unreachable(title),
   );
@@ -84,6 +84,19 @@ describe.each([
     );
   });
 
+  test('contains no test code and no private key', () => {
+    const files = readdirSync(installed, { recursive: true, withFileTypes: true })
+      .filter((entry) => entry.isFile())
+      .map((entry) => relative(installed, join(entry.parentPath, entry.name)));
+    const ours = files.filter((file) => /^node_modules\/@lockstep\/(?!.*node_modules)/.test(file));
+    expect(ours).toContain('node_modules/@lockstep/server/src/main.js');
+    const testCode = /\.(test|fixture)\.|\/(test[-/]|testdata|simulator|etcd-cases|memory-(log|peers))/;
+    expect(ours.filter((file) => testCode.test(file))).toEqual([]);
+    // PEM parsers contain the header too, so require a body after it.
+    const privateKey = /BEGIN [A-Z ]*PRIVATE KEY-----(\\n|[\s'",+])*[A-Za-z0-9+/]{40}/;
+    expect(files.filter((file) => privateKey.test(readFileSync(join(installed, file), 'latin1')))).toEqual([]);
+  });
+
   test('has an SBOM that lists exactly the packages in it, at locked versions', async ({ annotate }) => {
     const id = ({ name, version }: { name: string; version: string }): string => `${name}@${version}`;
     const found = installedIn(installed)
@@ -121,7 +134,7 @@ test('the minimal server has no high or critical advisory', ({ skip }) => {
 });
 
 test.for([
-  { tool: 'helm', script: commandsOf(read('kubernetes.md')), prints: /first-start-done/ },
+  { tool: 'helm', script: commandsOf(read('operations/kubernetes.md')), prints: /first-start-done/ },
   { tool: 'docker-compose', script: section('As a container'), prints: /Sealed +false/ },
 ])(
   'the containers that $tool describes form a cluster, as the docs say',

@@ -5,7 +5,7 @@ import { describe, expect, it, type TestContext } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { filesWith, root } from '../../scripts/source-tree.ts';
 
-// Each file in deploy/, checked by its own tool. `npm run check-install` also runs the containers.
+// Each file in deploy/, checked by its own tool. `npm run test:system -- install` also runs the containers.
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');
 const unit = 'deploy/systemd/lockstep.service';
 const snapshots = 'deploy/systemd/lockstep-snapshot';

@@ -18,5 +18,7 @@ test.each([
   onTestFinished(() => rmSync(folder, { recursive: true }));
   writeFileSync(join(folder, 'node'), `#!/bin/sh\necho ${version}\n`, { mode: 0o755 });
   const env = { PATH: `${folder}:/usr/bin:/bin` };
-  expect(spawnSync('sh', [join(import.meta.dirname, 'package/lockstep.sh')], { env }).status).toBe(status);
+  expect(spawnSync('sh', [join(import.meta.dirname, '../../scripts/package/lockstep.sh')], { env }).status).toBe(
+    status,
+  );
 });

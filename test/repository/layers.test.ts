@@ -37,7 +37,9 @@ function manifestOf(member: string): Manifest {
   const folder = ['protos', 'benchmarks', 'test'].includes(member) ? member : join('packages', member);
   return JSON.parse(readFileSync(join(root, folder, 'package.json'), 'utf8'));
 }
-const withManifest = members.filter((member) => member !== 'scripts');
+/** Folders that use the root's package.json. */
+const withoutManifest = ['scripts', 'examples'];
+const withManifest = members.filter((member) => !withoutManifest.includes(member));
 
 function say(wrong: readonly Edge[]): readonly string[] {
   return wrong.map((edge) => `${edge.from}:${edge.line} imports ${edge.specifier}`);
@@ -63,7 +65,7 @@ function mayImport(from: string, to: string): boolean {
 describe('the table of layers', () => {
   it('has every package, and only packages that exist', () => {
     const found = new Set(filesWith(['package.json'], ['packages', 'protos', 'benchmarks', 'test']).map(memberOf));
-    expect([...found, 'scripts'].sort()).toEqual(members.toSorted());
+    expect([...found, ...withoutManifest].sort()).toEqual(members.toSorted());
   });
 
   it('has no cycle', () => {
@@ -85,18 +87,20 @@ describe('imports', () => {
 
   it('go from package to package by name, never by a relative path', () => {
     const crossing = ours.filter((edge) => edge.specifier.startsWith('.') && memberOf(edge.from) !== memberOf(edge.to));
-    const exempt = (edge: Edge): boolean => memberOf(edge.from) === 'scripts';
+    const exempt = (edge: Edge): boolean =>
+      [edge.from, edge.to].some((path) => withoutManifest.includes(memberOf(path)));
     expect(say(crossing.filter((edge) => !exempt(edge)))).toEqual([]);
   });
 
   it('of other people’s packages are declared where they are used', () => {
     const undeclared = foreign.filter((edge) => {
       const name = packageOf(edge.specifier);
-      if (memberOf(edge.from) === 'scripts') return !testPackages.has(name);
+      if (withoutManifest.includes(memberOf(edge.from))) return !testPackages.has(name);
       const { dependencies = {}, devDependencies = {}, optionalDependencies = {} } = manifestOf(memberOf(edge.from));
       if (name in dependencies || (builtMembers.has(memberOf(edge.from)) && name in devDependencies)) return false;
       if (name in optionalDependencies && (edge.isType || edge.isLazy)) return false;
-      return !isTest(edge.from) || !(testPackages.has(name) || name in devDependencies);
+      const isTestCode = isTest(edge.from) || memberOf(edge.from) === 'test';
+      return !isTestCode || !(testPackages.has(name) || name in devDependencies);
     });
     expect(say(undeclared)).toEqual([]);
   });

@@ -67,33 +67,26 @@ export const layers: { readonly [member: string]: readonly string[] } = {
   ],
 
   // These look into a node on purpose.
-  simulator: ['contract', 'core', 'server'],
-  benchmarks: [
+  test: [
+    'audit',
+    'auth',
     'client',
     'contract',
     'core',
     'database-plugin',
-    'engine-database',
-    'engine-pki',
-    'protos',
-    'server',
-    'simulator',
     'dev-cluster',
-    'test',
-  ],
-  test: ['audit', 'auth', 'contract', 'core', 'dev-cluster', ...engines, 'policy', 'seal', 'server', 'storage', 'x509'],
-  scripts: [
-    'auth',
-    'benchmarks',
-    'client',
-    'contract',
-    'database-plugin',
-    'engine-database',
-    'protos',
+    'policy',
+    'seal',
     'server',
-    'dev-cluster',
-    'test',
+    'storage',
+    'x509',
+    'protos',
+    'scripts',
+    ...engines,
   ],
+  benchmarks: ['client', 'contract', 'core', 'dev-cluster', 'server', 'test'],
+  examples: ['client', 'dev-cluster', 'test'],
+  scripts: ['client'],
 };
 
 /** Folders with a rule of their own, tests included unless it says otherwise. */
@@ -123,7 +116,7 @@ export const folderRules: readonly FolderRule[] = [
 export const serverImportersInCli: readonly RegExp[] = [
   /^packages\/cli\/src\/(.*\/)?(server|dev)(-command)?\.ts$/,
   /^packages\/cli\/src\/commands\/(snapshot|cluster-disk|cluster-recover)\.ts$/,
-  /^packages\/cli\/src\/(snapshots|first-start)\//,
+  /^packages\/cli\/src\/(snapshots|bootstrap)\//,
   // Tests may ask a real node.
   /\.test\.ts$/,
 ];

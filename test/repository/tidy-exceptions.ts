@@ -84,13 +84,14 @@ export const entryPoints: readonly { readonly path: RegExp; readonly because: st
   },
   { path: /^scripts\/(run|setup)\.mjs$/, because: 'package.json starts it, on whatever Node there is' },
   {
-    path: /^scripts\/(test|fix|demo|examples|clients|package|record|new|console-pictures)\.ts$/,
+    path: /^scripts\/(test|test-system|fix|generate|package|new)\.ts$/,
     because: 'package.json starts it',
   },
-  { path: /^scripts\/clients\//, because: 'test/compatibility/clients/main.ts starts it' },
+  { path: /^test\/compatibility\/clients\//, because: 'test/compatibility/clients/main.ts starts it' },
   { path: /^packages\/console\/vite\.config\.ts$/, because: 'vite reads it' },
-  { path: /^scripts\/package\/vitest\.config\.ts$/, because: 'npm run check-install names it' },
+  { path: /^test\/install\/vitest\.config\.ts$/, because: 'npm run test:system -- install names it' },
   { path: /^scripts\/postgresql\.ts$/, because: 'npm start, the demo and chaos start it as a process of its own' },
   { path: /^scripts\/unit-tests\.ts$/, because: 'scripts/test.ts starts it as a process of its own' },
+  { path: /^test\/console\/screenshots\.ts$/, because: 'scripts/generate.ts starts it' },
   { path: /^scripts\/grpc\.ts$/, because: 'scripts/grpc starts it' },
 ];

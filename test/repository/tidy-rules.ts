@@ -23,7 +23,11 @@ const bannedWords: ReadonlySet<string> = new Set(
 );
 
 /** Programs that people start; they print. */
-const printing = [/^scripts\//, /^packages\/cli\//, /^benchmarks\//, /^packages\/simulator\/src\/(.*\/)?main\.ts$/];
+const printing = [
+  /^(scripts|benchmarks|examples|packages\/cli)\//,
+  /^test\/(faults|compatibility|console|docs|support)\//,
+  /^test\/.*\/main\.ts$/,
+];
 const isPrinting = (path: string): boolean => printing.some((place) => place.test(path));
 
 /** In a browser, where time passes for whoever looks. */
@@ -115,7 +119,7 @@ export const tidyRules: readonly TidyRule[] = [
     pattern: /\bprocess\.env\b.*/g,
     where: (path) =>
       path !== 'packages/server/src/node/config.ts' &&
-      !/^(packages\/cli|scripts|benchmarks)\//.test(path) &&
+      !/^(packages\/cli|scripts|benchmarks|examples|test(?!\/simulator))\//.test(path) &&
       !isTest(path),
   }),
   {
@@ -192,7 +196,7 @@ export const tidyRules: readonly TidyRule[] = [
     because: 'whoever switches a rule off says why: oxlint-disable-next-line rule -- reason',
     in: 'text',
     pattern: /oxlint-disable(?!.* -- \S).*/g,
-    where: (path) => !path.startsWith('scripts/tidy'),
+    where: (path) => !path.startsWith('test/repository/tidy'),
   }),
   search({
     name: 'swallowed-error',

@@ -3,7 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { Edit, Mutant } from './mutants/mutant.ts';
 import { mutants } from './mutants/mutants.ts';
 
-const packages: string = new URL('../..', import.meta.url).href;
+const root: string = new URL('../..', import.meta.url).href;
 
 /** Refuses a name that no mutant has. */
 export function mutantOf(name: string): Mutant {
@@ -18,7 +18,7 @@ export function loadMutant(mutant: Mutant): void {
   registerHooks({
     load: (url, context, nextLoad) => {
       const loaded = nextLoad(url, context);
-      const edits = mutant.edits.filter((edit) => url === packages + edit.file);
+      const edits = mutant.edits.filter((edit) => url === root + edit.file);
       if (edits.length === 0) return loaded;
       return { ...loaded, source: edits.reduce(withMistake, textOf(loaded.source)) };
     },

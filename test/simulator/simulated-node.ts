@@ -1,5 +1,10 @@
 import type { LogIndex, NodeId } from '@lockstep/contract/ids';
-import { emptyMemoryLogImage, MemoryLog, type MemoryLogImage, type MemoryLogWork } from '@lockstep/core/log/memory-log.fixture';
+import {
+  emptyMemoryLogImage,
+  MemoryLog,
+  type MemoryLogImage,
+  type MemoryLogWork,
+} from '@lockstep/core/log/memory-log.fixture';
 import type { Footprint } from '@lockstep/core/members/member-reports';
 import type { FoundingMember } from '@lockstep/core/members/founding';
 import type { ConsensusNode } from '@lockstep/core/node-options';

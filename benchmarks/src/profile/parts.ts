@@ -42,6 +42,7 @@ interface Rule {
 const rules: readonly Rule[] = [
   { from: '/packages/client/', part: 'client' },
   { from: '/benchmarks/', part: 'client' },
+  { from: '/test/support/', part: 'client' },
   { from: '/server/src/listeners/http/', part: 'door http' },
   { from: '/server/src/listeners/json-body', part: 'door http' },
   { from: '/server/src/listeners/grpc/', part: 'door grpc' },

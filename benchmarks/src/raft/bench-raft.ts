@@ -64,10 +64,7 @@ async function runRounds(
 }
 
 /** The leader may change between two rounds: then its callers go with it. */
-async function phasesOf(of: {
-  readonly cluster: RaftCluster;
-  readonly bytes: number;
-}): Promise<readonly Phase[]> {
+async function phasesOf(of: { readonly cluster: RaftCluster; readonly bytes: number }): Promise<readonly Phase[]> {
   const { cluster, bytes } = of;
   const leader = await cluster.settled();
   const followers = cluster.others(leader).map(({ child }) => child);

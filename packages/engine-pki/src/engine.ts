@@ -11,13 +11,7 @@ import { intermediateFields, keyFields, rootFields } from './issuers/authority-f
 import { deleteIssuer, deleteRoot } from './issuers/delete-authorities.ts';
 import { crossSign, crossSignFields, generateIntermediate } from './issuers/generate-intermediate.ts';
 import { generateRoot, rotateRoot } from './issuers/generate-root.ts';
-import {
-  bundleFields,
-  importBundle,
-  importCertificates,
-  importKey,
-  keyImportFields,
-} from './issuers/import-bundle.ts';
+import { bundleFields, importBundle, importCertificates, importKey, keyImportFields } from './issuers/import-bundle.ts';
 import * as keys from './issuers/manage-keys.ts';
 import * as issuers from './issuers/read-issuers.ts';
 import { revokeIssuer } from './issuers/revoke-issuer.ts';

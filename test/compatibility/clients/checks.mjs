@@ -1,5 +1,4 @@
 // Shared by the checks that are written in JavaScript. test/compatibility/clients/runner/fixtures.ts describes their environment.
-import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import http from 'node:http';
 import https from 'node:https';
@@ -60,19 +59,4 @@ export async function eventually(attempt) {
     }
   }
   return await attempt();
-}
-
-const types = {
-  string: (value) => typeof value === 'string',
-  boolean: (value) => typeof value === 'boolean',
-  integer: Number.isInteger,
-  time: (value) => /^\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:\d\d)$/.test(value),
-  strings: (value) => Array.isArray(value) && value.every(types.string),
-};
-
-/** Asserts the JSON types of fields, given as `{ integer: 'ttl num_uses' }`. */
-export function assertTypes(object, fieldsByType) {
-  for (const [type, names] of Object.entries(fieldsByType))
-    for (const name of names.split(' '))
-      assert.ok(types[type](object[name]), `${name} is ${JSON.stringify(object[name])}, expected ${type}`);
 }

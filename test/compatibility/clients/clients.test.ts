@@ -19,7 +19,7 @@ test.each<[string, Command, number, number]>([
 });
 
 test('the page has one row for each client, and says which ones CI runs', () => {
-  const page = readFileSync(join(root, 'docs', 'clients.md'), 'utf8');
+  const page = readFileSync(join(root, 'docs/reference/clients.md'), 'utf8');
   const rows = [...page.matchAll(/^\| \[`([\w-]+)`\].* \| (yes|no) \| /gm)];
   expect(rows.map(([, name, inCi]) => [name, inCi === 'yes'])).toEqual(clients.map((one) => [one.name, one.isQuick]));
 });

@@ -1,4 +1,4 @@
-// `npm run clients` runs clients of Vault's API against a new cluster. docs/reference/clients.md describes the options.
+// `npm run test:system -- clients` runs clients of Vault's API against a new cluster. docs/reference/clients.md describes the options.
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
@@ -13,7 +13,7 @@ import { root } from '../../../scripts/source-tree.ts';
 
 /** The slowest client needs about a minute on an idle machine. */
 const clientTimeoutMs = 600_000;
-const page = join(root, 'docs', 'clients.md');
+const page = join(root, 'docs/reference/clients.md');
 
 const { values: options, positionals: names } = parseArgs({
   allowPositionals: true,
@@ -31,7 +31,9 @@ const isQuickRun = names.length === 0 && !options.all;
 async function main(): Promise<number> {
   const known = clients.map(({ name }) => name);
   if (names.some((name) => !known.includes(name)) || (options.openbao && options.follower)) {
-    console.error('usage: npm run clients -- [NAME… | --all] [--openbao | --follower] [--update] [--verbose]');
+    console.error(
+      'usage: npm run test:system -- clients [NAME… | --all] [--openbao | --follower] [--update] [--verbose]',
+    );
     console.error(`names: ${known.join(', ')}`);
     return 2;
   }

@@ -5,7 +5,7 @@ import { createRequire } from 'node:module';
 import { address, ca, check, fixture, rootToken } from './checks.mjs';
 
 // It is a dependency of the server's tests.
-const require = createRequire(new URL('../../../packages/server/package.json', import.meta.url));
+const require = createRequire(import.meta.url);
 /** A client switches to the token of its last login, or to the last token that it created. */
 const connect = (tls = {}) =>
   require('node-vault')({ endpoint: address, token: rootToken, requestOptions: { ca, ...tls } });

@@ -1,4 +1,4 @@
-// npm run differential: checks that Lockstep never allows a request that OpenBao denies.
+// npm run test:system -- differential: checks that Lockstep never allows a request that OpenBao denies.
 import { parseArgs } from 'node:util';
 import { Choices, UsageError } from '../../support/choices.ts';
 import { type CheckOptions, checkScenario } from './check-scenario.ts';
@@ -30,7 +30,7 @@ const scenarios = [
 const scenarioNames = scenarios.map(({ name }) => name);
 const defaultRuns = 20;
 
-const usage = `usage: npm run differential -- [options]
+const usage = `usage: npm run test:system -- differential [options]
 
 Sends generated request sequences to Lockstep and to OpenBao (\`bao\` on the PATH).
 Fails if Lockstep allows a request that OpenBao denies.

@@ -1,4 +1,4 @@
-// What `npm run examples` does: runs the examples in deploy/ against a cluster, and checks what they got.
+// What `npm run test:system -- examples` does: runs the examples in examples/ against a cluster, and checks what they got.
 import { spawn } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
@@ -40,7 +40,7 @@ async function pythonExample(cluster: DevCluster, authority: X509Certificate): P
   const python = await run('python3', ['-c', 'import venv, ensurepip']);
   if (python.status !== 0) return { kind: 'skipped', why: 'there is no python3 with venv' };
   const nodes = cluster.nodes.slice(0, 2).map((node) => node.grpc);
-  const script = join(root, 'deploy', 'examples', 'python', 'run.sh');
+  const script = join(root, 'examples/python/run.sh');
   const ended = await run(script, [cluster.files.caFile, cluster.rootToken, role, ...nodes]);
   if (ended.status !== 0) {
     const why = ended.stderr.trim().split('\n').at(-1) ?? '';

@@ -1,4 +1,4 @@
-// `npm run moving [-- --secrets N]`: imports a real OpenBao into three nodes, compares both, and switches mount by mount under load.
+// `npm run test:system -- migration [--secrets N]`: imports a real OpenBao into three nodes, compares both, and switches mount by mount under load.
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,4 +1,4 @@
-// `npm run transit-interop [-- BAO]`: what transit produces here must work in a real OpenBao, and the other way round.
+// `npm run test:system -- transit-interop [BAO]`: what transit produces here must work in a real OpenBao, and the other way round.
 import { ok } from 'node:assert/strict';
 import { createAuthority } from '@lockstep/dev-cluster/node-certificates';
 import { temporaryFolder } from '../../support/temporary-folder.ts';

@@ -1,4 +1,4 @@
-// `npm run one-file [-- --kills]`: from nothing to three nodes with the example of docs/operations/cluster-file.md, a real PostgreSQL, and a stand-in for
+// `npm run test:system -- bootstrap [--kills]`: from nothing to three nodes with the example of docs/operations/cluster-file.md, a real PostgreSQL, and a stand-in for
 // the Kubernetes API server that reviews signed tokens. Meanwhile a stranger keeps calling sys/init on every node.
 import assert from 'node:assert/strict';
 import { randomBytes, X509Certificate } from 'node:crypto';

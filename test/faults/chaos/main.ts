@@ -1,4 +1,4 @@
-// npm run chaos: real processes under load and faults, held to everything that they said.
+// npm run test:system -- chaos: real processes under load and faults, held to everything that they said.
 import { parseArgs } from 'node:util';
 import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
 import { accountChaosCommand } from '../database/account-chaos-command.ts';
@@ -7,9 +7,9 @@ import { runChaos } from './run-chaos.ts';
 import { writeReport } from '../write-report.ts';
 import { isSabotage, sabotages } from './sabotages.ts';
 
-const usage = `usage: npm run chaos -- [--minutes M] [--seed N] [--nodes 3|5] [--only TEXT] [--sabotage NAME] [--keep] [--json FILE]
-       npm run chaos -- database [--kills N] [--seed N] [--keep]
-       npm run chaos -- services [--services N] [--per-second N] [--seed N] [--keep]
+const usage = `usage: npm run test:system -- chaos [--minutes M] [--seed N] [--nodes 3|5] [--only TEXT] [--sabotage NAME] [--keep] [--json FILE]
+       npm run test:system -- chaos database [--kills N] [--seed N] [--keep]
+       npm run test:system -- chaos services [--services N] [--per-second N] [--seed N] [--keep]
 
   --minutes 3   how long faults go on; every kind comes once before any comes again
   --seed N      chooses faults, nodes and instants; without it a fresh one, which is printed

@@ -1,6 +1,6 @@
 import type { Client, Outcome } from '@lockstep/client/client';
-import { checkLinearizable, type HistoryOperation } from '@lockstep/simulator/linearizability';
-import { type RegisterOperation, versionedRegister } from '@lockstep/simulator/versioned-register';
+import { checkLinearizable, type HistoryOperation } from '../../simulator/linearizability.ts';
+import { type RegisterOperation, versionedRegister } from '../../simulator/versioned-register.ts';
 import { checkStepsMax, operationsPerKeyMax, registersAtOnce } from './limits.ts';
 import { pick } from '../../support/wait.ts';
 

@@ -2,7 +2,7 @@ import { parseArgs } from 'node:util';
 import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
 import { runAccountChaos } from './run-account-chaos.ts';
 
-const usage = `usage: npm run chaos -- database [--kills N] [--seed N] [--keep]
+const usage = `usage: npm run test:system -- chaos database [--kills N] [--seed N] [--keep]
 
   --kills 20    how often a node or a database is killed or halted, mostly the leader, while services get accounts of a
                 real PostgreSQL, and of MariaDB and Redis where they are installed
@@ -10,7 +10,7 @@ const usage = `usage: npm run chaos -- database [--kills N] [--seed N] [--keep]
   --keep        leave the cluster's folder for a look at its logs
 `;
 
-/** `npm run chaos -- database`: answers the exit code. */
+/** `npm run test:system -- chaos database`: answers the exit code. */
 export async function accountChaosCommand(args: readonly string[]): Promise<number> {
   const options = readOptions(args);
   if (typeof options === 'string') {

@@ -1,10 +1,10 @@
-// npm run strangers: a crowd without a token does all that strangers can do, and costs nobody else their place.
+// npm run test:system -- flood: a crowd without a token does all that strangers can do, and costs nobody else their place.
 import { parseArgs } from 'node:util';
 import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
 import { Choices, UsageError } from '../../support/choices.ts';
 import { runStrangers } from './run-strangers.ts';
 
-const usage = `usage: npm run strangers -- [--strangers 1000] [--seconds 60]
+const usage = `usage: npm run test:system -- flood [--strangers 1000] [--seconds 60]
 
   --strangers 1000   each has seven connections: unfinished messages and bodies, silence, idle TLS, requests without a token
   --seconds 60       how long they stay

@@ -1,11 +1,11 @@
-// npm run fuzz: no request may crash a node or block its event loop.
+// npm run test:system -- fuzz: no request may crash a node or block its event loop.
 import { parseArgs } from 'node:util';
 import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
 import { Choices, UsageError } from '../../support/choices.ts';
 import { runExpensive } from './run-expensive.ts';
 import { type FuzzOutcome, runFuzz } from './run-fuzz.ts';
 
-const usage = `usage: npm run fuzz -- [--seconds 20] [--nodes 3] [--seed N] [--turn N] [--expensive]
+const usage = `usage: npm run test:system -- fuzz [--seconds 20] [--nodes 3] [--seed N] [--turn N] [--expensive]
 
   --seconds 20   how long to send malformed requests; generated expensive ones take a third as long
   --nodes 3      how many nodes

@@ -2,7 +2,7 @@ import { parseArgs } from 'node:util';
 import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
 import { runLoginChaos } from './run-login-chaos.ts';
 
-const usage = `usage: npm run chaos -- services [--services N] [--per-second N] [--seed N] [--keep]
+const usage = `usage: npm run test:system -- chaos services [--services N] [--per-second N] [--seed N] [--keep]
 
   --services 3000   how many log in, renew, expire and are revoked while nodes are killed and halted, mostly the leader
   --per-second 50   how many of them begin in a second
@@ -10,7 +10,7 @@ const usage = `usage: npm run chaos -- services [--services N] [--per-second N] 
   --keep            leave the cluster's folder for a look at its logs
 `;
 
-/** `npm run chaos -- services`: answers the exit code. */
+/** `npm run test:system -- chaos services`: answers the exit code. */
 export async function loginChaosCommand(args: readonly string[]): Promise<number> {
   const options = readOptions(args);
   if (typeof options === 'string') {

@@ -1,11 +1,11 @@
-// npm run power-cuts: every byte that was not synced is dropped, on the whole cluster at once; nothing acknowledged may be lost.
+// npm run test:system -- power-cuts: every byte that was not synced is dropped, on the whole cluster at once; nothing acknowledged may be lost.
 import { parseArgs } from 'node:util';
 import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
 import { writeReport } from '../write-report.ts';
 import { whyNoShim } from './compile-shim.ts';
 import { runPowerCuts } from './run-power-cuts.ts';
 
-const usage = `usage: npm run power-cuts -- [--cuts N] [--seed N] [--nodes 3] [--sabotage no-fsync|late-fsync] [--keep]
+const usage = `usage: npm run test:system -- power-cuts [--cuts N] [--seed N] [--nodes 3] [--sabotage no-fsync|late-fsync] [--keep]
                              [--json FILE]
 
   --cuts 100    how often the power goes, under load

@@ -1,9 +1,9 @@
-// npm run revocation: what was revoked or tightened holds at once, on every node, paused and lagging ones included.
+// npm run test:system -- revocation: what was revoked or tightened holds at once, on every node, paused and lagging ones included.
 import { parseArgs } from 'node:util';
 import { hindrances } from './hindrance.ts';
 import { runRevocationTrials } from './run-trials.ts';
 
-const usage = `usage: npm run revocation -- [--trials N] [--seed N] [--sabotage stale-reads]
+const usage = `usage: npm run test:system -- revocation [--trials N] [--seed N] [--sabotage stale-reads]
 
   --trials 1000   how often a token, a login, a lease, a group, a role or a policy is taken away
   --seed N        chooses nodes and instants; without it a fresh one, which is printed

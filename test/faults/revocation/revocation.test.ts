@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { runRevocationTrials } from './run-trials.ts';
 import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
 
-// `npm run revocation` makes a thousand of these.
+// `npm run test:system -- revocation` makes a thousand of these.
 test('of 30 rights that were taken away, in every way that there is, none gets through any node, paused and lagging ones included', async () => {
   const result = await runRevocationTrials({ trials: 30, seed: 7, basePort: anyBasePort() }, () => undefined);
   expect(result.gotThrough).toEqual([]);

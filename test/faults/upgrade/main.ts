@@ -1,4 +1,4 @@
-// npm run upgrade: a cluster of the previous build is upgraded, downgraded, killed and restored under load.
+// npm run test:system -- upgrade: a cluster of the previous build is upgraded, downgraded, killed and restored under load.
 import { execFileSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,7 +9,7 @@ import { runUpgrade } from './run-upgrade.ts';
 /** The last commit with the previous fact version. Move it when `newestFactVersion` is raised. */
 const previousRevision = '9449e753e2bb1fc4dafff7260bbb33df7253789c';
 const root = join(import.meta.dirname, '..', '..', '..');
-const usage = `usage: npm run upgrade -- [--from REVISION]
+const usage = `usage: npm run test:system -- upgrade [--from REVISION]
 
   --from REVISION   the commit or tag to upgrade from (default ${previousRevision.slice(0, 7)}); its fact version must be lower than this build's
 `;

@@ -1,4 +1,4 @@
-// What `npm run record [-- NAME]` does: records a log and a snapshot as this version writes them, for later versions to replay.
+// What `npm run generate -- recording [NAME]` does: records a log and a snapshot as this version writes them, for later versions to replay.
 import { existsSync, mkdirSync, readdirSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { record } from './record.fixture.ts';

@@ -197,7 +197,7 @@ describe('some recording', () => {
     expect(kinds.filter((kind) => !(kind in codecs))).toEqual([]);
   });
 
-  it('has every kind of fact (add it to story.fixture.ts, then: npm run record)', async () => {
+  it('has every kind of fact (add it to story.fixture.ts, then: npm run generate -- recording)', async () => {
     const recorded = factKinds(await transactions());
     const missing = Object.entries(codecs).flatMap(([kind, codec]) =>
       Array.from({ length: factNumberMax }, (_, at) => at + 1)

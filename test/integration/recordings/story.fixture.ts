@@ -22,7 +22,7 @@ import { type Asked, recordedDeadlineMs, type RecordedNode, until } from '../../
 
 /**
  * What happens in a recording: every kind of fact, entry and expectation that there is. Whoever adds one adds it here, and
- * records anew (npm run record); recordings of before stay.
+ * records anew (npm run generate -- recording); recordings of before stay.
  */
 export class Story {
   readonly #node: RecordedNode;

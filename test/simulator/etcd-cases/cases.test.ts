@@ -5,7 +5,7 @@ import { runCaseFile } from './run-file.ts';
 
 /** etcd's published cases (Apache-2.0) are read from a folder beside the repository, or from the one that this variable names. */
 const named = process.env['LOCKSTEP_ETCD_RAFT_TESTDATA'];
-const folder = named ?? join(import.meta.dirname, '../../../../../../shared/etcd-raft-testdata');
+const folder = named ?? join(import.meta.dirname, '../../../../shared/etcd-raft-testdata');
 
 // What is described is gone through even where it is not run.
 const files = existsSync(folder)

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { type FileResult, runCaseFile } from './run-file.ts';
 
-const usage = `usage: npm run etcd-cases -- FOLDER
+const usage = `usage: npm run test:system -- etcd-cases FOLDER
 
 Runs every file of etcd-raft's data-driven cases (*.txt) below FOLDER against the consensus core, and compares states: interactions of
 whole nodes, changes of membership, quorums. Prints a line for each file. Exits with 1 where a state differs or a file asks for what is

@@ -20,7 +20,7 @@ test.each([
   const { code, stderr } = await runProgram('test/simulator/mutants/main.ts', args);
   expect(code).toBe(2);
   expect(stderr).toContain(why);
-  expect(stderr).toContain('usage: npm run mutants');
+  expect(stderr).toContain('usage: npm run test:system -- mutants');
 });
 
 test('a mistake that is noticed is told with the seeds that it took and the rule; one that is not fails', async () => {
@@ -29,6 +29,13 @@ test('a mistake that is noticed is told with the seeds that it took and the rule
   expect(noticed.code).toBe(0);
   expect(noticed.stdout).toMatch(/M5 +ack-before-fsync +noticed after 1 seed \(1\): 10 /);
   expect(noticed.stdout).toMatch(/score: 2 of the 2 that are listed\n2 passed, 0 failed\n$/);
-  const missed = await runProgram('test/simulator/mutants/main.ts', ['resend-unknown', ...args, '--seconds', '1', '--seeds', '1']);
+  const missed = await runProgram('test/simulator/mutants/main.ts', [
+    'resend-unknown',
+    ...args,
+    '--seconds',
+    '1',
+    '--seeds',
+    '1',
+  ]);
   expect([missed.code, missed.stdout]).toEqual([1, expect.stringContaining('NOT noticed in 1 seeds')]);
 });

@@ -7,7 +7,7 @@ export const driverMutants: readonly Mutant[] = [
     what: 'sends a transaction again though its outcome is unknown',
     edits: [
       {
-        file: 'core/src/proposals/proposals.ts',
+        file: 'packages/core/src/proposals/proposals.ts',
         from: "      own.done({ kind: 'unknown' });",
         to: '      this.#push({ ...own, deadlineMs: own.deadlineMs + 10_000 });',
       },
@@ -18,7 +18,7 @@ export const driverMutants: readonly Mutant[] = [
     what: 'says that nothing was appended when a stream broke',
     edits: [
       {
-        file: 'core/src/proposals/proposals.ts',
+        file: 'packages/core/src/proposals/proposals.ts',
         from: "      own.done({ kind: 'unknown' });",
         to: "      own.done(refused('no-leader'));",
       },
@@ -29,7 +29,7 @@ export const driverMutants: readonly Mutant[] = [
     what: 'tells the transactions of a turn the same ordinal',
     edits: [
       {
-        file: 'core/src/proposals/proposals.ts',
+        file: 'packages/core/src/proposals/proposals.ts',
         from: '        ordinal += waiting.transactions.length;',
         to: '        ordinal += 1;',
       },
@@ -40,7 +40,7 @@ export const driverMutants: readonly Mutant[] = [
     what: 'a new leader orders transactions before it has applied what came before its term',
     edits: [
       {
-        file: 'core/src/driver/leadership.ts',
+        file: 'packages/core/src/driver/leadership.ts',
         from: '    return this.#appliedIndex() >= this.#beginsAt && this.#isTimeKnown();',
         to: '    return this.#appliedIndex() >= 0;',
       },

@@ -8,7 +8,7 @@ export const electionMutants: readonly Mutant[] = [
     what: 'gives its vote whatever the candidate holds (Raft §5.4.1)',
     edits: [
       {
-        file: 'core/src/raft/election.ts',
+        file: 'packages/core/src/raft/election.ts',
         from: '  const isGranted = isFree && core.log.isUpToDate(request.lastIndex, request.lastTerm);',
         to: '  const isGranted = isFree;',
       },
@@ -20,7 +20,7 @@ export const electionMutants: readonly Mutant[] = [
     what: 'compares logs by their length only (Raft §5.4.1)',
     edits: [
       {
-        file: 'core/src/raft/raft-log.ts',
+        file: 'packages/core/src/raft/raft-log.ts',
         from: '    return lastTerm > this.lastTerm || (lastTerm === this.lastTerm && lastIndex >= this.#last);',
         to: '    return lastTerm >= 0 && lastIndex >= this.#last;',
       },
@@ -32,7 +32,7 @@ export const electionMutants: readonly Mutant[] = [
     what: 'gives its vote before it is on the disk',
     edits: [
       {
-        file: 'core/src/raft/election.ts',
+        file: 'packages/core/src/raft/election.ts',
         from: '  core.messagesAfterPersist.push({ type, from: core.id, to: request.from, term, rejected: !isGranted, ...known });',
         to: '  core.messages.push({ type, from: core.id, to: request.from, term, rejected: !isGranted, ...known });',
       },
@@ -43,7 +43,7 @@ export const electionMutants: readonly Mutant[] = [
     what: 'votes for whoever asks, though it has voted in that term (Raft §5.2)',
     edits: [
       {
-        file: 'core/src/raft/election.ts',
+        file: 'packages/core/src/raft/election.ts',
         from: '    core.vote === request.from ||',
         to: '    core.vote >= 0 || core.vote === request.from ||',
       },
@@ -54,7 +54,7 @@ export const electionMutants: readonly Mutant[] = [
     what: 'leads by the votes of others before its own is on the disk',
     edits: [
       {
-        file: 'core/src/raft/election.ts',
+        file: 'packages/core/src/raft/election.ts',
         from: "  } else if (result === 'won' && core.votes.has(core.id)) {",
         to: "  } else if (result === 'won') {",
       },
@@ -63,7 +63,7 @@ export const electionMutants: readonly Mutant[] = [
   {
     name: 'forget-vote-at-restart',
     what: 'forgets at start whom it voted for',
-    edits: [{ file: 'core/src/raft/core.ts', from: '    vote: hardState.vote,', to: '    vote: noNode,' }],
+    edits: [{ file: 'packages/core/src/raft/core.ts', from: '    vote: hardState.vote,', to: '    vote: noNode,' }],
   },
   {
     name: 'pre-vote-bumps-term',
@@ -71,7 +71,7 @@ export const electionMutants: readonly Mutant[] = [
     what: 'a pre-vote raises the term of whoever hears it (thesis §9.6)',
     edits: [
       {
-        file: 'core/src/raft/raft.ts',
+        file: 'packages/core/src/raft/raft.ts',
         from: "  if (message.type === 'pre-vote' || (message.type === 'pre-vote-reply' && !message.rejected)) return true;",
         to: "  if (message.type === 'pre-vote-reply' && !message.rejected) return true;",
       },
@@ -83,7 +83,7 @@ export const electionMutants: readonly Mutant[] = [
     what: 'counts a vote again for each time that it arrives',
     edits: [
       {
-        file: 'core/src/raft/election.ts',
+        file: 'packages/core/src/raft/election.ts',
         from: '  if (!core.votes.has(reply.from)) core.votes.set(reply.from, !reply.rejected);',
         to: '  if (!core.votes.has(reply.from)) core.votes.set(reply.from, !reply.rejected); else if (!reply.rejected) for (const voter of core.voters.incoming) if (!core.votes.has(voter)) { core.votes.set(voter, true); break; }',
       },
@@ -95,12 +95,12 @@ export const electionMutants: readonly Mutant[] = [
     what: 'a process that was paused ticks once for every tick it missed',
     edits: [
       {
-        file: 'core/src/driver/turn-loop.ts',
+        file: 'packages/core/src/driver/turn-loop.ts',
         from: '    const isLate = nowMs - this.#lastTimerMs > this.#options.tickMs * lateTicksMax;',
         to: '    const missed = Math.floor((nowMs - this.#lastTimerMs) / this.#options.tickMs); const isLate = missed > lateTicksMax;',
       },
       {
-        file: 'core/src/driver/turn-loop.ts',
+        file: 'packages/core/src/driver/turn-loop.ts',
         from: '    this.#options.schedule(() => this.#options.schedule(() => this.#tickDue()));',
         to: '    const again = (left) => { if (left > 0) this.#options.schedule(() => { this.#tickDue(); again(left - 1); }); }; again(missed);',
       },

@@ -8,7 +8,7 @@ export const logMutants: readonly Mutant[] = [
     what: 'entries that replaced others count as durable when those are (ABA)',
     edits: [
       {
-        file: 'core/src/raft/raft-log.ts',
+        file: 'packages/core/src/raft/raft-log.ts',
         from: '    for (const write of this.#writes) if (write.lastIndex > last) write.lastIndex = last;',
         to: '    // forgotten',
       },
@@ -20,7 +20,7 @@ export const logMutants: readonly Mutant[] = [
     what: 'leaves what it cut from its log on the disk',
     edits: [
       {
-        file: 'core/src/raft/raft-log.ts',
+        file: 'packages/core/src/raft/raft-log.ts',
         from: '      this.#truncateFrom = index;',
         to: '      this.#truncateFrom = undefined;',
       },
@@ -31,7 +31,7 @@ export const logMutants: readonly Mutant[] = [
     what: 'says what a write promises when the write begins',
     edits: [
       {
-        file: 'core/src/proposals/group-commit.ts',
+        file: 'packages/core/src/proposals/group-commit.ts',
         from: '    owed.messages.push(...messages);\n    return [];',
         to: '    return messages;',
       },
@@ -42,7 +42,7 @@ export const logMutants: readonly Mutant[] = [
     what: 'resets the log to a snapshot before the state is there',
     edits: [
       {
-        file: 'core/src/snapshot/snapshot-install.ts',
+        file: 'packages/core/src/snapshot/snapshot-install.ts',
         from: '    if (meta.index <= core.commit) return core.step(message);',
         to: '    if (meta.index > 0) return core.step(message);',
       },
@@ -53,7 +53,7 @@ export const logMutants: readonly Mutant[] = [
     what: 'forgets at start that a snapshot was switched to and the log not reset',
     edits: [
       {
-        file: 'core/src/driver/recover-start.ts',
+        file: 'packages/core/src/driver/recover-start.ts',
         from: '  const installed = machine.installedSnapshot?.();',
         to: '  const installed = undefined as SnapshotMeta | undefined;',
       },
@@ -64,7 +64,7 @@ export const logMutants: readonly Mutant[] = [
     what: 'compacts what the state has applied but not fsynced',
     edits: [
       {
-        file: 'core/src/state/compaction.ts',
+        file: 'packages/core/src/state/compaction.ts',
         from: '    return Math.min(this.#synced, feed.applied, feed.known, heldAt() ?? Number.POSITIVE_INFINITY);',
         to: '    return Math.min(feed.applied, feed.known, heldAt() ?? Number.POSITIVE_INFINITY);',
       },
@@ -75,7 +75,7 @@ export const logMutants: readonly Mutant[] = [
     what: 'forgets what was committed while the state could not apply',
     edits: [
       {
-        file: 'core/src/state/apply-feed.ts',
+        file: 'packages/core/src/state/apply-feed.ts',
         from: '      this.#isRefused = true;\n      return;',
         to: '      this.#isRefused = true;\n      this.#applied = last.index;\n      return;',
       },
@@ -86,7 +86,7 @@ export const logMutants: readonly Mutant[] = [
     what: 'begins at start with the entry that was applied last',
     edits: [
       {
-        file: 'core/src/state/apply-feed.ts',
+        file: 'packages/core/src/state/apply-feed.ts',
         from: '    this.#applied = options.applied;',
         to: '    this.#applied = LogIndex(Math.max(0, options.applied - 1));',
       },
@@ -98,28 +98,28 @@ export const logMutants: readonly Mutant[] = [
     what: 'goes back to a snapshot that is older than what it has committed',
     edits: [
       {
-        file: 'core/src/raft/following.ts',
+        file: 'packages/core/src/raft/following.ts',
         from: '  if (meta.index > log.commit && isMember(core, meta)) {',
         to: '  if (isMember(core, meta)) {',
       },
       {
-        file: 'core/src/raft/raft-log.ts',
+        file: 'packages/core/src/raft/raft-log.ts',
         from: '    if (snapshot.index <= this.#commit)',
         to: '    if (snapshot.index < 0)',
       },
       // The driver looks before it offers one to the core, and so does the state machine.
       {
-        file: 'core/src/snapshot/snapshot-install.ts',
+        file: 'packages/core/src/snapshot/snapshot-install.ts',
         from: '    if (core.commit < meta.index) {',
         to: '    if (meta.index > 0) {',
       },
       {
-        file: 'core/src/snapshot/snapshot-install.ts',
+        file: 'packages/core/src/snapshot/snapshot-install.ts',
         from: '    if (feed.applied >= meta.index) return this.#installed(meta, true);',
         to: '',
       },
       {
-        file: 'core/src/snapshot/snapshot-install.ts',
+        file: 'packages/core/src/snapshot/snapshot-install.ts',
         from: '    if (!ok || feed.applied >= meta.index) {',
         to: '    if (!ok) {',
       },
@@ -136,7 +136,7 @@ export const logMutants: readonly Mutant[] = [
     what: 'compacts past the snapshot that a follower is installing, which then needs another',
     edits: [
       {
-        file: 'core/src/state/compaction.ts',
+        file: 'packages/core/src/state/compaction.ts',
         from: '    return Math.min(this.#synced, feed.applied, feed.known, heldAt() ?? Number.POSITIVE_INFINITY);',
         to: '    return Math.min(this.#synced, feed.applied, feed.known);',
       },
@@ -160,12 +160,12 @@ export const logMutants: readonly Mutant[] = [
     what: 'writes the term and vote in a batch after the one with the entries',
     edits: [
       {
-        file: 'core/src/raft/output.ts',
+        file: 'packages/core/src/raft/output.ts',
         from: '  core.handedHardState = hardState;',
         to: '  if (write.entries.length === 0) core.handedHardState = hardState;',
       },
       {
-        file: 'core/src/raft/output.ts',
+        file: 'packages/core/src/raft/output.ts',
         from: '  return { sequence, hardState: isChanged ? hardState : undefined, ...write, mustSync };',
         to: '  return { sequence, hardState: isChanged && write.entries.length === 0 ? hardState : undefined, ...write, mustSync };',
       },
@@ -177,7 +177,7 @@ export const logMutants: readonly Mutant[] = [
     what: 'goes on writing after a write has failed (LevelDB acknowledges, and loses it all)',
     edits: [
       {
-        file: 'core/src/log/memory-log.fixture.ts',
+        file: 'packages/core/src/log/memory-log.fixture.ts',
         from: '      this.#isPoisoned = true;\n      this.#options.onFatal?.(this.#failure);\n      return;',
         to: '      this.#failure = undefined;',
       },

@@ -9,7 +9,7 @@ import type { SimulationResult } from '../simulate.ts';
 import type { Mutant } from './mutant.ts';
 import { mutants } from './mutants.ts';
 
-const usage = `usage: npm run mutants -- [NAME … | --listed] [--seed N] [--seeds K] [--seconds S] [--threads T] [--json]
+const usage = `usage: npm run test:system -- mutants [NAME … | --listed] [--seed N] [--seeds K] [--seconds S] [--threads T] [--json]
 
 Puts one classic mistake after the other into a copy of the source while it is loaded, and simulates seeds until it is noticed, or
 plays the scenario that shows it. Those with a number are the thirty of the list; exits with 0 if all that were asked for, or at

@@ -8,7 +8,7 @@ export const membershipMutants: readonly Mutant[] = [
     what: 'counts learners in the quorum that commits',
     edits: [
       {
-        file: 'core/src/raft/replication.ts',
+        file: 'packages/core/src/raft/replication.ts',
         from: '  const index = quorumIndex(core.voters, (node) => core.progress.get(node)?.match ?? LogIndex(0));',
         to: '  const index = quorumIndex({ incoming: [...core.progress.keys()], outgoing: core.voters.outgoing }, (node) => core.progress.get(node)?.match ?? LogIndex(0));',
       },
@@ -20,12 +20,12 @@ export const membershipMutants: readonly Mutant[] = [
     what: 'asks only the incoming half of a joint configuration (thesis §4.3)',
     edits: [
       {
-        file: 'core/src/raft/quorum.ts',
+        file: 'packages/core/src/raft/quorum.ts',
         from: '  if (voters.outgoing.length === 0) return incoming;',
         to: '  if (voters.outgoing.length >= 0) return incoming;',
       },
       {
-        file: 'core/src/raft/quorum.ts',
+        file: 'packages/core/src/raft/quorum.ts',
         from: "  const outgoing = majorityVote(voters.outgoing, vote);\n  if (incoming === 'lost' || outgoing === 'lost') return 'lost';",
         to: "  const outgoing = incoming;\n  if (incoming === 'lost') return 'lost';",
       },
@@ -37,12 +37,12 @@ export const membershipMutants: readonly Mutant[] = [
     what: 'takes either half of a joint configuration for both',
     edits: [
       {
-        file: 'core/src/raft/quorum.ts',
+        file: 'packages/core/src/raft/quorum.ts',
         from: '  return incoming < outgoing ? incoming : outgoing;',
         to: '  return incoming > outgoing ? incoming : outgoing;',
       },
       {
-        file: 'core/src/raft/quorum.ts',
+        file: 'packages/core/src/raft/quorum.ts',
         from: "  if (incoming === 'lost' || outgoing === 'lost') return 'lost';\n  return incoming === 'won' && outgoing === 'won' ? 'won' : 'pending';",
         to: "  if (voters.outgoing.length === 0) return incoming;\n  if (incoming === 'lost' && outgoing === 'lost') return 'lost';\n  return incoming === 'won' || outgoing === 'won' ? 'won' : 'pending';",
       },
@@ -54,12 +54,12 @@ export const membershipMutants: readonly Mutant[] = [
     what: 'a leader that was removed goes on, and counts itself',
     edits: [
       {
-        file: 'core/src/raft/reconfiguration.ts',
+        file: 'packages/core/src/raft/reconfiguration.ts',
         from: '    if (core.stepDownOnRemoval) becomeFollower(core, core.term, noNode);\n    return;',
         to: '    // goes on',
       },
       {
-        file: 'core/src/raft/replication.ts',
+        file: 'packages/core/src/raft/replication.ts',
         from: '  const index = quorumIndex(core.voters, (node) => core.progress.get(node)?.match ?? LogIndex(0));',
         to: '  const incoming = core.voters.incoming.includes(core.id) ? core.voters.incoming : [...core.voters.incoming, core.id]; const index = quorumIndex({ incoming, outgoing: core.voters.outgoing }, (node) => node === core.id ? core.log.stable : (core.progress.get(node)?.match ?? LogIndex(0)));',
       },
@@ -71,7 +71,7 @@ export const membershipMutants: readonly Mutant[] = [
     what: 'appends a change while another has not taken effect',
     edits: [
       {
-        file: 'core/src/raft/reconfiguration.ts',
+        file: 'packages/core/src/raft/reconfiguration.ts',
         from: '  return core.pendingMembershipIndex > inEffectTo || !hasCommittedInTerm(core);',
         to: '  return core.pendingMembershipIndex > inEffectTo && !hasCommittedInTerm(core);',
       },
@@ -82,7 +82,7 @@ export const membershipMutants: readonly Mutant[] = [
     what: 'tells that a change is in force when it is appended',
     edits: [
       {
-        file: 'core/src/members/membership-changes.ts',
+        file: 'packages/core/src/members/membership-changes.ts',
         from: '    this.#pending.push({ index: proposed.firstIndex, term: proposed.term, deadlineMs, done, isInForce: false });',
         to: "    done({ kind: 'changed', index: proposed.firstIndex });",
       },
@@ -93,7 +93,7 @@ export const membershipMutants: readonly Mutant[] = [
     what: 'forgets at start which changes took effect',
     edits: [
       {
-        file: 'core/src/log/memory-log.fixture.ts',
+        file: 'packages/core/src/log/memory-log.fixture.ts',
         from: '        this.#membership = change.membership;\n        this.#appliedMembershipIndex = change.index;',
         to: '        this.#appliedMembershipIndex = change.index;',
       },

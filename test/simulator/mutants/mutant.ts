@@ -1,6 +1,6 @@
 /** One line of the source, or a few, and the mistake that takes its place. It must be there, exactly once. */
 export interface Edit {
-  /** Below packages. */
+  /** Relative to the repository root. */
   readonly file: string;
   readonly from: string;
   readonly to: string;

@@ -6,14 +6,14 @@ export const readMutants: readonly Mutant[] = [
     name: 'echoes-outlive-term',
     listed: 17,
     what: 'what peers echoed in an earlier term confirms reads in a later one',
-    edits: [{ file: 'core/src/raft/reads.ts', from: '    this.#echoed.clear();', to: '    // kept' }],
+    edits: [{ file: 'packages/core/src/raft/reads.ts', from: '    this.#echoed.clear();', to: '    // kept' }],
   },
   {
     name: 'read-without-quorum',
     what: 'confirms a read without asking a quorum',
     edits: [
       {
-        file: 'core/src/raft/output.ts',
+        file: 'packages/core/src/raft/output.ts',
         from: '    core.reads.confirm(core.voters, core.id);',
         to: '    core.reads.confirm({ incoming: [core.id], outgoing: [] }, core.id);',
       },
@@ -24,7 +24,7 @@ export const readMutants: readonly Mutant[] = [
     what: 'a read takes the answer to an earlier question',
     edits: [
       {
-        file: 'core/src/proposals/reads.ts',
+        file: 'packages/core/src/proposals/reads.ts',
         from: '    this.#waiting.push({ done, deadlineMs: this.#options.clock.nowMs() + this.#options.timings.readDeadlineMs });',
         to: '    const read = { done, deadlineMs: this.#options.clock.nowMs() + this.#options.timings.readDeadlineMs }; const under = [...this.#rounds.values()][0]; if (under === undefined) this.#waiting.push(read); else { (under.reads as Read[]).push(read); this.#readsUnderWay++; }',
       },
@@ -35,7 +35,7 @@ export const readMutants: readonly Mutant[] = [
     what: "stamps entries by the leader's clock alone",
     edits: [
       {
-        file: 'core/src/clocks/log-time.ts',
+        file: 'packages/core/src/clocks/log-time.ts',
         from: '    this.#lastMs = Math.max(this.#lastMs, Math.floor(this.#wallMs()), this.#appliedMs());',
         to: '    this.#lastMs = Math.floor(this.#wallMs());',
       },
@@ -47,12 +47,12 @@ export const readMutants: readonly Mutant[] = [
     what: 'a new leader confirms reads before an entry of its term is committed (thesis §6.4)',
     edits: [
       {
-        file: 'core/src/raft/output.ts',
+        file: 'packages/core/src/raft/output.ts',
         from: "  return core.reads.hasWaiting && core.role === 'leader' && hasCommittedInTerm(core);",
         to: "  return core.reads.hasWaiting && core.role === 'leader';",
       },
       {
-        file: 'core/src/driver/leadership.ts',
+        file: 'packages/core/src/driver/leadership.ts',
         from: '    return this.#appliedIndex() >= this.#beginsAt && this.#isTimeKnown();',
         to: '    return this.#isTimeKnown();',
       },
@@ -63,7 +63,7 @@ export const readMutants: readonly Mutant[] = [
     listed: 18,
     what: 'keeps its lease though it has asked another to take over',
     scenario: 'a late hand-over ends the lease',
-    edits: [{ file: 'core/src/raft/replication.ts', from: '  core.lease?.giveUp();', to: '  // kept' }],
+    edits: [{ file: 'packages/core/src/raft/replication.ts', from: '  core.lease?.giveUp();', to: '  // kept' }],
   },
   {
     name: 'lease-from-echo',
@@ -72,7 +72,7 @@ export const readMutants: readonly Mutant[] = [
     scenario: 'a late echo gives no new lease',
     edits: [
       {
-        file: 'core/src/raft/lease.ts',
+        file: 'packages/core/src/raft/lease.ts',
         from: '    this.#untilMs = Math.max(this.#untilMs, sent.sentMs + this.#options.lengthMs);',
         to: '    this.#untilMs = Math.max(this.#untilMs, this.#options.nowMs() + this.#options.lengthMs);',
       },

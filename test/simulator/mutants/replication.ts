@@ -8,7 +8,7 @@ export const replicationMutants: readonly Mutant[] = [
     what: 'commits an entry of an earlier term by counting who has it (Raft §5.4.2, figure 8)',
     edits: [
       {
-        file: 'core/src/raft/replication.ts',
+        file: 'packages/core/src/raft/replication.ts',
         from: '  if (index <= core.log.commit || !core.log.matches(index, core.term)) return false;',
         to: '  if (index <= core.log.commit) return false;',
       },
@@ -20,7 +20,7 @@ export const replicationMutants: readonly Mutant[] = [
     what: 'acknowledges entries before they are on the disk',
     edits: [
       {
-        file: 'core/src/raft/following.ts',
+        file: 'packages/core/src/raft/following.ts',
         from: "  core.messagesAfterPersist.push({ type: 'append-reply', from, to: to.from, term, index, rejected: false, ...noHint });",
         to: "  core.messages.push({ type: 'append-reply', from, to: to.from, term, index, rejected: false, ...noHint });",
       },
@@ -32,7 +32,7 @@ export const replicationMutants: readonly Mutant[] = [
     what: 'applies what is committed before it is on its own disk (etcd #14370)',
     edits: [
       {
-        file: 'core/src/raft/raft-log.ts',
+        file: 'packages/core/src/raft/raft-log.ts',
         from: '    return LogIndex(Math.min(this.#commit, this.#stable) + 1);',
         to: '    return LogIndex(this.#commit + 1);',
       },
@@ -44,7 +44,7 @@ export const replicationMutants: readonly Mutant[] = [
     what: 'cuts its log after every append, though the entries are there already (openraft, skiff)',
     edits: [
       {
-        file: 'core/src/raft/raft-log.ts',
+        file: 'packages/core/src/raft/raft-log.ts',
         from: '    if (entry === undefined) return;',
         to: '    if (entry === undefined) { const end = entries.at(-1)?.index; if (end !== undefined && end >= this.#commit && end < this.#last) this.#truncateAt(LogIndex(end + 1)); return; }',
       },
@@ -56,7 +56,7 @@ export const replicationMutants: readonly Mutant[] = [
     what: "a heartbeat carries the leader's commit index to a follower that may lack the entries",
     edits: [
       {
-        file: 'core/src/raft/replication.ts',
+        file: 'packages/core/src/raft/replication.ts',
         from: '    const commit = LogIndex(Math.min(peer.match, log.commit));',
         to: '    const commit = log.commit;',
       },
@@ -68,7 +68,7 @@ export const replicationMutants: readonly Mutant[] = [
     what: 'a new leader appends no entry of its own (Raft §8)',
     edits: [
       {
-        file: 'core/src/raft/election.ts',
+        file: 'packages/core/src/raft/election.ts',
         from: "  appendOwn(core, [new Uint8Array(0)], 'noop');",
         to: '  // nothing',
       },
@@ -79,7 +79,7 @@ export const replicationMutants: readonly Mutant[] = [
     what: 'takes entries though the one before them is another (Raft §5.3)',
     edits: [
       {
-        file: 'core/src/raft/following.ts',
+        file: 'packages/core/src/raft/following.ts',
         from: '  if (!log.matches(prevIndex, prevTerm)) {',
         to: '  if (prevIndex > log.lastIndex) {',
       },
@@ -91,7 +91,7 @@ export const replicationMutants: readonly Mutant[] = [
     what: 'a follower commits as far as its leader has, whatever of its log the message has shown to match (Raft figure 2)',
     edits: [
       {
-        file: 'core/src/raft/following.ts',
+        file: 'packages/core/src/raft/following.ts',
         from: '  log.commitTo(append.commit < matched ? append.commit : matched);',
         to: '  log.commitTo(append.commit < log.lastIndex ? append.commit : log.lastIndex);',
       },
@@ -101,6 +101,6 @@ export const replicationMutants: readonly Mutant[] = [
     name: 'inflights-kept',
     listed: 25,
     what: 'keeps what was on its way to a peer that has refused it',
-    edits: [{ file: 'core/src/raft/progress.ts', from: '    this.inflights.clear();', to: '    // kept' }],
+    edits: [{ file: 'packages/core/src/raft/progress.ts', from: '    this.inflights.clear();', to: '    // kept' }],
   },
 ];

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 
-const packages = new URL('../../..', import.meta.url);
-const table = readFileSync(new URL('simulator/SCENARIOS.md', packages), 'utf8');
+const root = new URL('../../..', import.meta.url);
+const table = readFileSync(new URL('test/simulator/SCENARIOS.md', root), 'utf8');
 const rows = [...table.matchAll(/^\| (.+) \| `(.+)` \| (.+) \|$/gm)].map(([, scenario = '', file = '', name = '']) => {
   return { scenario, file, name };
 });
@@ -17,7 +17,7 @@ test('every row of a table was read', () => {
 });
 
 test.each(rows)('$scenario: $name', ({ file, name }) => {
-  expect(testsIn(readFileSync(new URL(file, packages), 'utf8')).filter((test) => test.endsWith(name))).toHaveLength(1);
+  expect(testsIn(readFileSync(new URL(file, root), 'utf8')).filter((test) => test.endsWith(name))).toHaveLength(1);
 });
 
 /** The names of the tests in a file, also of those in a table, and of the scenarios of leases. None that is skipped. */

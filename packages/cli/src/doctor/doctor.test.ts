@@ -24,7 +24,7 @@ test.each([
   [{ health: { sealed: true } }, 'problem', /is sealed/, /lockstep unseal -address=https:\/\/node-1:8200/],
   [{ health: { sealed: true, initialized: false } }, 'problem', /not initialized/, /lockstep init/],
   [{ health: { removed_from_cluster: true } }, 'problem', /no longer a member/, /join again/],
-  [{ health: { quarantined: true } }, 'problem', /is quarantined/, /docs\/disk\.md/],
+  [{ health: { quarantined: true } }, 'problem', /is quarantined/, /docs\/operations\/disk\.md/],
   [{ health: { state: 'damaged' } }, 'problem', /damaged state/, /restart/],
   [{ health: { disk: 'low' } }, 'warning', /disk is low/, /df -h/],
   [{ health: { disk: 'full' } }, 'problem', /disk is full/, /df -h/],

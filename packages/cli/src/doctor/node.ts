@@ -29,7 +29,10 @@ export function nodeFindings(node: NodeState, now: Date): readonly Finding[] {
     ];
   if (health['initialized'] === false)
     return [
-      problem(`${name} is not initialized`, 'lockstep init   (for a new cluster; to join one, see docs/operations/membership.md)'),
+      problem(
+        `${name} is not initialized`,
+        'lockstep init   (for a new cluster; to join one, see docs/operations/membership.md)',
+      ),
     ];
   const found: Finding[] = [];
   if (health['removed_from_cluster'] === true)
@@ -41,7 +44,12 @@ export function nodeFindings(node: NodeState, now: Date): readonly Finding[] {
     );
   if (health['sealed'] === true) found.push(problem(`${name} is sealed`, `lockstep unseal -address=${address}`));
   if (health['quarantined'] === true)
-    found.push(problem(`${name} is quarantined: its disk was rolled back`, 'see "A rolled-back disk" in docs/operations/disk.md'));
+    found.push(
+      problem(
+        `${name} is quarantined: its disk was rolled back`,
+        'see "A rolled-back disk" in docs/operations/disk.md',
+      ),
+    );
   if (health['state'] === 'damaged')
     found.push(problem(`${name} has a damaged state`, `on ${name}: systemctl restart lockstep`));
   if (typeof health['disk'] === 'string' && health['disk'] !== 'ok')

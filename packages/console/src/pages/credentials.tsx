@@ -44,7 +44,9 @@ export function Credentials({ query }: Place): JSX.Element {
       {roles.kind === 'reading' ? <Reading what="roles" /> : null}
       {roles.kind === 'read' && roles.value.length === 0 ? (
         <Empty title="No database role that you may see">
-          <p>A role gives out database logins that end by themselves. docs/engines/database.md shows how to make one.</p>
+          <p>
+            A role gives out database logins that end by themselves. docs/engines/database.md shows how to make one.
+          </p>
         </Empty>
       ) : null}
       {roles.kind === 'read' ? (

@@ -1,7 +1,16 @@
 import { NodeId } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
 import { autopilotBeginMs, autopilotEveryMs, autopilotRetryMs } from '../limits.ts';
-import { change, cluster, diskOf, joined, learn, member, membershipOf, remove } from '../members/test-members.fixture.ts';
+import {
+  change,
+  cluster,
+  diskOf,
+  joined,
+  learn,
+  member,
+  membershipOf,
+  remove,
+} from '../members/test-members.fixture.ts';
 import type { AutopilotOutcome } from '../port.ts';
 import { spaceOf, type TestNode, type TestNodes } from '../test-nodes.fixture.ts';
 import type { AutopilotHost, StepOutcome } from './autopilot.ts';

@@ -9,7 +9,16 @@ import { encodeMembers } from '../raft/roster-codec.ts';
 import type { Entry, Membership } from '../raft/types.ts';
 import { forceLevelLog, type ForceOptions, type ForcePlan } from './force-level-log.ts';
 import { openLevelLog } from './level-log.ts';
-import { batch, entries, hardState, read, saveMembership, threeVoters, withLearner, write } from './log-samples.fixture.ts';
+import {
+  batch,
+  entries,
+  hardState,
+  read,
+  saveMembership,
+  threeVoters,
+  withLearner,
+  write,
+} from './log-samples.fixture.ts';
 
 const clusterId = 'c1';
 const node = NodeId(1);

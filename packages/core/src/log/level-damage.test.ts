@@ -6,7 +6,17 @@ import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type OpenedLog, openLevelLog } from './level-log.ts';
 import { checkTable } from './scan-table.ts';
-import { batch, compact, entries, entry, hardState, read, snapshotAt, threeVoters, write } from './log-samples.fixture.ts';
+import {
+  batch,
+  compact,
+  entries,
+  entry,
+  hardState,
+  read,
+  snapshotAt,
+  threeVoters,
+  write,
+} from './log-samples.fixture.ts';
 
 /*
  * Whatever one fault does to a log's files, the log is refused, or it opens with every entry that its marker file promises. No

@@ -1,5 +1,14 @@
 import { describe, expect, test } from 'vitest';
-import { batch, compact, entries, entry, hardState, saveMembership, snapshotAt, threeVoters } from './log-samples.fixture.ts';
+import {
+  batch,
+  compact,
+  entries,
+  entry,
+  hardState,
+  saveMembership,
+  snapshotAt,
+  threeVoters,
+} from './log-samples.fixture.ts';
 import { emptyMemoryLogImage, MemoryLog, type MemoryLogOptions, type MemoryLogWork } from './memory-log.fixture.ts';
 
 interface Disk {

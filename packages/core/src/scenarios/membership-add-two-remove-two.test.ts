@@ -1,5 +1,14 @@
 import { expect, test } from 'vitest';
-import { caughtUp, changing, cluster, joined, membershipOf, promote, remove, write } from '../members/test-members.fixture.ts';
+import {
+  caughtUp,
+  changing,
+  cluster,
+  joined,
+  membershipOf,
+  promote,
+  remove,
+  write,
+} from '../members/test-members.fixture.ts';
 import type { TestNode, TestNodes } from '../test-nodes.fixture.ts';
 
 /** Every leader that is ever seen, by its term. */

@@ -2,7 +2,16 @@ import { NodeId } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
 import { MemoryLog, type MemoryLogImage } from '../log/memory-log.fixture.ts';
 import { forcedMembership } from '../members/force-membership.ts';
-import { changing, cluster, diskOf, joined, membershipOf, promote, remove, write } from '../members/test-members.fixture.ts';
+import {
+  changing,
+  cluster,
+  diskOf,
+  joined,
+  membershipOf,
+  promote,
+  remove,
+  write,
+} from '../members/test-members.fixture.ts';
 import type { TestNodes } from '../test-nodes.fixture.ts';
 
 const ids = [1, 2, 3].map(NodeId);

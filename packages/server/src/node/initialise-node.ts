@@ -16,7 +16,10 @@ import { commitControl } from '../features/seals/commit-control.ts';
 export async function initialiseByItself(node: NodeContext, rootToken: Secret): Promise<void> {
   const seals = node.keeper.autoSeals.map((seal): SealChoice => ({ kind: 'auto', seal }));
   if (seals.length === 0)
-    throw new LockstepError('failed-precondition', 'automatic initialization requires auto-unseal: see docs/operations/seals.md');
+    throw new LockstepError(
+      'failed-precondition',
+      'automatic initialization requires auto-unseal: see docs/operations/seals.md',
+    );
   while (!node.keeper.isInitialized) {
     try {
       (await found(node, { seals, rootToken })).rootToken.wipe();

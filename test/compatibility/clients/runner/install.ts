@@ -6,7 +6,7 @@ import { type Command, runProgram } from './run-program.ts';
 
 /** The first build of External Secrets compiles some 1,200 Go packages. */
 const stepTimeoutMs = 1_800_000;
-export const sources: string = join(root, 'scripts', 'clients');
+export const sources: string = join(root, 'test/compatibility/clients');
 export const installed: string = join(root, '.lockstep', 'clients');
 
 export interface Installation {

@@ -1,0 +1,28 @@
+import { join } from 'node:path';
+import { root } from './source-tree.ts';
+import type { Tasks } from './tasks.ts';
+
+/**
+ * Replaces this process with the task that the first command-line argument names, so that the task receives signals directly.
+ * The remaining arguments go to the task. Exits with 2 if the name is missing or unknown.
+ */
+export function runTask(npmScript: string, tasks: Tasks): never {
+  const [name = '', ...options] = process.argv.slice(2);
+  const task = Object.hasOwn(tasks, name) ? tasks[name] : undefined;
+  if (task !== undefined) {
+    process.execve?.(
+      process.execPath,
+      [process.execPath, join(root, task.file), ...(task.args ?? []), ...options],
+      process.env,
+    );
+    throw new Error(`npm run ${npmScript} needs Linux or macOS`);
+  }
+  const rows = Object.entries(tasks).map(([key, { summary }]) => `  ${key.padEnd(17)}${summary}`);
+  const usage = `usage: npm run ${npmScript} -- NAME [options]\n\n${rows.join('\n')}`;
+  if (name === '--help' || name === '-h') {
+    console.log(usage);
+    process.exit(0);
+  }
+  console.error(name === '' ? usage : `unknown name "${name}"\n\n${usage}`);
+  process.exit(2);
+}

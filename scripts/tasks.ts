@@ -1,0 +1,61 @@
+interface Task {
+  /** The program, relative to the repository root. */
+  readonly file: string;
+  /** Arguments that precede those from the command line. */
+  readonly args?: readonly string[];
+  readonly summary: string;
+}
+
+export type Tasks = { readonly [name: string]: Task };
+
+const vitest = 'node_modules/vitest/vitest.mjs';
+
+/** The names that `npm run test:system` accepts. */
+export const systemTests: Tasks = {
+  mutants: { file: 'test/simulator/mutants/main.ts', summary: 'Check that the simulator detects deliberate bugs' },
+  'etcd-cases': { file: 'test/simulator/etcd-cases/main.ts', summary: "Run etcd's Raft test cases from a folder" },
+  chaos: { file: 'test/faults/chaos/main.ts', summary: 'Inject network, process, clock and disk faults under load' },
+  'power-cuts': {
+    file: 'test/faults/power-cuts/main.ts',
+    summary: 'Drop all unsynced writes on every node (needs Linux and cc)',
+  },
+  fuzz: { file: 'test/faults/fuzz/main.ts', summary: 'Send malformed and expensive requests to every port' },
+  flood: { file: 'test/faults/flood/main.ts', summary: 'Flood a cluster with unauthenticated clients' },
+  revocation: {
+    file: 'test/faults/revocation/main.ts',
+    summary: 'Check that every node enforces a revocation at once',
+  },
+  upgrade: { file: 'test/faults/upgrade/main.ts', summary: 'Upgrade a cluster of the previous build under load' },
+  bootstrap: { file: 'test/faults/bootstrap/main.ts', summary: 'Bootstrap three nodes from a cluster file' },
+  clients: { file: 'test/compatibility/clients/main.ts', summary: 'Run real Vault clients' },
+  differential: {
+    file: 'test/compatibility/differential/main.ts',
+    summary: 'Compare access decisions with OpenBao (needs bao)',
+  },
+  migration: { file: 'test/compatibility/migration/main.ts', summary: 'Migrate from OpenBao under load (needs bao)' },
+  'transit-interop': {
+    file: 'test/compatibility/transit-interop/main.ts',
+    summary: 'Check transit interoperability with OpenBao (needs bao)',
+  },
+  examples: { file: 'test/compatibility/examples/main.ts', summary: 'Run the Python example against a cluster' },
+  install: {
+    file: vitest,
+    args: ['run', '--config', 'test/install/vitest.config.ts'],
+    summary: 'Build, install and run the archive and the npm package',
+  },
+};
+
+/** The names that `npm run generate` accepts. */
+export const generators: Tasks = {
+  engine: { file: 'scripts/new.ts', args: ['engine'], summary: 'Create and register a new engine package' },
+  'api-docs': {
+    file: vitest,
+    args: ['run', 'test/docs/api-page.test.ts', '--update'],
+    summary: 'Update docs/reference/api.md from the routes',
+  },
+  recording: {
+    file: 'test/integration/recordings/main.ts',
+    summary: 'Record a log and a snapshot for later versions to replay',
+  },
+  screenshots: { file: 'test/console/screenshots.ts', summary: 'Update the console screenshots in docs/images' },
+};
