@@ -29,14 +29,13 @@ const acknowledgedAfterKillMin = 500;
 /** The kill comes at a random instant of this span of each round's load. */
 const killAfterMs = { least: 1_000, span: 1_500 };
 const settleMs = 500;
+const sabotageUrl = new URL('../../test/faults/chaos/ack-before-quorum.mjs', import.meta.url).href;
 
 /** Starts three nodes, asks for certificates, kills the leader meanwhile, and checks everything that was acknowledged. */
 export async function runDemo(options: DemoOptions, report: (line: string) => void): Promise<DemoResult> {
   const folder = temporaryFolder('lockstep-demo-');
   const random = seededRandom(options.seed);
-  const nodeArguments = options.sabotage
-    ? ['--import', new URL('../../test/faults/chaos/ack-before-quorum.mjs', import.meta.url).href]
-    : [];
+  const nodeArguments = options.sabotage ? ['--import', sabotageUrl] : [];
   // Beside the nodes' start, which takes longer.
   const postgresql = startDevPostgresql(28_400);
   const cluster = await DevCluster.start(

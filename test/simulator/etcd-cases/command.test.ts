@@ -15,8 +15,7 @@ beforeAll(() => {
 });
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-const etcdCases = (...args: readonly string[]): ReturnType<typeof runProgram> =>
-  runProgram('test/simulator/etcd-cases/main.ts', args);
+const etcdCases = (...args: readonly string[]): ReturnType<typeof runProgram> => runProgram('etcd-cases/main.ts', args);
 
 test.each([[[]], [['nonesuch']], [['a', 'b']]])('%j is refused with the usage and exit code 2', async (args) => {
   const { code, stderr } = await etcdCases(...args);

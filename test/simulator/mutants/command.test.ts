@@ -17,7 +17,7 @@ test.each([
   [['vote-twice', '--listed'], '--listed is without names'],
   [['--seeds', '0'], '--seeds must be an integer from 1'],
 ])('%j is refused with the usage and exit code 2', async (args, why) => {
-  const { code, stderr } = await runProgram('test/simulator/mutants/main.ts', args);
+  const { code, stderr } = await runProgram('mutants/main.ts', args);
   expect(code).toBe(2);
   expect(stderr).toContain(why);
   expect(stderr).toContain('usage: npm run test:system -- mutants');
@@ -25,17 +25,10 @@ test.each([
 
 test('a mistake that is noticed is told with the seeds that it took and the rule; one that is not fails', async () => {
   const args = ['--seed', '1', '--seeds', '2', '--seconds', '5', '--threads', '1'];
-  const noticed = await runProgram('test/simulator/mutants/main.ts', ['ack-before-fsync', 'lease-from-echo', ...args]);
+  const noticed = await runProgram('mutants/main.ts', ['ack-before-fsync', 'lease-from-echo', ...args]);
   expect(noticed.code).toBe(0);
   expect(noticed.stdout).toMatch(/M5 +ack-before-fsync +noticed after 1 seed \(1\): 10 /);
   expect(noticed.stdout).toMatch(/score: 2 of the 2 that are listed\n2 passed, 0 failed\n$/);
-  const missed = await runProgram('test/simulator/mutants/main.ts', [
-    'resend-unknown',
-    ...args,
-    '--seconds',
-    '1',
-    '--seeds',
-    '1',
-  ]);
+  const missed = await runProgram('mutants/main.ts', ['resend-unknown', ...args, '--seconds', '1', '--seeds', '1']);
   expect([missed.code, missed.stdout]).toEqual([1, expect.stringContaining('NOT noticed in 1 seeds')]);
 });
