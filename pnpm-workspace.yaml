@@ -15,6 +15,8 @@ catalog:
   commander: 15.1.0
   yaml: 2.9.1
   prom-client: 15.1.3
+  pino: 10.4.0
+  zod: 4.6.7
   ws: 8.23.4
   '@types/ws': 8.18.2
   '@aws-sdk/client-kms': 3.1183.0

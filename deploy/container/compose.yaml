@@ -8,7 +8,7 @@ x-node: &node
   cap_drop: [ALL]
   security_opt: ['no-new-privileges:true']
   tmpfs: [/tmp]
-  secrets: [gather]
+  secrets: [auto-join]
   restart: on-failure
   stop_grace_period: 30s
 
@@ -31,7 +31,7 @@ services:
     volumes: ['./node-3.json:/etc/lockstep/node.json:ro', 'data-3:/var/lib/lockstep', 'audit-3:/var/log/lockstep']
 
 secrets:
-  gather:
+  auto-join:
     file: ../../.lockstep/compose/secret
 
 volumes:

@@ -55,6 +55,12 @@ describe('the chart', () => {
     expect(markers(stdout)).toEqual(markers(values));
   });
 
+  it('accepts the former name of server.autoJoinSecretName', (context) => {
+    const { stdout } = run(context, `${template} --set server.gatherSecretName=existing`);
+    expect(stdout).toContain('secretName: existing,');
+    expect(stdout).not.toContain('kind: Secret');
+  });
+
   it.for([
     'server.ha.raft.config=x',
     'server.ha.enabled=false',

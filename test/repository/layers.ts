@@ -53,6 +53,7 @@ export const layers: { readonly [member: string]: readonly string[] } = {
     'audit',
     'client',
     'contract/draw-name',
+    'contract/duration',
     'contract/errors',
     'contract/fields',
     'contract/plugin-file',

@@ -10,7 +10,7 @@ server:
   # Applied at the cluster's first start (docs/operations/cluster-file.md). Requires auto-unseal.
   declared: {}
   # A Secret whose key `secret` lets pods join. Default: the chart generates one. Set it if you deploy with `helm template` or Argo CD.
-  gatherSecretName: ''
+  autoJoinSecretName: ''
   # A Secret with tls.crt, tls.key and ca.crt for the client listeners. Default: certificates from the cluster's own CA.
   tlsSecretName: ''
   # "rotate" in docs/operations/audit.md. Old files are compressed, and kept unless keep_files or keep_for is set.

@@ -18,7 +18,7 @@ export const durationSecondsMax: number = 100 * 366 * 86_400;
  * Fractions of a second are dropped. Refuses a negative, malformed or absurdly long one, naming the field.
  */
 export function parseDuration(field: string, raw: unknown): number {
-  const seconds = typeof raw === 'number' ? raw : typeof raw === 'string' ? secondsOf(raw.trim()) : undefined;
+  const seconds = tryParseDuration(typeof raw === 'string' ? raw.trim() || 0 : raw);
   if (seconds === undefined || !Number.isFinite(seconds)) {
     throw fieldError(field, 'must be a duration such as 3600, "90s" or "1h30m"');
   }
@@ -27,8 +27,13 @@ export function parseDuration(field: string, raw: unknown): number {
   return Math.floor(seconds);
 }
 
+/** Returns the seconds in a duration, without rounding or range checks, or undefined if it is empty or malformed. */
+export function tryParseDuration(raw: unknown): number | undefined {
+  if (typeof raw === 'number') return raw;
+  return typeof raw === 'string' ? secondsOf(raw) : undefined;
+}
+
 function secondsOf(text: string): number | undefined {
-  if (text === '') return 0;
   if (/^-?\d+$/.test(text)) return Number(text);
   const sign = text.startsWith('-') ? -1 : 1;
   const body = text.replace(/^[+-]/, '');

@@ -1,16 +1,11 @@
 import { LockstepError } from '@lockstep/contract/errors';
+import { untilAborted } from '@lockstep/contract/until-aborted';
 
 /** Waits for a plugin no longer than `signal` allows; rejects with `unavailable` then. */
 export async function within<T>(signal: AbortSignal, name: string, work: Promise<T>): Promise<T> {
-  const late = Promise.withResolvers<never>();
-  const stop = (): void => late.reject(unavailable(name, 'did not answer in time'));
-  if (signal.aborted) stop();
-  signal.addEventListener('abort', stop, { once: true });
-  try {
-    return await Promise.race([late.promise, work]);
-  } finally {
-    signal.removeEventListener('abort', stop);
-  }
+  return await untilAborted(work, signal).catch((error: unknown) => {
+    throw signal.aborted ? unavailable(name, 'did not answer in time') : error;
+  });
 }
 
 export function unavailable(name: string, why: string): LockstepError {

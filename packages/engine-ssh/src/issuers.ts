@@ -7,6 +7,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { type PageRequest, slicePage } from '@lockstep/contract/list-page';
 import { generateKey } from '@lockstep/x509/generate-key';
 import { extractPublicKey, loadStoredPrivateKey } from '@lockstep/x509/stored-key';
+import { generateUuid } from '@lockstep/contract/uuid';
 import type { Issuer, SshFact } from './facts.ts';
 import { issuersKey } from './keys.ts';
 import { issuersMax, nameLengthMax, privateKeyLengthMax, publicKeyLengthMax, rsaBitsMin } from './limits.ts';
@@ -62,7 +63,7 @@ export async function addIssuer(
       reply: { data: issuerReply(known), warnings },
     };
   }
-  const id = uuidOf(call.random(16));
+  const id = generateUuid(call.random);
   const issuer: Issuer = { id, name: asked.issuer_name, ...pair };
   return {
     facts: [{ type: 'issuerAdded', ...issuer, isDefault: isDefault || before.issuers.length === 0 }],
@@ -217,10 +218,4 @@ export function removeAllIssuers(call: Call): Decision<SshFact> {
     expects: [unchanged(call.state, issuersKey)],
     reply: { warnings: [`Deleted ${issuers.length} issuers, including default issuer if configured.`] },
   };
-}
-
-export function uuidOf(bytes: Buffer): string {
-  bytes[6] = ((bytes[6] ?? 0) & 0x0f) | 0x40;
-  bytes[8] = ((bytes[8] ?? 0) & 0x3f) | 0x80;
-  return bytes.toString('hex').replace(/^(.{8})(.{4})(.{4})(.{4})(.{12})$/, '$1-$2-$3-$4-$5');
 }

@@ -6,9 +6,9 @@ import type { Call, Decision, Held } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { listPage, type PageRequest } from '@lockstep/contract/list-page';
 import { predatesRollback } from '@lockstep/contract/rollback';
+import { generateUuid } from '@lockstep/contract/uuid';
 import { isIn, networksOf } from './addresses.ts';
 import type { Role, SshFact } from './facts.ts';
-import { uuidOf } from './issuers.ts';
 import { passwordKey, rolePrefix } from './keys.ts';
 import { rolesListedMax } from './limits.ts';
 import { partsOf } from './parts-of.ts';
@@ -33,7 +33,7 @@ export function makePassword(call: Call, asked: PasswordRequest): Decision<SshFa
   const users = partsOf(role.allowedUsers);
   if (username !== role.defaultUser && !users.includes(username) && role.allowedUsers.trim() !== '*')
     refuse('Username is not present is allowed users list');
-  const password = uuidOf(call.random(16));
+  const password = generateUuid(call.random);
   return {
     facts: [{ type: 'passwordMade', hash: hashOf(password), ip, username, role: asked.role }],
     lease: { ttlSeconds: 0, maxTtlSeconds: 0, isRenewable: false, payload: Buffer.from(hashOf(password)) },

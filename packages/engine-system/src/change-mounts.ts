@@ -2,6 +2,7 @@ import { type Call, type Decision, type Engine, type EngineClass, unchanged } fr
 import { LockstepError } from '@lockstep/contract/errors';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
 import type { JsonObject } from '@lockstep/contract/json';
+import { generateUuid } from '@lockstep/contract/uuid';
 import { readTokenMount, tokenMountRecord } from './built-in-mounts.ts';
 import { type MountRecord, plainMount, type StatedSettings, type SystemFact } from './facts.ts';
 import { mountsKey, tokenSettingsKey } from './keys.ts';
@@ -52,7 +53,7 @@ export function enableMount(call: Call, values: EnableValues, offered: readonly 
     defaultLeaseTtlSeconds: config.defaultLeaseTtlSeconds ?? 0,
     maxLeaseTtlSeconds: config.maxLeaseTtlSeconds ?? 0,
     accessor: `${accessorHead}_${call.random(4).toString('hex')}`,
-    uuid: drawMountUuid(call),
+    uuid: generateUuid(call.random),
     createdMs: call.now,
     isListed: config.isListed ?? false,
     ...plainMount,
@@ -169,11 +170,4 @@ export function requireMount(
     'invalid-input',
     at.class === 'auth' ? `No auth engine at ${wanted}` : `No secret engine mount at ${wanted}`,
   );
-}
-
-export function drawMountUuid(call: Pick<Call, 'random'>): string {
-  const bytes = Buffer.from(call.random(16));
-  bytes[6] = ((bytes[6] ?? 0) & 0x0f) | 0x40;
-  bytes[8] = ((bytes[8] ?? 0) & 0x3f) | 0x80;
-  return bytes.toString('hex').replace(/^(.{8})(.{4})(.{4})(.{4})(.{12})$/, '$1-$2-$3-$4-$5');
 }

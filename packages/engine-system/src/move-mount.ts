@@ -2,7 +2,7 @@ import { type Call, type Decision, type Route, routesOf, unchanged } from '@lock
 import { LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
 import { withCanonicalForm } from '@lockstep/contract/canonical';
-import { drawMountUuid } from './change-mounts.ts';
+import { generateUuid } from '@lockstep/contract/uuid';
 import type { SystemFact } from './facts.ts';
 import { mountsKey } from './keys.ts';
 import { requireFreePath, requireMountPath, trimTrailingSlashes } from './mount-path.ts';
@@ -35,7 +35,7 @@ function moveMount(call: Call, asked: { readonly from: string; readonly to: stri
       `"${from}" is being moved from "${mount.movedFrom}": see sys/remount/status/${mount.migration}`,
     );
   requireFreePath(table, to);
-  const migration = drawMountUuid(call);
+  const migration = generateUuid(call.random);
   return {
     facts: [{ type: 'mountMoved', id: mount.id, path: to, migration }],
     expects: [unchanged(call.state, mountsKey)],

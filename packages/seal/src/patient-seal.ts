@@ -1,4 +1,5 @@
 import { type AutoSeal, SealError, type SealFault } from '@lockstep/contract/seal';
+import { untilAborted } from '@lockstep/contract/until-aborted';
 import { sealPauseMs, sealTriesMax, sealTryMs } from './limits.ts';
 
 /** One try, as it ended. */
@@ -62,12 +63,7 @@ async function within<T>(
   const tried = AbortSignal.any([of.signal, AbortSignal.timeout(sealTryMs)]);
   const slow = new SealError('slow', `seal "${of.name}" did not answer in time`);
   if (tried.aborted) throw slow;
-  return await new Promise<T>((resolve, reject) => {
-    const late = (): void => reject(slow);
-    tried.addEventListener('abort', late, { once: true });
-    once(tried)
-      // What a call that was given up says, it says because of that.
-      .then(resolve, (error: unknown) => reject(tried.aborted ? slow : error))
-      .finally(() => tried.removeEventListener('abort', late));
+  return await untilAborted(once(tried), tried).catch((error: unknown) => {
+    throw tried.aborted ? slow : error;
   });
 }

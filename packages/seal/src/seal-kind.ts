@@ -37,14 +37,14 @@ export interface ConfiguredSeal {
 export interface SealKind {
   /** As a configuration names it. */
   readonly type: string;
-  /** What an entry may say besides its type and name. */
-  readonly keys: readonly string[];
+  /** Description of each configuration key, other than `type` and `name`. */
+  readonly keys: { readonly [key: string]: string };
   readonly configure: (entry: SealEntry) => ConfiguredSeal;
 }
 
 export function defineSeal<S extends object>(spec: {
   readonly type: string;
-  readonly keys: readonly string[];
+  readonly keys: SealKind['keys'];
   readonly read: (entry: SealEntry) => S;
   readonly open: (settings: S, world: SealWorld) => AutoSeal | Promise<AutoSeal>;
 }): SealKind {

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { ConfigReader } from '@lockstep/server/node/config-reader';
+import { readTestConfig } from '@lockstep/server/node/config.fixture';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
 
 let node: RealNode;
@@ -46,7 +46,7 @@ test('it refuses renegotiation', async () => {
 test('tls_min_version tls13 refuses TLS 1.2', async () => {
   const { configFile } = node.files;
   const written = { ...JSON.parse(readFileSync(configFile, 'utf8')).http, tls_min_version: 'tls13' };
-  const http = new ConfigReader(configFile).listener(written, 'http', false);
+  const { http } = readTestConfig({ http: written }, configFile);
   const strict = await openRealNode({
     hasTls: true,
     change: (config) => ({ ...config, http: { ...http, port: config.http.port, tls: config.http.tls } }),
@@ -56,10 +56,10 @@ test('tls_min_version tls13 refuses TLS 1.2', async () => {
 });
 
 test("tls_min_version is checked, and applies to the node's own certificate too", () => {
-  const read = (name: string, version: string) =>
-    new ConfigReader('node.json', {}).keptListener({ address: '127.0.0.1:1', tls_min_version: version }, name, false);
-  expect(read('http', 'tls13').listener.requiresTls13).toBe(true);
-  expect(read('http', 'tls12').listener.requiresTls13).toBe(false);
+  const read = (name: 'http' | 'grpc', version: string) =>
+    readTestConfig({ [name]: { address: '127.0.0.1:1', tls_min_version: version } })[name];
+  expect(read('http', 'tls13').requiresTls13).toBe(true);
+  expect(read('http', 'tls12').requiresTls13).toBe(false);
   expect(() => read('http', 'tls11')).toThrow('http.tls_min_version must be tls12 or tls13');
   expect(() => read('grpc', 'tls12')).toThrow('grpc.tls_min_version must be tls13');
 });

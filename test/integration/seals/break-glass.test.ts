@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { readConfig } from '@lockstep/server/node/config';
-import { ConfigReader } from '@lockstep/server/node/config-reader';
+import { readTestConfig } from '@lockstep/server/node/config.fixture';
 import { openRealNode, type RealNode, until } from '../../support/real-node.fixture.ts';
 
 const option = 'disable_unauthed_generate_root_endpoints';
@@ -29,8 +29,8 @@ test('generate-root and rekey require a permitted token by default', async () =>
 });
 
 test('the option is a boolean of the HTTP listener', () => {
-  const read = (name: string, value: unknown) =>
-    new ConfigReader('node.json', {}).keptListener({ address: '127.0.0.1:1', [option]: value }, name, false).listener;
+  const read = (name: 'http' | 'grpc', value: unknown) =>
+    readTestConfig({ [name]: { address: '127.0.0.1:1', [option]: value } })[name];
   expect(read('http', false).allowsUnauthenticatedGenerateRoot).toBe(true);
   expect(read('http', true).allowsUnauthenticatedGenerateRoot).toBe(false);
   expect(() => read('http', 'no')).toThrow(`http.${option}`);

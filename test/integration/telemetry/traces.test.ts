@@ -9,12 +9,12 @@ import { ChannelCredentials, Client, Metadata, type ServiceError, status } from 
 import { Secret } from '@lockstep/contract/secret';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { loadProtos, serviceOf } from '@lockstep/server/listeners/grpc/protos';
-import { ConfigReader } from '@lockstep/server/node/config-reader';
+import { parseConfig, section } from '@lockstep/server/node/config-reader';
 import { openRealNode, type RealNode, until } from '../../support/real-node.fixture.ts';
 import { tracesWaitingMax } from '@lockstep/server/telemetry/tracing/limits';
 import { readTraceParent } from '@lockstep/server/telemetry/tracing/trace-parent';
 import { Traces, type TracesConfig } from '@lockstep/server/telemetry/tracing/traces';
-import { readTraces } from '@lockstep/server/telemetry/tracing/traces-config';
+import { tracesSchema } from '@lockstep/server/telemetry/tracing/traces-config';
 
 const [traceId, spanId] = ['0af7651916cd43dd8448eb211c80319c', 'b7ad6b7169203331'];
 const traceparent = `00-${traceId}-${spanId}-01`;
@@ -214,11 +214,12 @@ test.each([
 });
 
 describe('the configuration', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'lockstep-traces-'));
-  writeFileSync(join(folder, 'node.json'), '{}');
-  afterAll(() => rmSync(folder, { recursive: true }));
   const read = (raw: unknown, env: { readonly [name: string]: string } = {}): TracesConfig | undefined =>
-    readTraces(new ConfigReader(join(folder, 'node.json')), raw, env);
+    parseConfig(
+      section({ traces: tracesSchema('node.json', env) }),
+      raw === undefined ? {} : { traces: raw },
+      'node.json',
+    ).traces;
   const OTEL_EXPORTER_OTLP_ENDPOINT = 'http://collector:4318/';
 
   test('has them off unless a collector is named', () => {

@@ -11,7 +11,7 @@ server:
   updateStrategyType: RollingUpdate
   seal: [{ type: awskms, kms_key_id: my-key }]
   declared: { auth: { my-login: { type: userpass } } }
-  gatherSecretName: my-gather
+  autoJoinSecretName: my-auto-join
   tlsSecretName: my-tls
   extraConfig: { plugin_directory: /my-plugins }
   resources: { requests: { memory: 1Gi } }

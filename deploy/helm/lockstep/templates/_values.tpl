@@ -22,7 +22,7 @@
   "http" (merge (dict "address" "0.0.0.0:8200" "advertise" (printf "%s:8200" $pod)) $tls)
   "grpc" (merge (dict "address" "0.0.0.0:8202" "advertise" (printf "%s:8202" (include "lockstep.serviceHost" .))) $tls)
   "peer" (dict "address" "0.0.0.0:8201" "advertise" (printf "%s:8201" $pod))
-  "gather" (dict "nodes" (include "lockstep.nodes" . | fromJsonArray) "secret_file" "/run/gather/secret")
+  "auto_join" (dict "nodes" (include "lockstep.nodes" . | fromJsonArray) "secret_file" "/run/auto-join/secret")
   "audit" (list (dict "type" "file" "path" "/var/log/lockstep/audit.log" "rotate" $server.auditRotation))
 -}}
 {{- with $server.seal }}{{ $_ := set $config "seal" . }}{{ end -}}

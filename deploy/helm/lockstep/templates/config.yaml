@@ -16,9 +16,11 @@ data:
   cluster.yaml: |
     {{- toYaml . | nindent 4 }}
   {{- end }}
-{{- if not .Values.server.gatherSecretName }}
-{{- $name := printf "%s-gather" (include "lockstep.name" .) }}
-{{- $known := lookup "v1" "Secret" .Release.Namespace $name }}
+{{- if not (or .Values.server.autoJoinSecretName .Values.server.gatherSecretName) }}
+{{- $name := printf "%s-auto-join" (include "lockstep.name" .) }}
+{{- /* An upgrade copies the secret from its former name. */}}
+{{- $former := lookup "v1" "Secret" .Release.Namespace (printf "%s-gather" (include "lockstep.name" .)) }}
+{{- $known := lookup "v1" "Secret" .Release.Namespace $name | default $former }}
 ---
 apiVersion: v1
 kind: Secret

@@ -77,7 +77,7 @@ spec:
             - { name: data, mountPath: /var/lib/lockstep }
             - { name: audit, mountPath: /var/log/lockstep }
             - { name: tmp, mountPath: /tmp }
-            - { name: gather, mountPath: /run/gather }
+            - { name: auto-join, mountPath: /run/auto-join }
             {{- range .Values.server.extraVolumes }}
             - { name: userconfig-{{ .name }}, mountPath: "{{ .path | default "/vault/userconfig" }}/{{ .name }}", readOnly: true }
             {{- end }}
@@ -89,8 +89,8 @@ spec:
       volumes:
         - name: config
           configMap: { name: {{ include "lockstep.name" . }} }
-        - name: gather
-          secret: { secretName: {{ .Values.server.gatherSecretName | default (printf "%s-gather" (include "lockstep.name" .)) }}, defaultMode: 0400 }
+        - name: auto-join
+          secret: { secretName: {{ .Values.server.autoJoinSecretName | default .Values.server.gatherSecretName | default (printf "%s-auto-join" (include "lockstep.name" .)) }}, defaultMode: 0400 }
         {{- range .Values.server.extraVolumes }}
         - name: userconfig-{{ .name }}
           {{- if eq .type "secret" }}

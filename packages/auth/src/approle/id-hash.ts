@@ -1,4 +1,5 @@
 import { createHmac, createSecretKey } from 'node:crypto';
+import { formatUuid } from '@lockstep/contract/uuid';
 
 /**
  * How an id is known in the state: HMAC-SHA256 under the mount's secret salt. So a stolen disk or a list gives nothing to log in with, and
@@ -10,7 +11,5 @@ export function idHash(salt: Uint8Array, { of, id }: { readonly of: string; read
 
 /** In the form of Vault's: 9f886697-eca4-1ec4-8469-83d0c6d32cb9. */
 export function drawId(random: (size: number) => Buffer, size: number): string {
-  return random(size)
-    .toString('hex')
-    .replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
+  return formatUuid(random(size));
 }

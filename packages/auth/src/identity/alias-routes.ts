@@ -3,8 +3,8 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { mapField, textField } from '@lockstep/contract/fields';
 import { listPageFields } from '@lockstep/contract/list-page';
 import { aliasField } from '@lockstep/contract/canonical';
+import { generateUuid } from '@lockstep/contract/uuid';
 import { requireMetadata } from './checked-values.ts';
-import { drawUuid } from './draw-uuid.ts';
 import type { Alias, IdentityFact } from './facts.ts';
 import { aliasKey, aliasLookupKeys, aliasPrefix, groupKey, knownAsKey, membershipsKey } from './keys.ts';
 import { nameLengthMax } from './limits.ts';
@@ -49,10 +49,10 @@ function writeAlias(call: Call, given: Given, isOfGroup: boolean): Decision<Iden
     throw new LockstepError('invalid-input', `invalid mount accessor "${mountAccessor}"`);
   const wantedId = given.canonical_id || given.entity_id || former?.ownerId;
   const isAlone = wantedId === undefined && !isOfGroup;
-  const ownerId = wantedId ?? (isAlone ? drawUuid(call.random) : '');
+  const ownerId = wantedId ?? (isAlone ? generateUuid(call.random) : '');
   if (!isAlone) requireOwner(call, { id: former?.id, ownerId, mountAccessor, isOfGroup });
   const alias: Alias = {
-    id: former?.id ?? drawUuid(call.random),
+    id: former?.id ?? generateUuid(call.random),
     name,
     mountAccessor,
     ownerId,

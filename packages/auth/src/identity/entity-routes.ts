@@ -3,8 +3,8 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, listField, mapField, textField } from '@lockstep/contract/fields';
 import { listPageFields } from '@lockstep/contract/list-page';
 import { caseInsensitiveField } from '@lockstep/contract/canonical';
+import { generateUuid } from '@lockstep/contract/uuid';
 import { requireMetadata, requirePolicies } from './checked-values.ts';
-import { drawUuid } from './draw-uuid.ts';
 import type { Entity, IdentityFact } from './facts.ts';
 import { entityKey, entityNameKey, entityPrefix } from './keys.ts';
 import { nameLengthMax } from './limits.ts';
@@ -38,7 +38,7 @@ function writeEntity(call: Call, given: Given): Decision<IdentityFact> {
   if (named !== undefined && named.id !== before?.id)
     throw new LockstepError('invalid-input', 'entity name is already in use');
   const entity: Entity = {
-    id: before?.id ?? drawUuid(call.random),
+    id: before?.id ?? generateUuid(call.random),
     name: newName,
     metadata: given.metadata === undefined ? (before?.metadata ?? []) : requireMetadata('metadata', given.metadata),
     policies: given.policies === undefined ? (before?.policies ?? []) : requirePolicies(given.policies),

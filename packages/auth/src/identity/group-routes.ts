@@ -5,8 +5,8 @@ import { listPageFields } from '@lockstep/contract/list-page';
 import type { JsonObject } from '@lockstep/contract/json';
 import { caseInsensitiveField } from '@lockstep/contract/canonical';
 import { mapYielding } from '@lockstep/contract/work-budget';
+import { generateUuid } from '@lockstep/contract/uuid';
 import { requireMetadata, requirePolicies } from './checked-values.ts';
-import { drawUuid } from './draw-uuid.ts';
 import type { Group, IdentityFact } from './facts.ts';
 import { groupKey, groupNameKey, groupPrefix } from './keys.ts';
 import { groupsOfMemberMax, membersAtOnceMax, nameLengthMax } from './limits.ts';
@@ -51,7 +51,7 @@ async function writeGroup(call: Call, given: Given): Promise<Decision<IdentityFa
   if (before !== undefined && before.isExternal !== isExternal)
     throw new LockstepError('invalid-input', 'group type cannot be changed');
   const group: Group = {
-    id: before?.id ?? drawUuid(call.random),
+    id: before?.id ?? generateUuid(call.random),
     name: newName,
     isExternal,
     metadata: given.metadata === undefined ? (before?.metadata ?? []) : requireMetadata('metadata', given.metadata),

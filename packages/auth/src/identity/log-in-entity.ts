@@ -1,9 +1,9 @@
 import type { Call, LoginGrant } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { ReadableState } from '@lockstep/contract/state';
+import { generateUuid } from '@lockstep/contract/uuid';
 import type { IdentityFact, Pair } from './facts.ts';
 import { aliasLookupKeys, groupKey, membershipsKey } from './keys.ts';
-import { drawUuid } from './draw-uuid.ts';
 import { groupsOfMemberMax } from './limits.ts';
 import { aliasKnownAs, directGroups, readAlias, readEntity, readGroup } from './read-identity.ts';
 
@@ -31,7 +31,7 @@ export function logInEntity(of: {
   const { name } = login.alias;
   const metadata = pairsOf(login.alias.metadata);
   const known = aliasKnownAs(state, { mountAccessor, name, isOfGroup: false });
-  const entityId = known?.ownerId ?? drawUuid(random);
+  const entityId = known?.ownerId ?? generateUuid(random);
   const facts: IdentityFact[] = [];
   if (known === undefined) facts.push(...newcomer({ entityId, mountAccessor, name, metadata, now, random }));
   else if (readEntity(state, entityId)?.isDisabled === true) throw new LockstepError('denied', 'permission denied');
@@ -61,7 +61,7 @@ function newcomer(of: {
   const alias = { name, mountAccessor, ownerId: entityId, metadata, customMetadata: [], isOfGroup: false };
   return [
     { type: 'entityStored', id: entityId, ...entity, ...times, mergedIds: [], aliasIds: [] },
-    { type: 'aliasStored', id: drawUuid(random), ...alias, ...times },
+    { type: 'aliasStored', id: generateUuid(random), ...alias, ...times },
   ];
 }
 

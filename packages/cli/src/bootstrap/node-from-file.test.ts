@@ -35,7 +35,7 @@ test.each([
     http: { address: '0.0.0.0:8200', advertise: 'node-2.example.com:8200' },
     peer: { address: '0.0.0.0:8201', advertise: 'node-2.example.com:8201' },
     grpc: { address: '0.0.0.0:8202', advertise: 'node-2.example.com:8202' },
-    gather: {
+    auto_join: {
       nodes: ['https://node-1.example.com:8200', 'https://node-2.example.com:8200', 'https://10.0.0.3:443'],
       secret_file: 'secret',
     },

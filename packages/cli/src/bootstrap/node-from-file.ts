@@ -48,7 +48,10 @@ export function nodeFromFile(file: string, asked: string | undefined, hostname: 
     ...node.own,
     ...mergeListeners(common, node.own),
     node: { name: node.name },
-    gather: { nodes: all.map(({ own }) => urlOf({ ...own, ...mergeListeners(common, own) })), secret_file: secretFile },
+    auto_join: {
+      nodes: all.map(({ own }) => urlOf({ ...own, ...mergeListeners(common, own) })),
+      secret_file: secretFile,
+    },
   };
 }
 

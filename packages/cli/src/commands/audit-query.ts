@@ -1,8 +1,8 @@
 import type { TrailQuery } from '@lockstep/audit/query-trail';
 import type { Command } from 'commander';
+import { tryParseDuration } from '@lockstep/contract/duration';
 import { type Api, isObject } from '../api.ts';
 import { command, type Connect } from '../command.ts';
-import { parseDuration } from '../declarative/duration.ts';
 import { localFailure } from '../failure.ts';
 import { type GlobalOptions, readFormat } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
@@ -111,8 +111,8 @@ function queryOf({ path, operation, accessor, entity, displayName, since, until 
 
 function momentOf(option: string, text: string | undefined): number | undefined {
   if (text === undefined) return undefined;
-  const ago = parseDuration(text);
-  if (ago !== undefined) return Date.now() - ago * 1000;
+  const ago = tryParseDuration(text);
+  if (ago !== undefined && ago >= 0) return Date.now() - ago * 1000;
   const isMoment = /^\d{4}-\d\d-\d\d(T\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d))?$/.test(text);
   const ms = isMoment ? Date.parse(text) : Number.NaN;
   if (Number.isNaN(ms))

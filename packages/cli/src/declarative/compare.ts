@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Json, JsonObject } from '@lockstep/client/client';
+import { tryParseDuration } from '@lockstep/contract/duration';
 import { spelled } from '../output.ts';
-import { parseDuration } from './duration.ts';
 import { isDrawn } from './values.ts';
 
 export interface Difference {
@@ -44,7 +44,7 @@ function isSame(now: Json | undefined, wanted: Json): boolean {
     return differences(there, wanted as JsonObject).length === 0;
   }
   if (textOf(now) === textOf(wanted)) return true;
-  const [a, b] = [parseDuration(now), parseDuration(wanted)];
+  const [a, b] = [tryParseDuration(now), tryParseDuration(wanted)];
   return a !== undefined && a === b;
 }
 

@@ -2,6 +2,7 @@
 import { registerHooks, stripTypeScriptTypes } from 'node:module';
 import { Socket } from 'node:net';
 import { isObject } from '@lockstep/contract/fields';
+import { untilAborted } from '@lockstep/contract/until-aborted';
 import { LoginRefused } from '../login-refused.ts';
 import { type Message, onMessages, sendMessage } from './messages.ts';
 
@@ -68,17 +69,11 @@ async function answer(loading: Promise<Message>, message: Message, signal: Abort
       const tell = (statement: string): void => void told.push(String(statement));
       return await run.call(loaded, { ...given, signal, tell }, user);
     });
-    const value: unknown = await Promise.race([work, aborted(signal)]);
+    const value: unknown = await untilAborted(work, signal);
     return { id, value, told };
   } catch (error) {
     return { id, told, error: { kind: kindOf(error), message: messageOf(error) } };
   }
-}
-
-async function aborted(signal: AbortSignal): Promise<never> {
-  return await new Promise((_, reject) => {
-    signal.addEventListener('abort', () => reject(signal.reason), { once: true });
-  });
 }
 
 function kindOf(error: unknown): string {

@@ -1,7 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { ownForeignCode } from '@lockstep/contract/foreign-code';
+import { untilAborted } from '@lockstep/contract/until-aborted';
 import { idleConnectionMs, waitingForConnectionMax } from '../limits.ts';
-import { untilAborted } from './until-aborted.ts';
 
 /** One connection of a driver's. */
 export interface Link {
@@ -51,7 +51,7 @@ export class ConnectionPool<L extends Link> {
   async use<T>(signal: AbortSignal, work: (link: L) => Promise<T>): Promise<T> {
     const open = await this.#take(signal);
     try {
-      const result = await untilAborted(Promise.race([open.failed, work(open.link)]), signal, () => undefined);
+      const result = await untilAborted(Promise.race([open.failed, work(open.link)]), signal);
       this.#giveBack(open);
       return result;
     } catch (error) {

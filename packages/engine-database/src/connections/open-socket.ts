@@ -1,7 +1,7 @@
 import { Socket } from 'node:net';
 import { type ConnectionOptions, connect as connectTls, type TLSSocket } from 'node:tls';
+import { untilAborted } from '@lockstep/contract/until-aborted';
 import { boundAnswers } from './bound-answers.ts';
-import { untilAborted } from './until-aborted.ts';
 
 /** Connects by TCP, or to a local socket. It is closed when `signal` aborts before that. */
 export async function openSocket(
@@ -31,7 +31,7 @@ async function ready<S extends Socket>(
   stream.on('error', () => undefined);
   of.begin();
   try {
-    await untilAborted(promise, of.signal, () => undefined);
+    await untilAborted(promise, of.signal);
     return stream;
   } catch (error) {
     stream.destroy();

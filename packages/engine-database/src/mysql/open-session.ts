@@ -1,7 +1,7 @@
 import { createConnection } from 'mysql2/promise';
+import { untilAborted } from '@lockstep/contract/until-aborted';
 import type { Link } from '../connections/connection-pool.ts';
 import { openSocket } from '../connections/open-socket.ts';
-import { untilAborted } from '../connections/until-aborted.ts';
 import { connectTimeoutMs, statementTimeoutMs } from '../limits.ts';
 import type { SqlSession } from '../statements/sql-session.ts';
 import type { ServerAddress } from './server-address.ts';
@@ -17,7 +17,7 @@ export async function openSession(address: ServerAddress, signal: AbortSignal): 
   try {
     // Its `error` events may come before its promise is settled, and after.
     const connecting = createConnection({ ...login, host: serverName, stream, connectTimeout: connectTimeoutMs });
-    const connection = await untilAborted(connecting, signal, () => undefined);
+    const connection = await untilAborted(connecting, signal);
     let isSound = true;
     const broken = (): void => {
       isSound = false;
@@ -26,7 +26,7 @@ export async function openSession(address: ServerAddress, signal: AbortSignal): 
     // What is cut off here may wait for a lock there: it gives up by itself. And in texts a backslash escapes, as values are escaped for it.
     const settings = `SET SESSION lock_wait_timeout = ${Math.ceil(statementTimeoutMs / 1_000)},
       sql_mode = REPLACE(@@sql_mode, 'NO_BACKSLASH_ESCAPES', '')`;
-    await untilAborted(connection.query(settings), signal, () => undefined);
+    await untilAborted(connection.query(settings), signal);
     return {
       query: async (text, values = []) => {
         if (changesSession.test(text)) isSound = false;

@@ -1,8 +1,8 @@
 import { isIP, type Socket } from 'node:net';
 import { Client, type QueryResult } from 'pg';
+import { untilAborted } from '@lockstep/contract/until-aborted';
 import { type Link } from '../connections/connection-pool.ts';
 import { openSocket, secured } from '../connections/open-socket.ts';
-import { untilAborted } from '../connections/until-aborted.ts';
 import { boundReader } from './bound-reader.ts';
 import { standardTexts } from './run-transaction.ts';
 import type { ServerAddress } from './server-address.ts';
@@ -43,8 +43,8 @@ export async function openSession(address: ServerAddress, signal: AbortSignal): 
   };
   client.on('error', broken).on('end', broken);
   try {
-    await untilAborted(client.connect(), signal, () => undefined);
-    await untilAborted(client.query(standardTexts), signal, () => undefined);
+    await untilAborted(client.connect(), signal);
+    await untilAborted(client.query(standardTexts), signal);
   } catch (error) {
     stream.destroy();
     throw error;
@@ -85,7 +85,7 @@ async function hasTls(socket: Socket, signal: AbortSignal): Promise<boolean> {
   socket.once('data', resolve).once('close', closed);
   socket.write(tlsRequest);
   try {
-    const answer = (await untilAborted(promise, signal, () => undefined)).toString('latin1');
+    const answer = (await untilAborted(promise, signal)).toString('latin1');
     // More than one letter would be somebody else's, put before what is encrypted.
     if (answer === 'S' || answer === 'N') return answer === 'S';
     throw new Error('the server sent an unexpected response to the TLS request');

@@ -1,6 +1,6 @@
+import { untilAborted } from '@lockstep/contract/until-aborted';
 import type { Link } from '../connections/connection-pool.ts';
 import { openSocket, secured } from '../connections/open-socket.ts';
-import { untilAborted } from '../connections/until-aborted.ts';
 import { Incoming, readAnswer, writtenCommand } from './answers.ts';
 import type { RedisAddress, RedisLogin } from './sessions.ts';
 
@@ -23,7 +23,7 @@ export async function openSession(
       stream.write(writtenCommand(words));
       return await readAnswer(incoming);
     };
-    await untilAborted(command(['AUTH', username, password]), signal, () => undefined);
+    await untilAborted(command(['AUTH', username, password]), signal);
     const cut = (): void => void stream.destroy();
     // Who says something that nobody asked for is not understood any more.
     return { command, isSound: () => !stream.destroyed && incoming.isEmpty, leave: cut, cut };

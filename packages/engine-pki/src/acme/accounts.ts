@@ -2,7 +2,7 @@
 import { unchanged } from '@lockstep/contract/engine';
 import { isObject } from '@lockstep/contract/fields';
 import { predatesRollback } from '@lockstep/contract/rollback';
-import { uuid } from '../issuers/authority-key.ts';
+import { generateUuid } from '@lockstep/contract/uuid';
 import { idOf } from '../apply.ts';
 import { type AcmeAnswer, type AcmeAsked, type KnownAccount, requireUsableAccount } from './acme-request.ts';
 import { generateAnonymousAccountId, noEviction, reserveAccount } from './capacity.ts';
@@ -33,7 +33,7 @@ export async function newAccount(asked: AcmeAsked): Promise<AcmeAnswer> {
     binding: bindingOf(asked, jwk),
   };
   const isAnonymous = account.binding === '';
-  const id = isAnonymous ? generateAnonymousAccountId(call, directory.config) : uuid(call.random);
+  const id = isAnonymous ? generateAnonymousAccountId(call, directory.config) : generateUuid(call.random);
   const eviction = isAnonymous ? await reserveAccount(call, id) : noEviction;
   return {
     status: 201,

@@ -5,7 +5,7 @@ import { booleanField, type FieldSpec, listField, textField } from '@lockstep/co
 import type { JsonObject } from '@lockstep/contract/json';
 import type { ReadableState } from '@lockstep/contract/state';
 import { networkOf } from '@lockstep/x509/general-names';
-import { uuid } from '../issuers/authority-key.ts';
+import { generateUuid } from '@lockstep/contract/uuid';
 import { findIssuer } from '../issuers/load-issuer.ts';
 import type { PkiFact } from '../facts.ts';
 import { isoTime } from '../iso-time.ts';
@@ -141,7 +141,7 @@ export async function makeBinding(call: Call, values: DirectoryInPath): Promise<
   const known = await call.state.keys({ prefix: bindingPrefix, limit: bindingsMax });
   if (known.length >= bindingsMax)
     throw new LockstepError('invalid-input', `a mount has at most ${bindingsMax} bindings that are not used yet`);
-  const id = uuid(call.random);
+  const id = generateUuid(call.random);
   const key = call.random(32);
   const directory = directoryPath(values);
   return {

@@ -3,7 +3,7 @@
 import { createHmac } from 'node:crypto';
 import { type Call, type Expect, unchanged } from '@lockstep/contract/engine';
 import { ipBytes, shortestIp } from '@lockstep/x509/general-names';
-import { uuid } from '../issuers/authority-key.ts';
+import { generateUuid } from '@lockstep/contract/uuid';
 import type { AcmeFact } from './facts.ts';
 import { accountKey, accountOrdersPrefix, accountPrefix, accountUsedKey, orderKey } from './keys.ts';
 import { accountOrdersMax, accountsMax, evictionCandidatesMax, ordersMax } from './limits.ts';
@@ -27,7 +27,7 @@ const networkTag = (id: string): string => id.slice(0, networkTagLength);
 export function generateAnonymousAccountId(call: Call, { nonceKey }: AcmeConfig): string {
   const network = shortestIp(ipBytes(call.from?.address ?? '') ?? new Uint8Array(0)).subarray(0, 8);
   const tag = networkTag(createHmac('sha256', nonceKey).update('account network').update(network).digest('hex'));
-  return `${tag}${uuid(call.random).slice(networkTagLength)}`;
+  return `${tag}${generateUuid(call.random).slice(networkTagLength)}`;
 }
 
 /** Makes room for one order. Throws `rateLimited` if the account is at its own limit, or is the largest consumer of a full mount. */

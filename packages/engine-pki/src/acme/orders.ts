@@ -5,7 +5,7 @@ import { isObject } from '@lockstep/contract/fields';
 import type { ReadableState } from '@lockstep/contract/state';
 import { ipBytes, ipText } from '@lockstep/x509/general-names';
 import { parseName } from '@lockstep/x509/hostnames';
-import { uuid } from '../issuers/authority-key.ts';
+import { generateUuid } from '@lockstep/contract/uuid';
 import { isoTime } from '../iso-time.ts';
 import { type AskedNames, checkNames } from '../roles/name-rules.ts';
 import type { FoundRole } from '../roles/role-profile.ts';
@@ -30,7 +30,7 @@ export async function newOrder(asked: AcmeAsked, { id: accountId }: KnownAccount
   const eviction = await reserveOrder(call, accountId);
   const expiresMs = call.now + orderLifeMs;
   const authorizations = identifiers.map((identifier) => newAuthorization(call, identifier, { accountId, expiresMs }));
-  const id = uuid(call.random);
+  const id = generateUuid(call.random);
   const order: AcmeOrder = {
     accountId,
     identifiers,
@@ -100,7 +100,7 @@ function newAuthorization(
   identifier: string,
   { accountId, expiresMs }: Pick<AcmeAuthorization, 'accountId' | 'expiresMs'>,
 ): { readonly id: string; readonly fact: AcmeFact } {
-  const id = uuid(call.random);
+  const id = generateUuid(call.random);
   const isWildcard = identifier.startsWith('dns:*.');
   const authorization: AcmeAuthorization = {
     ...acmeAuthorization.initial,

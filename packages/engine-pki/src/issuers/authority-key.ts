@@ -7,6 +7,7 @@ import { publicPartOf } from '@lockstep/x509/import-key';
 import { pem } from '@lockstep/x509/pem';
 import type { PublicKey } from '@lockstep/x509/public-key';
 import { type SigningKey, signingKey } from '@lockstep/x509/sign-der';
+import { generateUuid } from '@lockstep/contract/uuid';
 import { idOf } from '../apply.ts';
 import { typeOf } from '../certificates/issue-certificate.ts';
 import type { FormatValues } from '../certificates/issue-fields.ts';
@@ -43,7 +44,7 @@ export async function newKey(call: Call, values: Omit<KeyValues, 'key_ref'>): Pr
   const spec = keySpec(typeOf(values.key_type), values.key_bits);
   const pair = await generateKey(call, spec);
   const record: AuthorityKey = { name, type: spec.type, bits: spec.bits, pkcs8: pair.pkcs8 };
-  const id = uuid(call.random);
+  const id = generateUuid(call.random);
   const isFirst = call.state.get(defaultKeyKey) === undefined;
   return {
     id,
@@ -110,14 +111,6 @@ export async function checkKeyName(state: ReadableState, name: string): Promise<
     throw new LockstepError('invalid-input', 'key_name must not be "default", which is a reference');
   if ((await allKeys(state)).some(({ record }) => record.name === name))
     throw new LockstepError('invalid-input', `key name "${name}" is already in use`);
-}
-
-/** A random UUID (RFC 9562 §5.4). */
-export function uuid(random: (size: number) => Buffer): string {
-  const bytes = Buffer.from(random(16));
-  bytes[6] = ((bytes[6] ?? 0) & 0x0f) | 0x40;
-  bytes[8] = ((bytes[8] ?? 0) & 0x3f) | 0x80;
-  return bytes.toString('hex').replace(/^(.{8})(.{4})(.{4})(.{4})(.{12})$/, '$1-$2-$3-$4-$5');
 }
 
 /** A private key for the one reply that tells it. */

@@ -5,6 +5,7 @@ import { keyIdentifier } from '@lockstep/x509/public-key';
 import { colonSerial, drawSerial } from '@lockstep/x509/serials';
 import { signatureAlgorithm } from '@lockstep/x509/sign-der';
 import { writeCertificate } from '@lockstep/x509/write-certificate';
+import { generateUuid } from '@lockstep/contract/uuid';
 import { rootValidity } from '../certificates/validity.ts';
 import type { PkiFact } from '../facts.ts';
 import { defaultIssuerKey, followsLatestKey } from '../keys.ts';
@@ -20,7 +21,7 @@ import {
   urlWarnings,
 } from './authority-certificate.ts';
 import { refuseSignature, type RootValues } from './authority-fields.ts';
-import { type ChosenKey, chooseKey, toldKey, uuid } from './authority-key.ts';
+import { type ChosenKey, chooseKey, toldKey } from './authority-key.ts';
 
 /**
  * Makes a self-signed certificate authority. The first one of a mount is its default issuer. The private key is stored (that is the
@@ -36,7 +37,7 @@ export async function generateRoot(call: Call, values: RootValues): Promise<Deci
   const key = await chooseKey(call, values);
   const serialBytes = drawSerial(call.random);
   const certificate = selfSigned(values, { named, key, serialBytes, ...validity });
-  const issuerId = uuid(call.random);
+  const issuerId = generateUuid(call.random);
   const serial = serialBytes.toString('hex');
   const record: Issuer = newIssuer({ name: values.issuer_name, keyId: key.id, certificate });
   const notAfterSeconds = validity.notAfterMs / 1000;

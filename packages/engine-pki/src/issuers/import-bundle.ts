@@ -8,13 +8,14 @@ import { type PemBlock, pemBlocks } from '@lockstep/x509/pem';
 import type { PublicKey } from '@lockstep/x509/public-key';
 import { aliasField } from '@lockstep/contract/canonical';
 import { parseUntrustedPublicKey } from '@lockstep/x509/untrusted-key';
+import { generateUuid } from '@lockstep/contract/uuid';
 import type { PkiFact } from '../facts.ts';
 import { defaultKeyKey } from '../keys.ts';
 import { bundleTextMax, issuersMax } from '../limits.ts';
 import type { AuthorityKey, Issuer } from '../records.ts';
 import { allAuthorities, type Authorities, issuerFacts, refuseMoreThan } from './all-authorities.ts';
 import { urlWarnings, replyWith } from './authority-certificate.ts';
-import { checkKeyName, uuid } from './authority-key.ts';
+import { checkKeyName } from './authority-key.ts';
 import { defaultFacts, newIssuer } from './generate-root.ts';
 
 export interface BundleValues {
@@ -131,7 +132,7 @@ function importedKey(call: Call, block: PemBlock, { keys }: Authorities): Import
   const { key, publicKey } = importPrivateKey(block, 'pem_bundle');
   const known = keys.find((held) => isSameKey(held.publicKey, publicKey));
   if (known !== undefined) return { id: known.id, publicKey, added: undefined };
-  return { id: uuid(call.random), publicKey, added: { name: '', ...key } };
+  return { id: generateUuid(call.random), publicKey, added: { name: '', ...key } };
 }
 
 /** Each certificate once. Refuses what is no authority's: a leaf here is a mistake that would be found late. */
@@ -162,7 +163,11 @@ function importedIssuer(call: Call, certificate: ParsedCertificate, { before, he
   const known = before.issuers.find(({ issuer }) => Buffer.compare(issuer.record.certificate, certificate.der) === 0);
   const keyId = held.find(({ publicKey }) => isSameKey(publicKey, certificate.publicKey))?.id ?? '';
   if (known === undefined)
-    return { id: uuid(call.random), keyId, added: newIssuer({ name: '', keyId, certificate: certificate.der }) };
+    return {
+      id: generateUuid(call.random),
+      keyId,
+      added: newIssuer({ name: '', keyId, certificate: certificate.der }),
+    };
   return { id: known.id, keyId, added: undefined };
 }
 

@@ -4,7 +4,14 @@ import { awsKms, type AwsKmsSettings } from './aws-kms.ts';
 
 export const awskms: SealKind = defineSeal<AwsKmsSettings>({
   type: 'awskms',
-  keys: ['region', 'kms_key_id', 'endpoint', 'access_key', 'secret_key', 'session_token'],
+  keys: {
+    region: 'AWS region of the key.',
+    kms_key_id: 'ID, ARN or alias of the KMS key.',
+    endpoint: 'URL that overrides the KMS endpoint.',
+    access_key: 'AWS access key ID.',
+    secret_key: 'AWS secret access key.',
+    session_token: 'Session token of temporary AWS credentials.',
+  },
   read: (entry) => {
     const [accessKey, secretKey] = [entry.setting('access_key'), entry.setting('secret_key')];
     if ((accessKey === undefined) !== (secretKey === undefined))

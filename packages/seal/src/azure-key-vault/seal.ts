@@ -4,17 +4,17 @@ import { azureKeyVault, type AzureKeyVaultSettings } from './azure-key-vault.ts'
 
 export const azurekeyvault: SealKind = defineSeal<AzureKeyVaultSettings>({
   type: 'azurekeyvault',
-  keys: [
-    'tenant_id',
-    'client_id',
-    'client_secret',
-    'vault_name',
-    'key_name',
-    'resource',
-    'vault_url',
-    'authority_host',
-    'ca_file',
-  ],
+  keys: {
+    tenant_id: 'Microsoft Entra tenant ID.',
+    client_id: 'Client ID of the application or managed identity.',
+    client_secret: 'Client secret of the application.',
+    vault_name: 'Name of the key vault.',
+    key_name: 'Name of an RSA key in the key vault.',
+    resource: 'DNS suffix of the key vault, such as vault.azure.net.',
+    vault_url: 'URL of the key vault, instead of `vault_name` and `resource`.',
+    authority_host: 'URL that overrides the Microsoft Entra endpoint.',
+    ca_file: 'PEM file with the CA certificates to trust.',
+  },
   read: (entry) => {
     const resource = entry.setting('resource', 'AZURE_AD_RESOURCE') ?? 'vault.azure.net';
     const vaultUrl =

@@ -5,7 +5,14 @@ import { readGcpCredentials } from './gcp-tokens.ts';
 
 export const gcpckms: SealKind = defineSeal<GcpKmsSettings>({
   type: 'gcpckms',
-  keys: ['credentials', 'project', 'region', 'key_ring', 'crypto_key', 'endpoint'],
+  keys: {
+    credentials: 'Path of the Google credentials file.',
+    project: 'Google Cloud project ID.',
+    region: 'Location of the key ring.',
+    key_ring: 'Name of the key ring.',
+    crypto_key: 'Name of the key.',
+    endpoint: 'URL that overrides the Cloud KMS endpoint.',
+  },
   read: (entry) => {
     const { env } = entry;
     const credentials =

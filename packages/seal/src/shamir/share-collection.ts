@@ -1,5 +1,6 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Secret } from '@lockstep/contract/secret';
+import { formatUuid } from '@lockstep/contract/uuid';
 import type { Random } from '../random.ts';
 import type { GuardedRootKey } from '../seal-configuration.ts';
 import { combineShares } from './split-key.ts';
@@ -48,7 +49,7 @@ export class ShareCollection {
         'unseal key contradicts another one given in this attempt: reset and begin again',
       );
     }
-    if (this.#shares.size === 0) this.#nonce = nonceOf(this.#random(16));
+    if (this.#shares.size === 0) this.#nonce = formatUuid(this.#random(16));
     this.#shares.set(share.coordinate, share);
     if (this.#shares.size < this.#shareSet.threshold) return { kind: 'collecting', ...this.progress };
     const shares = [...this.#shares.values()];
@@ -65,10 +66,4 @@ export class ShareCollection {
     this.#shares.clear();
     this.#nonce = '';
   }
-}
-
-/** In the shape of a UUID, as Vault's clients show it. */
-function nonceOf(bytes: Buffer): string {
-  const hex = bytes.toString('hex');
-  return [hex.slice(0, 8), hex.slice(8, 12), hex.slice(12, 16), hex.slice(16, 20), hex.slice(20)].join('-');
 }

@@ -4,7 +4,7 @@ import { readStaticKey, staticSeal } from './static-seal.ts';
 
 export const staticKey: SealKind = defineSeal<{ readonly keyFile: string }>({
   type: 'static',
-  keys: ['key_file'],
+  keys: { key_file: 'File with a 32-byte key, outside the data directory.' },
   read: (entry) => {
     const keyFile = entry.path('key_file');
     // Whoever takes the disk must not have the key with it.

@@ -5,7 +5,14 @@ import { transit, type TransitSettings } from './transit.ts';
 
 export const transitSeal: SealKind = defineSeal<TransitSettings>({
   type: 'transit',
-  keys: ['address', 'token', 'key_name', 'mount_path', 'namespace', 'tls_ca_cert'],
+  keys: {
+    address: 'URL of the server with the transit engine.',
+    token: 'Token that may encrypt and decrypt with the key.',
+    key_name: 'Name of the transit key.',
+    mount_path: 'Mount path of the transit engine.',
+    namespace: 'Namespace of the transit engine.',
+    tls_ca_cert: 'PEM file with the CA certificates to trust.',
+  },
   read: (entry) => {
     const address = entry.required('address', 'VAULT_ADDR');
     if (!/^https?:\/\/\S+$/.test(address)) entry.refuse('address', 'must be a URL such as https://host:8200');

@@ -1,8 +1,9 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { LogIndex } from '@lockstep/contract/ids';
+import { Secret } from '@lockstep/contract/secret';
 import { EntryTail } from '@lockstep/core/raft/entry-tail';
 import { describe, expect, test } from 'vitest';
-import { faultFields } from './log.ts';
+import { faultFields, openLog } from './log.ts';
 
 const canary = 'canary-Zq7';
 
@@ -44,4 +45,18 @@ describe('what the log tells of a fault', () => {
     const lost = thrownBy(() => tail.push({ index: LogIndex(9), term: 1, data: new Uint8Array(0) } as never));
     expect(faultFields(lost)['error']).toMatch(/^entry 9 does not follow/);
   });
+});
+
+test('writes one JSON line per event synchronously and redacts secrets', () => {
+  const lines: string[] = [];
+  const log = openLog({ node: 'a', wallMs: () => 0, write: (line) => lines.push(line) });
+  const secret = Secret.fromText(canary);
+  log.info('started');
+  log.error('failed', { text: 'a\n"%s', secret, nested: [secret] } as never);
+  const common = { time: '1970-01-01T00:00:00.000Z', node: 'a' };
+  expect(lines.join('')).toMatch(/^(.+\n){2}$/);
+  expect(lines.map((line) => JSON.parse(line))).toEqual([
+    { ...common, level: 'info', event: 'started' },
+    { ...common, level: 'error', event: 'failed', text: 'a\n"%s', secret: '[secret]', nested: ['[secret]'] },
+  ]);
 });

@@ -1,4 +1,5 @@
 import { brokenInvariant, LockstepError } from '@lockstep/contract/errors';
+import { pino } from 'pino';
 
 export type LogFields = { readonly [name: string]: string | number | boolean };
 
@@ -13,13 +14,19 @@ export function openLog(options: {
   readonly wallMs: () => number;
   readonly write: (line: string) => void;
 }): Log {
-  const line = (level: 'info' | 'error', event: string, fields: LogFields): void => {
-    const time = new Date(options.wallMs()).toISOString();
-    options.write(`${JSON.stringify({ time, level, node: options.node, event, ...fields })}\n`);
-  };
+  const { node, wallMs, write } = options;
+  const logger = pino(
+    {
+      base: null,
+      timestamp: () => `,"time":"${new Date(wallMs()).toISOString()}"`,
+      formatters: { level: (level) => ({ level }) },
+    },
+    // pino's default destination retries a full pipe synchronously, which would block the event loop.
+    { write },
+  );
   return {
-    info: (event, fields = {}) => line('info', event, fields),
-    error: (event, fields = {}) => line('error', event, fields),
+    info: (event, fields) => logger.info({ node, event, ...fields }),
+    error: (event, fields) => logger.error({ node, event, ...fields }),
   };
 }
 

@@ -1,7 +1,7 @@
 import { type Call, type Decision, type Expect, observe } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { memoise } from '@lockstep/contract/state';
-import { drawUuid } from '../draw-uuid.ts';
+import { generateUuid } from '@lockstep/contract/uuid';
 import type { IdentityFact } from '../facts.ts';
 import { oidcKeyKey, oidcKeyPrefix } from '../keys.ts';
 import { keyVersionsMax, oidcNamesMax } from '../limits.ts';
@@ -47,7 +47,7 @@ async function drawVersion(call: Call, algorithm: string): Promise<OidcKeyVersio
     exportName: 'makeKey',
     argument: { algorithm },
   });
-  return { ...made, id: drawUuid(call.random), expiresMs: 0 };
+  return { ...made, id: generateUuid(call.random), expiresMs: 0 };
 }
 
 /** Signs, or will. */

@@ -1,10 +1,23 @@
+import { dirname, resolve } from 'node:path';
 import type { RotationRules } from '@lockstep/audit/file/rotation';
 import { devicesMax, rotationAgeMinMs, rotationBytes, rotationBytesMin } from '@lockstep/audit/limits';
 import { parseDuration } from '@lockstep/contract/duration';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
-import type { ConfigReader } from '../../node/config-reader.ts';
-import { prepareDevice, sinkKind, sinkKindNames } from './prepare-device.ts';
+import { z } from 'zod';
+import {
+  areUnique,
+  checked,
+  filePath,
+  flag,
+  identifier,
+  list,
+  nonEmptyString,
+  readReferencedFile,
+  reject,
+  section,
+} from '../../node/config-reader.ts';
+import { prepareDevice, sinkKindNames } from './prepare-device.ts';
 
 /** A device that this node's configuration names. */
 export interface AuditDeviceConfig {
@@ -33,101 +46,121 @@ export interface AuditBounds {
   readonly rotation: RotationRules | undefined;
 }
 
-const nameRule = 'at most 128 letters, digits, dots, dashes and underscores';
+const ageRule = 'must be a duration of an hour at least, such as "24h"';
+const ageMs = z.union([z.string(), z.number()], ageRule).transform(
+  checked((raw) => {
+    try {
+      const ms = parseDuration('age', raw) * 1000;
+      if (ms >= rotationAgeMinMs) return ms;
+    } catch (error) {
+      if (!(error instanceof LockstepError)) throw error;
+    }
+    return reject([], ageRule);
+  }),
+);
+const atLeast = (min: number): z.ZodInt => z.int(`must be a whole number, at least ${min}`).min(min);
 
-export function readAuditDevices(read: ConfigReader, raw: unknown): readonly AuditDeviceConfig[] {
-  const devices = read.list(raw, 'audit').map((device, at) => readDevice(read, device, at));
-  if (devices.length === 0)
-    read.refuse('audit', 'must name at least one sink: no request is answered without an audit line');
-  if (devices.length > devicesMax) read.refuse('audit', `must name at most ${devicesMax}`);
-  if (new Set(devices.map(({ name }) => name)).size !== devices.length)
-    read.refuse('audit', 'must have different names');
-  const paths = devices.flatMap(({ path }) => (path === undefined ? [] : [path]));
-  // One would put aside, and compress, what the other still writes.
-  if (new Set(paths).size !== paths.length) read.refuse('audit', 'must name each file once');
-  return devices;
+const rotationSchema = section({
+  max_bytes: atLeast(rotationBytesMin).default(rotationBytes).describe('Size at which the file is rotated.'),
+  max_age: ageMs.optional().describe('Age at which the file is rotated, at least 1h.'),
+  compress: flag.nullish().describe('Compress rotated files. Default: true.'),
+  keep_files: atLeast(1).optional().describe('Number of rotated files to retain. Default: all.'),
+  keep_for: ageMs.optional().describe('Retention period of rotated files, at least 1h. Default: unlimited.'),
+}).transform(
+  (given): RotationRules => ({
+    maxBytes: given.max_bytes,
+    maxAgeMs: given.max_age,
+    compress: given.compress ?? true,
+    keepFiles: given.keep_files,
+    keepMs: given.keep_for,
+  }),
+);
+
+const deviceSchema = section({
+  type: z.enum(sinkKindNames, `must be ${sinkKindNames.join(', ')}`).describe('Type of the audit device.'),
+  path: nonEmptyString.nullish().describe('Path of the audit file, or `stdout`. File devices only.'),
+  name: identifier.nullish().describe('Name in `sys/audit`. Default: the type, numbered from the second device on.'),
+  description: nonEmptyString.optional().describe('Description in `sys/audit`.'),
+  options: z
+    .record(z.string(), z.unknown(), 'must be an object')
+    .optional()
+    .describe('Device options, as in Vault. A value of the form `file://PATH` is read from that file.'),
+  rotate: rotationSchema.optional().describe('Rotation and retention. File devices only. Default: no rotation.'),
+});
+
+/** Schema of `audit` in the configuration file `file`. */
+export function auditDevicesSchema(file: string): z.ZodType<readonly AuditDeviceConfig[]> {
+  return list(deviceSchema.transform(checked((device) => readDevice(file, device))))
+    .min(1, 'must name at least one sink: no request is answered without an audit line')
+    .max(devicesMax, `must name at most ${devicesMax}`)
+    .transform(
+      checked((given) => {
+        const devices = given.map((device, at) => ({
+          name: at === 0 ? device.type : `${device.type}-${at + 1}`,
+          ...device,
+        }));
+        if (!areUnique(devices.map(({ name }) => name))) reject([], 'must have different names');
+        // One would put aside, and compress, what the other still writes.
+        if (!areUnique(devices.flatMap(({ path }) => path ?? []))) reject([], 'must name each file once');
+        return devices;
+      }),
+    );
 }
 
-/** Undefined where `sys/audit` enables nothing on this node. */
-export function readAuditBounds(read: ConfigReader, raw: unknown): AuditBounds | undefined {
-  if (raw === undefined) return undefined;
-  const at = 'audit_by_api';
-  const given = read.object(raw, at, ['directory', 'addresses', 'allow_prefix', 'rotate']);
-  const { directory, addresses = [], allow_prefix: allowsPrefix = false, rotate } = given;
-  if (typeof allowsPrefix !== 'boolean') return read.refuse(`${at}.allow_prefix`, 'must be true or false');
-  return {
-    directory: directory === undefined ? undefined : read.path(directory, `${at}.directory`),
-    addresses: read.list(addresses, `${at}.addresses`).map((one, n) => read.text(one, `${at}.addresses[${n}]`)),
-    allowsPrefix,
-    rotation: rotate === undefined ? undefined : readRotation(read, rotate, `${at}.rotate`),
-  };
+/** Schema of `audit_by_api` in the configuration file `file`. */
+export function auditBoundsSchema(file: string): z.ZodType<AuditBounds> {
+  return section({
+    directory: filePath(file).optional().describe('Directory in which file devices may write.'),
+    addresses: list(nonEmptyString).default([]).describe('Allowed destinations: `host:port` or a socket path.'),
+    allow_prefix: flag.default(false).describe('Allow the `prefix` option.'),
+    rotate: rotationSchema.optional().describe('Rotation and retention of file devices enabled through the API.'),
+  }).transform(({ directory, addresses, allow_prefix, rotate }) => ({
+    directory,
+    addresses,
+    allowsPrefix: allow_prefix,
+    rotation: rotate,
+  }));
 }
 
-function readDevice(read: ConfigReader, raw: unknown, at: number): AuditDeviceConfig {
-  const name = `audit[${at}]`;
-  const device = read.object(raw, name, ['type', 'path', 'name', 'description', 'options', 'rotate']);
-  const { type } = device;
-  if (typeof type !== 'string' || sinkKind(type) === undefined)
-    return read.refuse(`${name}.type`, `must be ${sinkKindNames.join(', ')}`);
-  const common = {
+function readDevice(file: string, given: z.output<typeof deviceSchema>): AuditDeviceConfig {
+  const { type, name, description = '', rotate } = given;
+  let device: AuditDeviceConfig = {
     type,
-    name: read.match(
-      device['name'] ?? (at === 0 ? type : `${type}-${at + 1}`),
-      `${name}.name`,
-      /^[\w.-]{1,128}$/,
-      nameRule,
-    ),
-    description: device['description'] === undefined ? '' : read.text(device['description'], `${name}.description`),
-    ...readOptions(read, device['options'], `${name}.options`),
+    description,
+    ...(typeof name === 'string' ? { name } : {}),
+    ...readOptions(file, given.options),
   };
-  const checked = type === 'file' ? readFile(read, { device, name, common }) : common;
-  if (type !== 'file' && (device['path'] ?? device['rotate']) !== undefined)
-    return read.refuse(name, 'must have path and rotate only where its type is file');
+  if (type === 'file') {
+    const path = given.path ?? (device.options?.['file_path'] || reject(['path'], 'must be a string, not empty'));
+    if (path === 'stdout' && rotate !== undefined) reject(['rotate'], 'must not be given for stdout');
+    device = { ...device, path: path === 'stdout' ? path : resolve(dirname(file), path), rotation: rotate };
+  } else if ((given.path ?? rotate) !== undefined) reject([], 'must have path and rotate only where its type is file');
   try {
-    prepareDevice(checked);
+    prepareDevice(device);
   } catch (error) {
     if (!(error instanceof LockstepError)) throw error;
-    return read.refuse(`${name}.options`, `can't be used: ${error.message}`);
+    reject(['options'], `can't be used: ${error.message}`);
   }
-  return checked;
-}
-
-function readFile(
-  read: ConfigReader,
-  of: {
-    readonly device: { readonly [key: string]: unknown };
-    readonly name: string;
-    readonly common: AuditDeviceConfig;
-  },
-): AuditDeviceConfig {
-  const { device, name, common } = of;
-  const given = device['path'] ?? common.options?.['file_path'];
-  const file = { ...common, path: given === 'stdout' ? 'stdout' : read.path(given, `${name}.path`) };
-  if (device['rotate'] === undefined) return file;
-  if (given === 'stdout') return read.refuse(`${name}.rotate`, 'must not be given for stdout');
-  return { ...file, rotation: readRotation(read, device['rotate'], `${name}.rotate`) };
+  return device;
 }
 
 /** Values may name a file that has them (`file://token`), so that no configuration holds a secret. */
-function readOptions(read: ConfigReader, raw: unknown, name: string): Pick<AuditDeviceConfig, 'options' | 'fromFiles'> {
+function readOptions(file: string, raw: object | undefined): Pick<AuditDeviceConfig, 'options' | 'fromFiles'> {
   if (raw === undefined) return {};
-  if (!isObject(raw)) return read.refuse(name, 'must be an object');
   const options: { [key: string]: string } = {};
   const fromFiles: { [key: string]: string } = {};
-  const resolved = (value: unknown, at: string): unknown =>
+  const resolved = (value: unknown, at: string[]): unknown =>
     typeof value === 'string' && value.startsWith('file://')
-      ? read.file(value.slice('file://'.length), at).trimEnd()
+      ? readReferencedFile(file, value.slice('file://'.length), at).trimEnd()
       : value;
   for (const [key, value] of Object.entries(raw)) {
-    const at = `${name}.${key}`;
+    const at = ['options', key];
     // Headers are an object, or the JSON of one, as Vault takes it.
     const members = isObject(value) ? value : undefined;
     const taken =
       members === undefined
         ? resolved(value, at)
-        : Object.fromEntries(
-            Object.entries(members).map(([member, one]) => [member, resolved(one, `${at}.${member}`)]),
-          );
+        : Object.fromEntries(Object.entries(members).map(([member, one]) => [member, resolved(one, [...at, member])]));
     options[key] = spelled(value);
     if (spelled(taken) !== options[key]) fromFiles[key] = spelled(taken);
   }
@@ -136,34 +169,4 @@ function readOptions(read: ConfigReader, raw: unknown, name: string): Pick<Audit
 
 function spelled(value: unknown): string {
   return typeof value === 'string' ? value : JSON.stringify(value);
-}
-
-function readRotation(read: ConfigReader, raw: unknown, name: string): RotationRules {
-  const rotate = read.object(raw, name, ['max_bytes', 'max_age', 'compress', 'keep_files', 'keep_for']);
-  const number = (key: string, min: number): number | undefined => {
-    const value = rotate[key];
-    if (value === undefined || (typeof value === 'number' && Number.isSafeInteger(value) && value >= min)) return value;
-    return read.refuse(`${name}.${key}`, `must be a whole number, at least ${min}`);
-  };
-  const compress = rotate['compress'] ?? true;
-  if (typeof compress !== 'boolean') return read.refuse(`${name}.compress`, 'must be true or false');
-  const ageOf = (key: string): number | undefined => durationOf(read, rotate[key], `${name}.${key}`);
-  return {
-    maxBytes: number('max_bytes', rotationBytesMin) ?? rotationBytes,
-    maxAgeMs: ageOf('max_age'),
-    compress,
-    keepFiles: number('keep_files', 1),
-    keepMs: ageOf('keep_for'),
-  };
-}
-
-function durationOf(read: ConfigReader, raw: unknown, name: string): number | undefined {
-  if (raw === undefined) return undefined;
-  try {
-    const ms = parseDuration(name, raw) * 1000;
-    if (ms >= rotationAgeMinMs) return ms;
-  } catch (error) {
-    if (!(error instanceof LockstepError)) throw error;
-  }
-  return read.refuse(name, 'must be a duration of an hour at least, such as "24h"');
 }

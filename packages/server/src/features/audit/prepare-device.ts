@@ -8,10 +8,6 @@ const kinds: ReadonlyMap<string, SinkKind> = new Map(Object.values(sinks).map((s
 
 export const sinkKindNames: readonly string[] = [...kinds.keys()].sort();
 
-export function sinkKind(type: string): SinkKind | undefined {
-  return kinds.get(type);
-}
-
 /** A device whose options were checked, and which can be opened. */
 export interface PreparedDevice {
   readonly sink: PreparedSink;

@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
-import { ConfigReader } from '../../node/config-reader.ts';
-import { type Environment, readSeals } from './seal-config.ts';
+import { parseConfig, section } from '../../node/config-reader.ts';
+import { type Environment, sealsSchema } from './seal-config.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-seal-config-'));
 const file = join(directory, 'node.json');
@@ -11,12 +11,14 @@ writeFileSync(file, '{}');
 afterAll(() => rmSync(directory, { recursive: true }));
 
 const read = (seal: unknown, env: Environment = {}): readonly object[] =>
-  readSeals({ read: new ConfigReader(file), env, isDev: false, dataDirectory: join(directory, 'data') }, seal).map(
-    ({ type, settings }) => ({
-      type,
-      ...settings,
-    }),
-  );
+  parseConfig(
+    section({ seal: sealsSchema({ file, env, isDev: false, dataDirectory: join(directory, 'data') }) }),
+    seal === undefined ? {} : { seal },
+    file,
+  ).seal.map(({ type, settings }) => ({
+    type,
+    ...settings,
+  }));
 
 describe('the seals of a node', () => {
   test('are none where nobody names one: operators unseal by shares', () => {

@@ -1,63 +1,82 @@
-import { isObject } from '@lockstep/contract/fields';
+import { dirname, resolve } from 'node:path';
 import { sealsMax } from '@lockstep/seal/limits';
 import { sealNameShape } from '@lockstep/seal/seal-configuration';
 import type { ConfiguredSeal, SealEntry, SealKind } from '@lockstep/seal/seal-kind';
 import * as kinds from '@lockstep/seal/seals';
-import type { ConfigReader } from '../../node/config-reader.ts';
+import { z } from 'zod';
+import {
+  areUnique,
+  checked,
+  list,
+  matching,
+  nonEmptyString,
+  readReferencedFile,
+  reject,
+  section,
+} from '../../node/config-reader.ts';
 
 export type Environment = SealEntry['env'];
 
-interface SealReader {
-  readonly read: ConfigReader;
+/** Inputs of the schema besides the value being validated. */
+export interface ConfigContext {
+  /** Path of the configuration file. Relative paths are resolved against its directory. */
+  readonly file: string;
   readonly env: Environment;
   readonly isDev: boolean;
   readonly dataDirectory: string;
 }
 
 /**
- * Reads `seal`: one, or a list of them. What a seal's entry leaves out is taken from the environment, by the names that Vault's users
- * have set. Where there is no `seal` at all, `VAULT_SEAL_TYPE` says which; otherwise operators unseal by shares, which needs no entry.
+ * Schema of `seal`: one entry or a list. Missing settings fall back to Vault's environment variables. A Shamir seal needs no
+ * configuration, so it is left out of the result.
  */
-export function readSeals(from: SealReader, raw: unknown): readonly ConfiguredSeal[] {
-  const { read, env } = from;
-  const type = env['LOCKSTEP_SEAL_TYPE'] ?? env['VAULT_SEAL_TYPE'] ?? 'shamir';
-  const entries: readonly unknown[] = raw === undefined ? [{ type }] : Array.isArray(raw) ? raw : [raw];
-  if (entries.length === 0 || entries.length > sealsMax)
-    read.refuse('seal', `must be one, or a list of 1 to ${sealsMax}`);
-  const seals = entries.flatMap((entry, at) => readSeal(from, entry, Array.isArray(raw) ? `seal[${at}]` : 'seal'));
-  if (new Set(seals.map(({ name }) => name)).size !== seals.length)
-    read.refuse('seal', 'must have a different name in each entry');
-  return seals;
-}
-
-function readSeal(from: SealReader, raw: unknown, at: string): readonly ConfiguredSeal[] {
-  const { read } = from;
-  const type = isObject(raw) ? raw['type'] : undefined;
-  if (type === 'shamir') {
-    read.object(raw, at, ['type']);
-    return [];
-  }
+export function sealsSchema(context: ConfigContext): z.ZodType<readonly ConfiguredSeal[]> {
   const all: readonly SealKind[] = Object.values(kinds);
-  const kind = all.find((one) => one.type === type);
-  if (kind === undefined)
-    return read.refuse(`${at}.type`, `must be ${['shamir', ...all.map((one) => one.type)].join(', ')}`);
-  return [kind.configure(entryOf(from, { raw, at, kind }))];
+  const entry = z.discriminatedUnion(
+    'type',
+    [
+      section({ type: z.literal('shamir').describe('Type of the seal.') }).transform(() => undefined),
+      ...all.map((kind) =>
+        section({
+          type: z.literal(kind.type).describe('Type of the seal.'),
+          name: matching(sealNameShape, 'at most 32 small letters, digits and dashes')
+            .nullish()
+            .describe('Unique name of the seal. Default: its type.'),
+          ...Object.fromEntries(
+            Object.entries(kind.keys).map(([key, description]) => [
+              key,
+              nonEmptyString.optional().describe(description),
+            ]),
+          ),
+        }).transform(checked(({ name, ...given }) => kind.configure(entryOf(context, name ?? kind.type, given)))),
+      ),
+    ],
+    `must be ${['shamir', ...all.map(({ type }) => type)].join(', ')}`,
+  );
+  const countRule = `must be one, or a list of 1 to ${sealsMax}`;
+  return z
+    .union([entry, list(entry).min(1, countRule).max(sealsMax, countRule)], 'must be an object or a list')
+    .prefault({ type: context.env['LOCKSTEP_SEAL_TYPE'] ?? context.env['VAULT_SEAL_TYPE'] ?? 'shamir' })
+    .transform(
+      checked((given) => {
+        const seals = [given].flat().filter((seal) => seal !== undefined);
+        return areUnique(seals.map(({ name }) => name))
+          ? seals
+          : reject([], 'must have a different name in each entry');
+      }),
+    );
 }
 
 function entryOf(
-  { read, env, isDev, dataDirectory }: SealReader,
-  { raw, at, kind }: { readonly raw: unknown; readonly at: string; readonly kind: SealKind },
+  { file, env, isDev, dataDirectory }: ConfigContext,
+  name: string,
+  given: { readonly [key: string]: string | undefined },
 ): SealEntry {
-  const given = read.object(raw, at, ['type', 'name', ...kind.keys]);
-  const nameRule = 'at most 32 small letters, digits and dashes';
-  const refuse = (key: string, rule: string): never => read.refuse(`${at}.${key}`, rule);
-  const setting: SealEntry['setting'] = (key, ...variables) => {
-    if (given[key] !== undefined) return read.text(given[key], `${at}.${key}`);
-    const variable = variables.find((name) => (env[name] ?? '') !== '');
-    return variable === undefined ? undefined : env[variable];
-  };
+  const refuse = (key: string, rule: string): never => reject([key], rule);
+  const setting: SealEntry['setting'] = (key, ...variables) =>
+    given[key] ?? variables.map((variable) => env[variable]).find(Boolean);
   return {
-    name: read.match(given['name'] ?? kind.type, `${at}.name`, sealNameShape, nameRule),
+    name,
     isDev,
     dataDirectory,
     env,
@@ -66,9 +85,9 @@ function entryOf(
       setting(key, variable) ?? refuse(key, `must be given, here or by the environment's ${variable}`),
     file: (key, variable) => {
       const path = setting(key, ...(variable === undefined ? [] : [variable]));
-      return path === undefined ? undefined : read.file(path, `${at}.${key}`);
+      return path === undefined ? undefined : readReferencedFile(file, path, [key]);
     },
-    path: (key) => read.path(given[key], `${at}.${key}`),
+    path: (key) => resolve(dirname(file), given[key] ?? refuse(key, 'must be a string, not empty')),
     refuse,
   };
 }

@@ -1,71 +1,85 @@
-import { isObject } from '@lockstep/contract/fields';
 import { Secret } from '@lockstep/contract/secret';
-import type { ConfigReader } from '../../node/config-reader.ts';
+import { z } from 'zod';
+import { checked, nonEmptyString, readReferencedFile, reject, section } from '../../node/config-reader.ts';
 import type { Attributes } from './otlp.ts';
 import type { TracesConfig } from './traces.ts';
 
 type Environment = { readonly [name: string]: string | undefined };
 
-const keys = ['endpoint', 'headers', 'ca_file', 'service_name', 'sample_ratio'];
+const ratioSchema = z.number('must be a number from 0 to 1').min(0).max(1);
+const settingsSchema = section({
+  endpoint: nonEmptyString.nullish().describe('Base URL of an OTLP/HTTP collector, such as `http://host:4318`.'),
+  headers: z
+    .record(z.string(), z.unknown(), 'must be an object of strings')
+    .optional()
+    .describe('HTTP headers to send to the collector, with string values.'),
+  ca_file: nonEmptyString.nullish().describe('PEM file with the CA certificates that verify the collector.'),
+  service_name: nonEmptyString.nullish().describe('The `service.name` resource attribute. Default: `lockstep`.'),
+  sample_ratio: ratioSchema.optional().describe('Fraction of requests to trace, unless the caller has decided.'),
+}).optional();
+
+/** Schema of `traces` in the configuration file `file`. The result is undefined if tracing is disabled. */
+export function tracesSchema(file: string, env: Environment): z.ZodType<TracesConfig | undefined> {
+  return settingsSchema.transform(checked((given) => readTraces(file, given, env)));
+}
 
 /**
  * Traces are off unless the configuration has `traces`, or the environment names a collector as OpenTelemetry's specification has it
  * (OTEL_EXPORTER_OTLP_ENDPOINT and its kin). The configuration goes before it.
  */
-export function readTraces(read: ConfigReader, raw: unknown, env: Environment): TracesConfig | undefined {
-  const given = raw === undefined ? {} : read.object(raw, 'traces', keys);
+function readTraces(file: string, raw: z.output<typeof settingsSchema>, env: Environment): TracesConfig | undefined {
+  const given = raw ?? {};
   const isOff = /^true$/i.test(env['OTEL_SDK_DISABLED'] ?? '') || env['OTEL_TRACES_EXPORTER'] === 'none';
-  const url = urlOf(read, given['endpoint'], env);
-  if (url === undefined && raw !== undefined)
-    read.refuse('traces.endpoint', 'must name the collector, as http://host:4318');
+  const url = urlOf(given.endpoint, env);
+  if (url === undefined && raw !== undefined) reject(['endpoint'], 'must name the collector, as http://host:4318');
   if (url === undefined || (raw === undefined && isOff)) return undefined;
   const named = (name: string): string | undefined =>
     env[`OTEL_EXPORTER_OTLP_TRACES_${name}`] || env[`OTEL_EXPORTER_OTLP_${name}`] || undefined;
-  if (given['endpoint'] === undefined && named('PROTOCOL') === 'grpc')
-    read.refuse(
-      'traces',
+  if (given.endpoint === undefined && named('PROTOCOL') === 'grpc')
+    reject(
+      [],
       'support only HTTP: set OTEL_EXPORTER_OTLP_PROTOCOL=http/json and the port for it (4318), or OTEL_TRACES_EXPORTER=none',
     );
-  const caFile = given['ca_file'] ?? named('CERTIFICATE');
-  const name = given['service_name'] ?? (env['OTEL_SERVICE_NAME'] || undefined);
-  const resource = pairs(read, 'OTEL_RESOURCE_ATTRIBUTES', env['OTEL_RESOURCE_ATTRIBUTES']);
+  const caFile = given.ca_file ?? named('CERTIFICATE');
+  const name = given.service_name ?? (env['OTEL_SERVICE_NAME'] || undefined);
+  const resource = pairs('OTEL_RESOURCE_ATTRIBUTES', env['OTEL_RESOURCE_ATTRIBUTES']);
   return {
     url,
-    headers: headersOf(read, given['headers'], named('HEADERS')),
-    ca: caFile === undefined ? undefined : read.file(caFile, 'traces.ca_file'),
+    headers: headersOf(given.headers, named('HEADERS')),
+    ca: caFile === undefined ? undefined : readReferencedFile(file, caFile, ['ca_file']),
     resource: {
       'service.name': 'lockstep',
       ...resource,
-      ...(name === undefined ? {} : { 'service.name': read.text(name, 'traces.service_name') }),
+      ...(name === undefined ? {} : { 'service.name': name }),
     },
-    ...samplerOf(read, given['sample_ratio'], env),
+    ...samplerOf(given.sample_ratio, env),
   };
 }
 
-function urlOf(read: ConfigReader, given: unknown, env: Environment): string | undefined {
+function urlOf(given: string | null | undefined, env: Environment): string | undefined {
   const whole = given === undefined ? env['OTEL_EXPORTER_OTLP_TRACES_ENDPOINT'] || undefined : undefined;
   const common = given ?? (env['OTEL_EXPORTER_OTLP_ENDPOINT'] || undefined);
-  if (whole === undefined && common === undefined) return undefined;
-  const text = read.match(whole ?? common, 'traces.endpoint', /^https?:\/\/[^\s@]+$/, 'a URL such as http://host:4318');
+  const text = whole ?? common;
+  if (text === undefined) return undefined;
+  if (!/^https?:\/\/[^\s@]+$/.test(text)) reject(['endpoint'], 'must be a URL such as http://host:4318');
   return whole === undefined ? `${text.replace(/\/+$/, '')}/v1/traces` : text;
 }
 
-function headersOf(read: ConfigReader, given: unknown, fromEnv: string | undefined): TracesConfig['headers'] {
-  if (given !== undefined && !isObject(given)) return read.refuse('traces.headers', 'must be an object of strings');
-  const headers = given ?? pairs(read, 'OTEL_EXPORTER_OTLP_HEADERS', fromEnv);
+function headersOf(given: object | undefined, fromEnv: string | undefined): TracesConfig['headers'] {
+  const headers = given ?? pairs('OTEL_EXPORTER_OTLP_HEADERS', fromEnv);
   return Object.fromEntries(
     Object.entries(headers).map(([name, value]) => {
       const isSendable =
         /^[\w!#$%&'*+.^`|~-]+$/.test(name) && typeof value === 'string' && /^[\t\x20-\x7e]*$/.test(value);
       return isSendable
         ? [name, Secret.fromText(value)]
-        : read.refuse('traces.headers', 'has a name or a value that no header may have');
+        : reject(['headers'], 'has a name or a value that no header may have');
     }),
   );
 }
 
 /** `a=1,b=2`, with values percent-encoded, as W3C's baggage has them. */
-function pairs(read: ConfigReader, name: string, text: string | undefined): Attributes {
+function pairs(name: string, text: string | undefined): Attributes {
   const found = (text ?? '').split(',').filter((pair) => pair.trim() !== '');
   return Object.fromEntries(
     found.map((pair) => {
@@ -75,7 +89,7 @@ function pairs(read: ConfigReader, name: string, text: string | undefined): Attr
       } catch {
         // Not percent-encoded: refused below, without what it says.
       }
-      return read.refuse(name, 'must be of the form name=value,name=value');
+      return reject([], `variable ${name} must be of the form name=value,name=value`);
     }),
   );
 }
@@ -91,22 +105,14 @@ const samplers: {
   parentbased_traceidratio: { followsCaller: true, ratio: undefined },
 };
 
-function samplerOf(
-  read: ConfigReader,
-  given: unknown,
-  env: Environment,
-): Pick<TracesConfig, 'ratio' | 'followsCaller'> {
-  const isRatio = (value: unknown): value is number => typeof value === 'number' && value >= 0 && value <= 1;
-  if (given !== undefined)
-    return isRatio(given)
-      ? { ratio: given, followsCaller: true }
-      : read.refuse('traces.sample_ratio', 'must be a number from 0 to 1');
+function samplerOf(given: number | undefined, env: Environment): Pick<TracesConfig, 'ratio' | 'followsCaller'> {
+  if (given !== undefined) return { ratio: given, followsCaller: true };
   const name = env['OTEL_TRACES_SAMPLER'] || 'parentbased_always_on';
   const sampler = Object.hasOwn(samplers, name) ? samplers[name] : undefined;
   if (sampler === undefined)
-    return read.refuse('OTEL_TRACES_SAMPLER', `must be one of ${Object.keys(samplers).join(', ')}`);
+    return reject([], `variable OTEL_TRACES_SAMPLER must be one of ${Object.keys(samplers).join(', ')}`);
   const ratio = sampler.ratio ?? Number(env['OTEL_TRACES_SAMPLER_ARG'] || 1);
-  return isRatio(ratio)
+  return ratioSchema.safeParse(ratio).success
     ? { ...sampler, ratio }
-    : read.refuse('OTEL_TRACES_SAMPLER_ARG', 'must be a number from 0 to 1');
+    : reject([], 'variable OTEL_TRACES_SAMPLER_ARG must be a number from 0 to 1');
 }

@@ -1,22 +1,21 @@
 import { Secret } from '@lockstep/contract/secret';
-import type { ConfigReader } from '../../../node/config-reader.ts';
+import type { z } from 'zod';
+import { areUnique, fileContent, list, matching, section } from '../../../node/config-reader.ts';
 import { gatheringNodesMax, gatheringSecretMin } from '../limits.ts';
 import { type Gathering, gatheringKeys } from './gathering.ts';
 
-/** Reads `gather`: `nodes`, URLs of the HTTP doors of all, and `secret_file`. `own` is this node's. */
-export function readGathering(read: ConfigReader, raw: unknown, own: string): Gathering | undefined {
-  if (raw === undefined) return undefined;
-  const given = read.object(raw, 'gather', ['nodes', 'secret_file']);
-  const nodes = read
-    .list(given['nodes'], 'gather.nodes')
-    .map((node, at) =>
-      read.match(node, `gather.nodes[${at}]`, /^https?:\/\/[^\s/]+:\d{1,5}$/, 'a URL such as https://node-1:8200'),
-    );
-  if (nodes.length > gatheringNodesMax) read.refuse('gather.nodes', `must be at most ${gatheringNodesMax}`);
-  if (new Set(nodes).size !== nodes.length) read.refuse('gather.nodes', 'must be different');
-  if (!nodes.includes(own)) read.refuse('gather.nodes', `must include this node, ${own}`);
-  const secret = read.file(given['secret_file'], 'gather.secret_file').trim();
-  if (secret.length < gatheringSecretMin)
-    read.refuse('gather.secret_file', `must hold at least ${gatheringSecretMin} characters: openssl rand -base64 32`);
-  return { nodes, keys: gatheringKeys(Secret.fromText(secret)) };
+/** Schema of `auto_join` in the configuration file `file`. */
+export function autoJoinSchema(file: string): z.ZodType<Gathering> {
+  return section({
+    nodes: list(matching(/^https?:\/\/[^\s/]+:\d{1,5}$/, 'a URL such as https://node-1:8200'))
+      .max(gatheringNodesMax, `must be at most ${gatheringNodesMax}`)
+      .refine(areUnique, 'must be different')
+      .describe('Advertised HTTP URLs of all nodes, including this one.'),
+    secret_file: fileContent(file)
+      .refine(
+        (secret) => secret.trim().length >= gatheringSecretMin,
+        `must hold at least ${gatheringSecretMin} characters: openssl rand -base64 32`,
+      )
+      .describe(`File with the secret that all nodes share, at least ${gatheringSecretMin} characters long.`),
+  }).transform(({ nodes, secret_file }) => ({ nodes, keys: gatheringKeys(Secret.fromText(secret_file.trim())) }));
 }

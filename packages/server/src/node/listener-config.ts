@@ -1,0 +1,115 @@
+import { z } from 'zod';
+import type { KeptListener, Listener } from './config.ts';
+import { checked, flag, nonEmptyString, readReferencedFile, reject, section } from './config-reader.ts';
+import { whyUnusable } from './door-certificate.ts';
+
+type Address = Pick<Listener, 'host' | 'port'>;
+type Protocol = 'http' | 'grpc';
+
+interface ListenerContext {
+  readonly file: string;
+  readonly isDev: boolean;
+}
+
+/** A listener and the `host:port` at which clients or peers reach it. */
+interface Advertised<T> {
+  readonly listener: T;
+  readonly advertised: string;
+}
+
+/** Schema of `host:port`, with an IPv6 address in brackets. */
+export const addressSchema: z.ZodType<Address, string> = nonEmptyString.transform(
+  checked((text) => {
+    const [, host, port] = /^(\[[0-9a-fA-F:]+\]|[^:\s]+):(\d{1,5})$/.exec(text) ?? [];
+    if (host === undefined || Number(port) > 65_535) return reject([], 'must be host:port');
+    return { host: host.replace(/^\[|\]$/g, ''), port: Number(port) };
+  }),
+);
+
+const address = addressSchema.describe('The `host:port` to listen on.');
+const advertise = addressSchema
+  .optional()
+  .describe('The `host:port` at which this listener is reached. Default: `address`, unless that is a wildcard.');
+
+const httpKeys = {
+  address,
+  tls_cert_file: nonEmptyString.nullish().describe('PEM file with the certificate chain of the listener.'),
+  tls_key_file: nonEmptyString.nullish().describe('PEM file with the private key, without a passphrase.'),
+  tls_min_version: z
+    .enum(['tls12', 'tls13'], 'must be tls12 or tls13')
+    .optional()
+    .describe('Minimum TLS version. Default: `tls12`.'),
+  tls_disable: flag.nullish().describe('Serve without TLS. Requires `dev` and a loopback address.'),
+  disable_unauthed_generate_root_endpoints: flag
+    .optional()
+    .describe('Require a token for `sys/generate-root`. Default: true.'),
+};
+const listenerKeys = {
+  http: httpKeys,
+  grpc: {
+    ...httpKeys,
+    tls_min_version: z.literal('tls13', 'must be tls13').optional().describe('Minimum TLS version.'),
+    disable_unauthed_generate_root_endpoints: z
+      .never('applies to the http listener only')
+      .optional()
+      .describe('Not supported by the gRPC listener.'),
+  },
+};
+type Settings = z.output<z.ZodObject<typeof httpKeys>>;
+
+/** Schema of `http` or `grpc` in a configuration with `members`. */
+export function staticListenerSchema(protocol: Protocol, context: ListenerContext): z.ZodType<Listener> {
+  return section(listenerKeys[protocol]).transform(
+    checked((given) => ({ ...toListener(given), tls: loadTls(given, context) })),
+  );
+}
+
+/** Schema of `http` or `grpc` in a configuration without `members`. TLS defaults to the node's own certificate. */
+export function dynamicListenerSchema(
+  protocol: Protocol,
+  context: ListenerContext,
+): z.ZodType<Advertised<KeptListener>> {
+  return section({ ...listenerKeys[protocol], advertise }).transform(
+    checked((given): Advertised<KeptListener> => {
+      const hasTls = [given.tls_cert_file, given.tls_key_file, given.tls_disable].some((value) => value !== undefined);
+      const tls = hasTls ? loadTls(given, context) : 'node-certificate';
+      return { listener: { ...toListener(given), tls }, advertised: resolveAdvertised(given) };
+    }),
+  );
+}
+
+/** Schema of `peer` in a configuration without `members`. */
+export const dynamicPeerSchema: z.ZodType<Advertised<Address>> = section({ address, advertise }).transform(
+  checked((given) => ({ listener: given.address, advertised: resolveAdvertised(given) })),
+);
+
+function toListener(given: Settings): Omit<Listener, 'tls'> {
+  return {
+    ...given.address,
+    requiresTls13: given.tls_min_version === 'tls13',
+    allowsUnauthenticatedGenerateRoot: given.disable_unauthed_generate_root_endpoints === false,
+  };
+}
+
+function loadTls(given: Settings, { file, isDev }: ListenerContext): Listener['tls'] {
+  if (given.tls_disable === true) {
+    const { host } = given.address;
+    const isLoopback = host === 'localhost' || host === '::1' || host.startsWith('127.');
+    return isDev && isLoopback ? undefined : reject(['tls_disable'], 'is only for dev on a loopback address');
+  }
+  const read = (key: 'tls_cert_file' | 'tls_key_file'): string =>
+    readReferencedFile(file, given[key] ?? reject([key], 'must be a string, not empty'), [key]);
+  const tls = { certPem: read('tls_cert_file'), keyPem: read('tls_key_file') };
+  const problem = whyUnusable(tls);
+  return problem === undefined ? tls : reject(['tls_cert_file'], problem);
+}
+
+function resolveAdvertised(given: { readonly address: Address; readonly advertise?: Address | undefined }): string {
+  if (given.advertise === undefined && ['0.0.0.0', '::'].includes(given.address.host))
+    reject(['advertise'], 'must say at which host:port others reach this node');
+  return formatAddress(given.advertise ?? given.address);
+}
+
+export function formatAddress({ host, port }: Address): string {
+  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
+}
