@@ -3,6 +3,7 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join, relative } from 'node:path';
+import { writeGeneratedModules } from './generate-protos.ts';
 import { brokenPromises, describeProtos, loadProtos, lockFile, protoFiles, readLock, writeLock } from './proto-lock.ts';
 import { root } from './source-tree.ts';
 
@@ -10,6 +11,7 @@ process.exitCode = main();
 
 function main(): number {
   const files = process.argv.slice(2);
+  writeGeneratedModules();
   const linted = run('oxlint', ['--type-aware', '-c', 'oxlint.json', '--fix', ...files]);
   const formatted = run('biome', ['format', '--write', ...files]);
   return extendProtoLock() && linted && formatted ? 0 : 1;

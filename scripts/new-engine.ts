@@ -58,18 +58,13 @@ export function newEngineInsertions(name: string): readonly Insertion[] {
     { path: 'test/repository/layers.ts', before: "  'engine-kv',", text: `  'engine-${name}',\n` },
     {
       path: 'test/integration/recordings/recorded.test.ts',
-      before: "import { kvFacts } from '@lockstep/engine-kv/facts';",
-      text: `import { ${name}Facts } from '@lockstep/engine-${name}/facts';\n`,
+      before: "import { kvFacts } from '@lockstep/engine-kv/facts.generated';",
+      text: `import { ${name}Facts } from '@lockstep/engine-${name}/facts.generated';\n`,
     },
     {
       path: 'test/integration/recordings/recorded.test.ts',
       before: '    kv: kvFacts,',
       text: `    ${name}: ${name}Facts,\n`,
-    },
-    {
-      path: 'test/repository/protos.test.ts',
-      before: "  'facts/kv': [",
-      text: `  'facts/${name}': ['${member}/src/facts.ts'],\n`,
     },
   ];
 }

@@ -11,6 +11,6 @@ it('a new engine is named in each place exactly once', () => {
 
 it('a new engine has the files that every other has', () => {
   const paths = [...newEngineFiles('greeting').keys()];
-  for (const file of ['engine.ts', 'facts.ts', 'apply.ts', 'keys.ts', 'limits.ts', 'engine.test.ts'])
+  for (const file of ['engine.ts', 'apply.ts', 'keys.ts', 'limits.ts', 'engine.test.ts'])
     expect(paths).toContain(`packages/engine-greeting/src/${file}`);
 });

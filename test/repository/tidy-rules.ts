@@ -78,14 +78,16 @@ export const tidyRules: readonly TidyRule[] = [
     because: `a file over ${linesMax} lines is two things`,
     check: ({ path, text }) => {
       const lines = text.trimEnd().split('\n').length;
-      return isTest(path) || lines <= linesMax ? [] : [{ line: lines, what: `${lines} lines` }];
+      return isTest(path) || path.endsWith('.generated.ts') || lines <= linesMax
+        ? []
+        : [{ line: lines, what: `${lines} lines` }];
     },
   },
   {
     name: 'file-name',
     because: 'a file that cannot be named after a thing should not exist',
     check: ({ path }) => {
-      const stem = posix.basename(path).replace(/(\.test|\.fixture)?\.(tsx?|mjs)$/, '');
+      const stem = posix.basename(path).replace(/(\.test|\.fixture|\.generated)?\.(tsx?|mjs)$/, '');
       if (!/^[a-z0-9]+(-[a-z0-9]+)*(\.config)?$/.test(stem)) return [{ line: 1, what: `${stem} is not kebab-case` }];
       const banned = stem.split('-').find((word) => bannedWords.has(word)) ?? (stem === 'data' ? stem : undefined);
       return banned === undefined ? [] : [{ line: 1, what: `"${banned}" says nothing` }];

@@ -6,7 +6,7 @@ import { LogIndex, Term } from '@lockstep/contract/ids';
 import { Secret } from '@lockstep/contract/secret';
 import { WireReader } from '@lockstep/contract/wire';
 import type { Entry, EntryType, SnapshotMeta } from '@lockstep/core/raft/types';
-import { systemFacts } from '@lockstep/engine-system/facts';
+import { systemFacts } from '@lockstep/engine-system/facts.generated';
 import { Barrier } from '@lockstep/seal/barrier';
 import { openRootKey } from '@lockstep/seal/open-root-key';
 import type { SealConfiguration } from '@lockstep/seal/seal-configuration';

@@ -1,14 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { parseFields } from './fields.ts';
-import {
-  changedTerms,
-  noTerms,
-  restoredTerms,
-  storedTokenTerms,
-  termsReply,
-  tokenTermFields,
-  type TokenTerms,
-} from './token-terms.ts';
+import { changedTerms, noTerms, restoredTerms, termsReply, tokenTermFields, type TokenTerms } from './token-terms.ts';
+import { storedTokenTermsCodec } from './token-terms.generated.ts';
 
 const given = (raw: { readonly [name: string]: unknown }) => parseFields(tokenTermFields, raw).values;
 
@@ -35,7 +28,7 @@ describe('the terms of a role', () => {
 
   it('come back from their record as they were', () => {
     const terms: TokenTerms = { ...noTerms, policies: ['a'], boundCidrs: ['10.0.0.0/8'], kind: 'batch', numUses: 0 };
-    expect(restoredTerms(storedTokenTerms.decode(storedTokenTerms.encode(terms)))).toEqual(terms);
+    expect(restoredTerms(storedTokenTermsCodec.decode(storedTokenTermsCodec.encode(terms)))).toEqual(terms);
     expect(restoredTerms(undefined)).toEqual(noTerms);
   });
 });

@@ -11,7 +11,7 @@ import { requireCidr } from './cidr.ts';
 import { fieldError } from './errors.ts';
 import type { JsonObject } from './json.ts';
 import { policyName } from './policy-name.ts';
-import { bool, type MessageCodec, message, repeatedText, text, uint } from './wire.ts';
+import type { StoredTokenTerms } from './token-terms.generated.ts';
 
 /** What kind of token a login gives. `default` leaves it to the mount. */
 export type TokenKind = 'default' | 'service' | 'batch' | 'default-service' | 'default-batch';
@@ -23,20 +23,7 @@ export function tokenKindOf(spelled: string | undefined): TokenKind {
 }
 
 /** What every role of every login method says of the tokens that it gives. Times of 0 are the mount's, a number of 0 sets no bound. */
-export interface TokenTerms {
-  readonly policies: readonly string[];
-  readonly ttlSeconds: number;
-  readonly maxTtlSeconds: number;
-  readonly explicitMaxTtlSeconds: number;
-  readonly periodSeconds: number;
-  readonly numUses: number;
-  /** The token may be used from these networks only. */
-  readonly boundCidrs: readonly string[];
-  readonly leavesDefaultPolicyOut: boolean;
-  readonly kind: TokenKind;
-  /** The token may be used from where it was asked for only. */
-  readonly bindsToAddress: boolean;
-}
+export type TokenTerms = Omit<StoredTokenTerms, 'kind'> & { readonly kind: TokenKind };
 
 export const noTerms: TokenTerms = {
   policies: [],
@@ -117,23 +104,6 @@ export function termsReply(terms: TokenTerms): JsonObject {
     token_strictly_bind_ip: terms.bindsToAddress,
   };
 }
-
-/** For a role's record and facts: the message `lockstep.facts.common.v1.StoredTokenTerms`. */
-export interface StoredTokenTerms extends Omit<TokenTerms, 'kind'> {
-  readonly kind: string;
-}
-export const storedTokenTerms: MessageCodec<StoredTokenTerms> = message({
-  policies: repeatedText(1),
-  ttlSeconds: uint(2),
-  maxTtlSeconds: uint(3),
-  explicitMaxTtlSeconds: uint(4),
-  periodSeconds: uint(5),
-  numUses: uint(6),
-  boundCidrs: repeatedText(7),
-  leavesDefaultPolicyOut: bool(8),
-  kind: text(9),
-  bindsToAddress: bool(10),
-});
 
 export function restoredTerms(stored: StoredTokenTerms | undefined): TokenTerms {
   if (stored === undefined) return noTerms;

@@ -1,4 +1,5 @@
-// Codecs in protobuf's wire format (proto3), written as tables. The .proto files say the same; a test compares them.
+// Codecs in protobuf's wire format (proto3), written as tables. The tables of persistent formats are generated.
+import { Secret } from './secret.ts';
 
 /** One field of a message: its number, and how its value travels. */
 export interface Field<T> {
@@ -279,6 +280,17 @@ export const repeatedBytes = (number: number): Field<readonly Uint8Array[]> => r
 export const repeatedUint = (number: number): Field<readonly number[]> => repeatedOf(number, uintScalar);
 export const repeatedEmbed = <T>(number: number, codec: MessageCodec<T>): Field<readonly T[]> =>
   repeatedOf(number, embedScalar(codec));
+
+/** A `bytes` field that decodes to a `Secret`. In a proto, mark it with `[debug_redact = true]`. */
+export function secretBytes(number: number): Field<Secret> {
+  const plain = bytes(number);
+  return {
+    ...plain,
+    initial: () => new Secret(Buffer.alloc(0)),
+    write: (out, value) => plain.write(out, value.reveal()),
+    read: (from, wireType, before) => new Secret(Buffer.from(plain.read(from, wireType, before.reveal()))),
+  };
+}
 
 export interface MessageCodec<T> extends Codec<T> {
   readonly initial: T;

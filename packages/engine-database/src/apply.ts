@@ -1,6 +1,13 @@
 import type { AppliedAt } from '@lockstep/contract/engine';
 import { emptyValue, type WritableState } from '@lockstep/contract/state';
-import { type Connection, connection, type DatabaseFact, role, type StaticRole, staticRole } from './facts.ts';
+import {
+  type Connection,
+  connectionCodec,
+  type DatabaseFact,
+  roleCodec,
+  type StaticRole,
+  staticRoleCodec,
+} from './facts.generated.ts';
 import { givenName } from './credentials/given-name.ts';
 import { connectionKey, extraSweepKey, markKey, roleKey, staticRoleKey, sweepPrefix, userKey } from './keys.ts';
 import { sweepEveryMs, unfinishedRetryMs } from './limits.ts';
@@ -22,7 +29,7 @@ export function apply(state: WritableState, fact: DatabaseFact, at: AppliedAt): 
     case 'rootRotationPostponed':
       return changeConnection(state, at, fact.connection, (before) => ({ ...before, rotateAtMs: fact.rotateAtMs }));
     case 'roleWritten':
-      state.put(roleKey(fact.name), role.encode(fact));
+      state.put(roleKey(fact.name), roleCodec.encode(fact));
       return undefined;
     case 'roleDeleted':
       return forget(state, roleKey(fact.name));
@@ -73,7 +80,7 @@ function forget(state: WritableState, key: string): undefined {
 
 function putConnection(state: WritableState, changed: Connection, at: AppliedAt): undefined {
   const key = connectionKey(changed.name);
-  state.put(key, connection.encode(changed));
+  state.put(key, connectionCodec.encode(changed));
   const { nextPassword, isRotationDisabled, rotateAtMs } = changed;
   wakeFor(state, key, {
     isUnfinished: nextPassword !== undefined,
@@ -84,7 +91,7 @@ function putConnection(state: WritableState, changed: Connection, at: AppliedAt)
 
 function putStaticRole(state: WritableState, changed: StaticRole, at: AppliedAt): undefined {
   const key = staticRoleKey(changed.name);
-  state.put(key, staticRole.encode(changed));
+  state.put(key, staticRoleCodec.encode(changed));
   wakeFor(state, key, { isUnfinished: changed.next !== undefined, rotateAtMs: changed.rotateAtMs, at });
 }
 
@@ -107,7 +114,7 @@ function changeConnection(
   change: (before: Connection) => Connection,
 ): undefined {
   const stored = state.get(connectionKey(name));
-  if (stored !== undefined) putConnection(state, change(connection.decode(stored)), at);
+  if (stored !== undefined) putConnection(state, change(connectionCodec.decode(stored)), at);
 }
 
 function changeStaticRole(
@@ -117,7 +124,7 @@ function changeStaticRole(
   change: (before: StaticRole) => StaticRole,
 ): undefined {
   const stored = state.get(staticRoleKey(name));
-  if (stored !== undefined) putStaticRole(state, change(staticRole.decode(stored)), at);
+  if (stored !== undefined) putStaticRole(state, change(staticRoleCodec.decode(stored)), at);
 }
 
 /** Who finished later, or was overtaken by a new configuration, changes nothing. */

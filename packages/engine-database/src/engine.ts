@@ -10,7 +10,7 @@ import { issueCredential } from './credentials/issue-credential.ts';
 import { dropUser, renewUser } from './credentials/leased-users.ts';
 import { sweepOrphans } from './credentials/sweep-orphans.ts';
 import { tryRole } from './credentials/try-role.ts';
-import { type DatabaseFact, databaseFacts, leasedUser } from './facts.ts';
+import { type DatabaseFact, databaseFacts, leasedUserCodec } from './facts.generated.ts';
 import { connectionOfSweep, connectionPrefix, staticRolePrefix, sweepPrefix } from './keys.ts';
 import { nameField } from './names.ts';
 import { roleRoutes } from './roles/role-routes.ts';
@@ -45,7 +45,7 @@ async function whenDue(call: Call, key: string): Promise<Decision<DatabaseFact>>
 }
 
 function findConnectionName(job: ScheduledJob, state: ReadableState): string | undefined {
-  if (job.kind === 'revoke') return leasedUser.decode(job.payload).connection;
+  if (job.kind === 'revoke') return leasedUserCodec.decode(job.payload).connection;
   const { key } = job;
   if (key.startsWith(staticRolePrefix))
     return findStaticRole(state, key.slice(staticRolePrefix.length))?.role.connection;

@@ -1,19 +1,19 @@
 import type { AppliedAt } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { WritableState } from '@lockstep/contract/state';
-import { type ChangedMetadata, type ChangedVersions, configWritten, type KvFact } from './facts.ts';
 import { configKey, metadataKey, settingsKey, versionKey } from './keys.ts';
 import { versionsKeptDefault } from './limits.ts';
+import { isGone, readKvConfig, readMetadata, readSettings } from './records.ts';
 import {
-  isGone,
-  readKvConfig,
-  readMetadata,
-  readSettings,
+  kvConfigCodec,
+  type KvFact,
+  type MetadataWritten,
   type SecretMetadata,
+  secretMetadataCodec,
+  secretSettingsCodec,
   type SecretVersion,
-  secretMetadata,
-  secretSettings,
-} from './records.ts';
+  type VersionsDeleted as ChangedVersions,
+} from './facts.generated.ts';
 import { versionReply } from './replies.ts';
 
 /** Returns, for a written secret, what the caller is told about the new version. */
@@ -37,7 +37,7 @@ export function apply(state: WritableState, fact: KvFact, at: AppliedAt): JsonOb
     case 'secretRemoved':
       return remove(state, fact.path);
     case 'configWritten':
-      state.put(configKey, configWritten.encode(fact));
+      state.put(configKey, kvConfigCodec.encode(fact));
       return undefined;
     case 'onlyVersionWritten':
       return writeOnlyVersion(state, fact, at.timeMs);
@@ -123,7 +123,7 @@ function change(
   putMetadata(state, changed.path, { ...before, versions });
 }
 
-function writeSettings(state: WritableState, changed: ChangedMetadata, timeMs: number): undefined {
+function writeSettings(state: WritableState, changed: MetadataWritten, timeMs: number): undefined {
   const before = readSettings(state, changed.path);
   const after = {
     maxVersions: changed.maxVersions ?? before.maxVersions,
@@ -131,7 +131,7 @@ function writeSettings(state: WritableState, changed: ChangedMetadata, timeMs: n
     deleteVersionAfterSeconds: changed.deleteVersionAfterSeconds ?? before.deleteVersionAfterSeconds,
     customMetadata: changed.hasCustomMetadata ? changed.customMetadata : before.customMetadata,
   };
-  state.put(settingsKey(changed.path), secretSettings.encode(after));
+  state.put(settingsKey(changed.path), secretSettingsCodec.encode(after));
   putMetadata(state, changed.path, { ...metadataOf(state, changed.path, timeMs), updatedMs: timeMs });
 }
 
@@ -142,9 +142,9 @@ function remove(state: WritableState, path: string): undefined {
 }
 
 function metadataOf(state: WritableState, path: string, timeMs: number): SecretMetadata {
-  return readMetadata(state, path) ?? { ...secretMetadata.initial, createdMs: timeMs, updatedMs: timeMs };
+  return readMetadata(state, path) ?? { ...secretMetadataCodec.initial, createdMs: timeMs, updatedMs: timeMs };
 }
 
 function putMetadata(state: WritableState, path: string, metadata: SecretMetadata): void {
-  state.put(metadataKey(path), secretMetadata.encode(metadata));
+  state.put(metadataKey(path), secretMetadataCodec.encode(metadata));
 }

@@ -2,7 +2,7 @@ import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, integerField, listField } from '@lockstep/contract/fields';
 import { withCanonicalForm } from '@lockstep/contract/canonical';
-import type { KvFact } from './facts.ts';
+import type { KvFact } from './facts.generated.ts';
 import { metadataKey } from './keys.ts';
 import { versionsPerRequestMax } from './limits.ts';
 import { isGone, readMetadata } from './records.ts';

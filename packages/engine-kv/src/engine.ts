@@ -6,7 +6,7 @@ import { telling } from '@lockstep/contract/happening';
 import { apply } from './apply.ts';
 import { about, versionsChanged, written } from './events.ts';
 import { changeVersions, deleteNewest, versionsField } from './change-versions.ts';
-import { type KvFact, kvFacts } from './facts.ts';
+import { type KvFact, kvFacts } from './facts.generated.ts';
 import { importFields, importVersions } from './import-versions.ts';
 import { secretDepthMax } from './limits.ts';
 import { detailed, listFields, listSecrets, scanSecrets } from './list-secrets.ts';

@@ -2,7 +2,7 @@ import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, integerField, isObject, objectField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import type { ImportedVersion, KvFact } from './facts.ts';
+import type { ImportedVersion, KvFact } from './facts.generated.ts';
 import { metadataKey } from './keys.ts';
 import { versionsKeptMax } from './limits.ts';
 import { readMetadata } from './records.ts';

@@ -1,7 +1,7 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { assert } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
-import type { KvFact } from './facts.ts';
+import type { KvFact } from './facts.generated.ts';
 import { versionKey } from './keys.ts';
 import { isGone, readMetadata, readSettings } from './records.ts';
 import { nothingThere, versionGone, versionReply } from './replies.ts';

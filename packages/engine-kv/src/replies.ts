@@ -2,7 +2,7 @@ import { goDuration } from '@lockstep/contract/duration';
 import type { Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
-import type { SecretMetadata, SecretSettings, SecretVersion } from './records.ts';
+import type { SecretMetadata, SecretSettings, SecretVersion } from './facts.generated.ts';
 
 /** What a write answers, and what stands beside what a version holds, in Vault's shape. */
 export function versionReply(version: SecretVersion, settings: SecretSettings): JsonObject {

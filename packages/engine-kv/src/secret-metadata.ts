@@ -1,7 +1,7 @@
 import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
-import type { KvFact, MetadataPair } from './facts.ts';
+import type { KvFact, MetadataPair } from './facts.generated.ts';
 import { metadataKey, settingsKey } from './keys.ts';
 import { customMetadataKeyBytesMax, customMetadataKeysMax, customMetadataValueBytesMax } from './limits.ts';
 import { expectsNew, readMetadata, readSettings } from './records.ts';

@@ -2,7 +2,7 @@ import { goDuration } from '@lockstep/contract/duration';
 import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, durationField, type FieldSpec, integerField } from '@lockstep/contract/fields';
-import type { KvFact } from './facts.ts';
+import type { KvFact } from './facts.generated.ts';
 import { configKey } from './keys.ts';
 import { versionsKeptMax } from './limits.ts';
 import { readKvConfig } from './records.ts';

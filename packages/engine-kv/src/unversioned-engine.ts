@@ -7,7 +7,7 @@ import { bodyField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { telling } from '@lockstep/contract/happening';
 import { apply } from './apply.ts';
-import { type KvFact, kvFacts } from './facts.ts';
+import { type KvFact, kvFacts } from './facts.generated.ts';
 import { listFields, listSecrets, scanSecrets } from './list-secrets.ts';
 import { findVersion } from './read-secret.ts';
 import { expectsNew, readMetadata } from './records.ts';

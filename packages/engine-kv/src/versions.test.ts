@@ -8,9 +8,8 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { MemoryState } from '@lockstep/contract/memory-state';
 import { type TriedEngine, tryEngine } from '@lockstep/contract/try-engine';
 import { kv } from './engine.ts';
-import { type KvFact, kvFacts } from './facts.ts';
 import { metadataKey, versionKey } from './keys.ts';
-import { secretMetadata } from './records.ts';
+import { type KvFact, kvFacts, secretMetadataCodec } from './facts.generated.ts';
 
 const engine = (): TriedEngine => tryEngine(kv, { random: randomBytes, mountPath: 'secret/' });
 async function written(...versions: JsonObject[]): Promise<TriedEngine> {
@@ -284,7 +283,7 @@ describe('apply', () => {
         expect(state.entries()).toEqual(fold(facts).entries());
         const living = paths.flatMap((each) => {
           const stored = state.readable.get(metadataKey(each));
-          const all = stored === undefined ? [] : secretMetadata.decode(stored).versions;
+          const all = stored === undefined ? [] : secretMetadataCodec.decode(stored).versions;
           return all.filter((one) => !one.isDestroyed).map((one) => versionKey(each, one.version));
         });
         expect(keysOf(state).filter((key) => key.startsWith('data/'))).toEqual(living.toSorted());

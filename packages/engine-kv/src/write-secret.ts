@@ -2,7 +2,7 @@ import { type Call, type Decision, type Expect, unchanged } from '@lockstep/cont
 import { LockstepError } from '@lockstep/contract/errors';
 import { integerField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import type { KvFact } from './facts.ts';
+import type { KvFact } from './facts.generated.ts';
 import { configKey, metadataKey, settingsKey } from './keys.ts';
 import { findVersion } from './read-secret.ts';
 import { expectsNew, readKvConfig, readMetadata, readSettings } from './records.ts';

@@ -6,7 +6,7 @@ import { ordererKey } from './acme/keys.ts';
 import type { CertificateIssued, CertificateRevoked } from './facts.ts';
 import { isoTime } from './iso-time.ts';
 import * as key from './keys.ts';
-import * as record from './records.ts';
+import { type Certificate, certificateCodec } from './facts.generated.ts';
 
 export function applyIssued(state: WritableState, happened: CertificateIssued): JsonObject {
   const { serial, issuerId, notAfterSeconds, role, names } = happened;
@@ -21,8 +21,8 @@ export function applyIssued(state: WritableState, happened: CertificateIssued): 
 }
 
 /** The certificate alone, or with the index that those from before the inventory have. */
-export function putCertificate(state: WritableState, serial: string, certificate: record.Certificate): void {
-  state.put(key.certificateKey(serial), record.certificate.encode(certificate));
+export function putCertificate(state: WritableState, serial: string, certificate: Certificate): void {
+  state.put(key.certificateKey(serial), certificateCodec.encode(certificate));
   if (certificate.role === '') state.put(key.dueKey(certificate.notAfterSeconds, serial), emptyValue);
 }
 
@@ -30,7 +30,7 @@ export function putCertificate(state: WritableState, serial: string, certificate
 export function applyRevocation(state: WritableState, happened: CertificateRevoked, at: AppliedAt): JsonObject {
   const { serial, issuerId, notAfterSeconds } = happened;
   const before = state.get(key.certificateKey(serial));
-  const known = before === undefined ? undefined : record.certificate.decode(before);
+  const known = before === undefined ? undefined : certificateCodec.decode(before);
   if (known?.revokedAtMs !== undefined) return revoked(known.revokedAtMs);
   const ordinal = readCounter(state.get(key.revocationsKey(issuerId))) + 1;
   state.put(key.revocationsKey(issuerId), counterValue(ordinal));
@@ -54,10 +54,10 @@ function revoked(ms: number): JsonObject {
 }
 
 /** Takes a certificate away with all that finds it. Returns what it was, or undefined where it is gone already. */
-export function removeCertificate(state: WritableState, serial: string): record.Certificate | undefined {
+export function removeCertificate(state: WritableState, serial: string): Certificate | undefined {
   const stored = state.get(key.certificateKey(serial));
   if (stored === undefined) return undefined;
-  const certificate = record.certificate.decode(stored);
+  const certificate = certificateCodec.decode(stored);
   const { issuerId, notAfterSeconds, role, names, revokedAtMs, revocation: ordinal } = certificate;
   state.delete(key.certificateKey(serial));
   state.delete(ordererKey(serial));

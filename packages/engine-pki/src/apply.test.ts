@@ -7,9 +7,8 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { applyPki } from './apply.ts';
 import { pki } from './engine.ts';
-import { type PkiFact, pkiFacts } from './facts.ts';
 import { type Revocation, revocationOf, revokedKey } from './keys.ts';
-import { type Issuer, role, tidyRun } from './records.ts';
+import { type Issuer, type PkiFact, pkiFacts, roleCodec, tidyRunCodec } from './facts.generated.ts';
 import type { Raw } from './trial-pki.fixture.ts';
 
 const id = fc.constantFrom('a', 'b', 'c');
@@ -42,7 +41,7 @@ const fact: fc.Arbitrary<PkiFact> = fc.oneof(
   fc.record({
     type: fc.constant('roleWritten' as const),
     name: id,
-    role: seconds.map((ttl) => ({ ...role.initial, ttl })),
+    role: seconds.map((ttl) => ({ ...roleCodec.initial, ttl })),
   }),
   fc.record({ type: fc.constant('roleDeleted' as const), name: id }),
   fc.record({
@@ -82,7 +81,7 @@ const fact: fc.Arbitrary<PkiFact> = fc.oneof(
   fc.record({ type: fc.constant('issuersConfigured' as const), followsLatest: fc.boolean() }),
   fc.record({
     type: fc.constant('tidyAdvanced' as const),
-    run: run.map((changes) => ({ ...tidyRun.initial, ...changes })),
+    run: run.map((changes) => ({ ...tidyRunCodec.initial, ...changes })),
     serials: fc.array(id, { maxLength: 3 }),
   }),
 );

@@ -6,11 +6,23 @@ import { emptyValue, type WritableState } from '@lockstep/contract/state';
 import { applyAcme } from './acme/apply.ts';
 import { applyIssued, applyRevocation, putCertificate } from './apply-certificates.ts';
 import { applyTidy, scheduleTidy } from './apply-tidy.ts';
-import { expiryScan } from './events/expiry-record.ts';
-import type { AuthorityFact, PkiFact, RootGenerated, SettingFact } from './facts.ts';
+import type { AuthorityFact, RootGenerated, SettingFact } from './facts.ts';
 import * as key from './keys.ts';
 import { crlExpirySecondsDefault } from './limits.ts';
-import * as record from './records.ts';
+import {
+  authorityKeyCodec,
+  autoTidyCodec,
+  celRoleCodec,
+  clusterAddressCodec,
+  type CrlConfig,
+  crlConfigCodec,
+  expiryScanCodec,
+  type Issuer,
+  issuerCodec,
+  type PkiFact,
+  roleCodec,
+  storedUrlsCodec,
+} from './facts.generated.ts';
 
 const idText = new TextDecoder();
 const idBytes = new TextEncoder();
@@ -20,14 +32,14 @@ export function applyPki(state: WritableState, happened: PkiFact, at: AppliedAt)
   switch (happened.type) {
     case 'roleWritten':
       assert(happened.role !== undefined, 'a written role has its fields');
-      state.put(key.roleKey(happened.name), record.role.encode(happened.role));
+      state.put(key.roleKey(happened.name), roleCodec.encode(happened.role));
       return undefined;
     case 'roleDeleted':
       state.delete(key.roleKey(happened.name));
       return undefined;
     case 'celRoleWritten':
       assert(happened.role !== undefined, 'a written role has its program');
-      state.put(key.celRoleKey(happened.name), record.celRole.encode(happened.role));
+      state.put(key.celRoleKey(happened.name), celRoleCodec.encode(happened.role));
       return undefined;
     case 'celRoleDeleted':
       state.delete(key.celRoleKey(happened.name));
@@ -41,7 +53,7 @@ export function applyPki(state: WritableState, happened: PkiFact, at: AppliedAt)
     case 'tidyAdvanced':
       return applyTidy(state, happened, at);
     case 'expiryScanChanged':
-      state.put(key.expiryScanKey, expiryScan.encode(happened));
+      state.put(key.expiryScanKey, expiryScanCodec.encode(happened));
       state.wake(key.expiryScanKey, happened.dueMs === 0 ? undefined : happened.dueMs);
       return undefined;
     case 'issuersConfigured':
@@ -79,13 +91,13 @@ function applyAuthority(state: WritableState, happened: AuthorityFact): undefine
       return deleteIssuer(state, happened.issuerId);
     case 'keyAdded':
       assert(happened.key !== undefined, 'an added key has its fields');
-      state.put(key.authorityKeyKey(happened.keyId), record.authorityKey.encode(happened.key));
+      state.put(key.authorityKeyKey(happened.keyId), authorityKeyCodec.encode(happened.key));
       return countChange(state);
     case 'keyRenamed': {
       const before = state.get(key.authorityKeyKey(happened.keyId));
       assert(before !== undefined, 'a renamed key exists');
-      const renamed = { ...record.authorityKey.decode(before), name: happened.name };
-      state.put(key.authorityKeyKey(happened.keyId), record.authorityKey.encode(renamed));
+      const renamed = { ...authorityKeyCodec.decode(before), name: happened.name };
+      state.put(key.authorityKeyKey(happened.keyId), authorityKeyCodec.encode(renamed));
       return undefined;
     }
     case 'keyDeleted':
@@ -112,8 +124,8 @@ function countChange(state: WritableState): undefined {
 function applyRoot(state: WritableState, happened: RootGenerated): undefined {
   const { issuerId, issuer, serial, notAfterSeconds } = happened;
   assert(issuer !== undefined && happened.key !== undefined, 'a generated root has its issuer and its key');
-  state.put(key.issuerKey(issuerId), record.issuer.encode(issuer));
-  state.put(key.authorityKeyKey(issuer.keyId), record.authorityKey.encode(happened.key));
+  state.put(key.issuerKey(issuerId), issuerCodec.encode(issuer));
+  state.put(key.authorityKeyKey(issuer.keyId), authorityKeyCodec.encode(happened.key));
   if (issuer.name !== '') state.put(key.issuerNameKey(issuer.name), idBytes.encode(issuerId));
   if (state.get(key.defaultIssuerKey) === undefined) state.put(key.defaultIssuerKey, idBytes.encode(issuerId));
   putCertificate(state, serial, {
@@ -128,19 +140,19 @@ function applyRoot(state: WritableState, happened: RootGenerated): undefined {
   return undefined;
 }
 
-function putIssuer(state: WritableState, issuerId: string, issuer: record.Issuer | undefined): undefined {
+function putIssuer(state: WritableState, issuerId: string, issuer: Issuer | undefined): undefined {
   assert(issuer !== undefined, 'an issuer has its fields');
   const before = state.get(key.issuerKey(issuerId));
-  const oldName = before === undefined ? '' : record.issuer.decode(before).name;
+  const oldName = before === undefined ? '' : issuerCodec.decode(before).name;
   if (oldName !== '' && oldName !== issuer.name) state.delete(key.issuerNameKey(oldName));
   if (issuer.name !== '') state.put(key.issuerNameKey(issuer.name), idBytes.encode(issuerId));
-  state.put(key.issuerKey(issuerId), record.issuer.encode(issuer));
+  state.put(key.issuerKey(issuerId), issuerCodec.encode(issuer));
   return undefined;
 }
 
 function deleteIssuer(state: WritableState, issuerId: string): undefined {
   const before = state.get(key.issuerKey(issuerId));
-  const name = before === undefined ? '' : record.issuer.decode(before).name;
+  const name = before === undefined ? '' : issuerCodec.decode(before).name;
   if (name !== '') state.delete(key.issuerNameKey(name));
   state.delete(key.issuerKey(issuerId));
   forget(state, key.defaultIssuerKey, issuerId);
@@ -161,17 +173,17 @@ function applySetting(state: WritableState, happened: SettingFact, at: AppliedAt
       return undefined;
     case 'urlsConfigured':
       assert(happened.urls !== undefined, 'configured urls have their lists');
-      state.put(key.urlsKey, record.urls.encode(happened.urls));
+      state.put(key.urlsKey, storedUrlsCodec.encode(happened.urls));
       return undefined;
     case 'crlConfigured':
       return changeCrls(state, at, happened);
     case 'clusterConfigured':
       assert(happened.address !== undefined, 'a configured cluster has its address');
-      state.put(key.clusterKey, record.clusterAddress.encode(happened.address));
+      state.put(key.clusterKey, clusterAddressCodec.encode(happened.address));
       return undefined;
     case 'autoTidyConfigured':
       assert(happened.settings !== undefined, 'a configured tidy has its settings');
-      state.put(key.autoTidyKey, record.autoTidy.encode(happened.settings));
+      state.put(key.autoTidyKey, autoTidyCodec.encode(happened.settings));
       return scheduleTidy(state, at);
     default:
       happened satisfies never;
@@ -182,7 +194,7 @@ function applySetting(state: WritableState, happened: SettingFact, at: AppliedAt
 function changeCrls(
   state: WritableState,
   at: AppliedAt,
-  asked: Partial<Pick<record.CrlConfig, 'expirySeconds' | 'settings'>>,
+  asked: Partial<Pick<CrlConfig, 'expirySeconds' | 'settings'>>,
 ): undefined {
   const before = crlConfigOf(state.get(key.crlConfigKey));
   const after = {
@@ -191,12 +203,12 @@ function changeCrls(
     changedAtMs: at.timeMs,
     settings: asked.settings ?? before.settings,
   };
-  state.put(key.crlConfigKey, record.crlConfig.encode(after));
+  state.put(key.crlConfigKey, crlConfigCodec.encode(after));
   return undefined;
 }
 
-export function crlConfigOf(value: Uint8Array | undefined): record.CrlConfig {
-  if (value !== undefined) return record.crlConfig.decode(value);
+export function crlConfigOf(value: Uint8Array | undefined): CrlConfig {
+  if (value !== undefined) return crlConfigCodec.decode(value);
   return { expirySeconds: crlExpirySecondsDefault, generation: 0, changedAtMs: 0, settings: undefined };
 }
 

@@ -27,7 +27,7 @@ import { pageFields } from './certificates/list-page.ts';
 import * as certificates from './certificates/read-certificates.ts';
 import { signCsr } from './certificates/sign-csr.ts';
 import { signVerbatim, verbatimFields } from './certificates/sign-verbatim.ts';
-import { type PkiFact, pkiFacts } from './facts.ts';
+import { type PkiFact, pkiFacts } from './facts.generated.ts';
 import { expiryScanKey, tidyKey } from './keys.ts';
 import { nameLengthMax } from './limits.ts';
 import { answerOcspInBody, answerOcspInPath, ocspInPath } from './revocation/answer-ocsp.ts';

@@ -1,6 +1,12 @@
 import type { JsonObject } from '@lockstep/contract/json';
 import type { WritableState } from '@lockstep/contract/state';
-import { oneTimeUse, role, type SshFact, storedIssuers, zeroAddressRolesChosen } from './facts.ts';
+import {
+  oneTimeUseCodec,
+  roleCodec,
+  type SshFact,
+  storedIssuersCodec,
+  zeroAddressRolesChosenCodec,
+} from './facts.generated.ts';
 import { issuersKey, passwordKey, roleKey, zeroAddressKey } from './keys.ts';
 import { type Issuers, readIssuers } from './records.ts';
 
@@ -24,17 +30,17 @@ export function apply(state: WritableState, fact: SshFact): JsonObject | undefin
     case 'defaultIssuerChosen':
       return change(state, ({ issuers }) => ({ defaultId: fact.id, issuers }));
     case 'roleWritten':
-      state.put(roleKey(fact.name), role.encode(fact));
+      state.put(roleKey(fact.name), roleCodec.encode(fact));
       return undefined;
     case 'roleDeleted':
       state.delete(roleKey(fact.name));
       return undefined;
     case 'zeroAddressRolesChosen':
       if (fact.roles.length === 0) state.delete(zeroAddressKey);
-      else state.put(zeroAddressKey, zeroAddressRolesChosen.encode(fact));
+      else state.put(zeroAddressKey, zeroAddressRolesChosenCodec.encode(fact));
       return undefined;
     case 'passwordMade':
-      state.put(passwordKey(fact.hash), oneTimeUse.encode(fact));
+      state.put(passwordKey(fact.hash), oneTimeUseCodec.encode(fact));
       return undefined;
     case 'passwordSpent':
       state.delete(passwordKey(fact.hash));
@@ -45,5 +51,5 @@ export function apply(state: WritableState, fact: SshFact): JsonObject | undefin
 }
 
 function change(state: WritableState, to: (before: Issuers) => Issuers): undefined {
-  state.put(issuersKey, storedIssuers.encode(to(readIssuers(state))));
+  state.put(issuersKey, storedIssuersCodec.encode(to(readIssuers(state))));
 }

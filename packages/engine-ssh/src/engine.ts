@@ -4,7 +4,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { listField, textField } from '@lockstep/contract/fields';
 import { listPageFields } from '@lockstep/contract/list-page';
 import { apply } from './apply.ts';
-import { type SshFact, sshFacts } from './facts.ts';
+import { type SshFact, sshFacts } from './facts.generated.ts';
 import {
   addIssuer,
   chooseDefault,

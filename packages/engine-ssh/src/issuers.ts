@@ -8,7 +8,7 @@ import { type PageRequest, slicePage } from '@lockstep/contract/list-page';
 import { generateKey } from '@lockstep/x509/generate-key';
 import { extractPublicKey, loadStoredPrivateKey } from '@lockstep/x509/stored-key';
 import { generateUuid } from '@lockstep/contract/uuid';
-import type { Issuer, SshFact } from './facts.ts';
+import type { Issuer, SshFact } from './facts.generated.ts';
 import { issuersKey } from './keys.ts';
 import { issuersMax, nameLengthMax, privateKeyLengthMax, publicKeyLengthMax, rsaBitsMin } from './limits.ts';
 import { parsePrivateKey } from './private-key.ts';

@@ -8,7 +8,7 @@ import { listPage, type PageRequest } from '@lockstep/contract/list-page';
 import { predatesRollback } from '@lockstep/contract/rollback';
 import { generateUuid } from '@lockstep/contract/uuid';
 import { isIn, networksOf } from './addresses.ts';
-import type { Role, SshFact } from './facts.ts';
+import type { Role, SshFact } from './facts.generated.ts';
 import { passwordKey, rolePrefix } from './keys.ts';
 import { rolesListedMax } from './limits.ts';
 import { partsOf } from './parts-of.ts';

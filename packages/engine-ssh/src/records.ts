@@ -2,12 +2,12 @@ import { memoise, type ReadableState } from '@lockstep/contract/state';
 import {
   type Issuer,
   type OneTimeUse,
-  oneTimeUse,
-  role,
+  oneTimeUseCodec,
   type Role,
-  storedIssuers,
-  zeroAddressRolesChosen,
-} from './facts.ts';
+  roleCodec,
+  storedIssuersCodec,
+  zeroAddressRolesChosenCodec,
+} from './facts.generated.ts';
 import { issuersKey, passwordKey, roleKey, zeroAddressKey } from './keys.ts';
 
 type PointState = Pick<ReadableState, 'get'>;
@@ -18,12 +18,12 @@ export interface Issuers {
   readonly issuers: readonly Issuer[];
 }
 
-const parseIssuers = memoise((bytes) => storedIssuers.decode(bytes));
-const parseRole = memoise((bytes) => role.decode(bytes));
+const parseIssuers = memoise((bytes) => storedIssuersCodec.decode(bytes));
+const parseRole = memoise((bytes) => roleCodec.decode(bytes));
 
 export function readIssuers(state: PointState): Issuers {
   const stored = state.get(issuersKey);
-  return stored === undefined ? storedIssuers.initial : parseIssuers(stored);
+  return stored === undefined ? storedIssuersCodec.initial : parseIssuers(stored);
 }
 
 export function readRole(state: PointState, name: string): Role | undefined {
@@ -33,11 +33,11 @@ export function readRole(state: PointState, name: string): Role | undefined {
 
 export function readPassword(state: PointState, hash: string): OneTimeUse | undefined {
   const stored = state.get(passwordKey(hash));
-  return stored === undefined ? undefined : oneTimeUse.decode(stored);
+  return stored === undefined ? undefined : oneTimeUseCodec.decode(stored);
 }
 
 /** Undefined where none were chosen. */
 export function readZeroAddressRoles(state: PointState): readonly string[] | undefined {
   const stored = state.get(zeroAddressKey);
-  return stored === undefined ? undefined : zeroAddressRolesChosen.decode(stored).roles;
+  return stored === undefined ? undefined : zeroAddressRolesChosenCodec.decode(stored).roles;
 }

@@ -9,7 +9,7 @@ import { commaSeparatedField } from '@lockstep/contract/canonical';
 import { extractPublicKey, loadStoredPrivateKey } from '@lockstep/x509/stored-key';
 import { chargeWork } from '@lockstep/contract/work-budget';
 import { type CertificateTerms, signCertificate, type SigningAuthority } from './certificate.ts';
-import type { Issuer, Role, SshFact } from './facts.ts';
+import type { Issuer, Role, SshFact } from './facts.generated.ts';
 import { newKeyPair, requireIssuer } from './issuers.ts';
 import { listTextLengthMax, optionsMax, principalsMax, publicKeyLengthMax } from './limits.ts';
 import { partsOf } from './parts-of.ts';

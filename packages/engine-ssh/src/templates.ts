@@ -2,7 +2,7 @@
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { nobody, parseTemplate, type TemplateIdentity } from '@lockstep/contract/identity-template';
-import type { Role } from './facts.ts';
+import type { Role } from './facts.generated.ts';
 import { partsOf } from './parts-of.ts';
 
 /** Refuses malformed templates. */

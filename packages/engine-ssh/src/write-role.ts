@@ -14,7 +14,7 @@ import {
 import type { Json, JsonObject } from '@lockstep/contract/json';
 import { commaSeparatedField } from '@lockstep/contract/canonical';
 import { networksOf } from './addresses.ts';
-import type { KeyLengths, NamedText, Role, SshFact } from './facts.ts';
+import type { KeyLengths, NamedText, Role, SshFact } from './facts.generated.ts';
 import { zeroAddressKey } from './keys.ts';
 import { listTextLengthMax, nameLengthMax } from './limits.ts';
 import { partsOf } from './parts-of.ts';

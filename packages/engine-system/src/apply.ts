@@ -1,18 +1,6 @@
 import type { AppliedAt } from '@lockstep/contract/engine';
 import { emptyValue, type WritableState } from '@lockstep/contract/state';
 import { tokenMountRecord } from './built-in-mounts.ts';
-import {
-  autopilotSettings,
-  clusterAuthority,
-  memberIntent,
-  type MountRecord,
-  mountTuned,
-  type Quota,
-  quotaSettings,
-  shareBackup,
-  type SystemFact,
-  type TunedMount,
-} from './facts.ts';
 import { encodeFactVersion, readFactVersion } from './fact-version.ts';
 import {
   authorityKey,
@@ -30,10 +18,25 @@ import {
   tokenSettingsKey,
 } from './keys.ts';
 import { readMountTable } from './mount-table.ts';
-import { changedPlugins, readPlugins, storedPlugins } from './plugin-catalog.ts';
-import { readQuotas, storedQuotas } from './quotas/read-quotas.ts';
-import { storedInvite } from './stored-invites.ts';
-import { storedLeftMount, storedMounts } from './stored-mounts.ts';
+import { changedPlugins, readPlugins } from './plugin-catalog.ts';
+import { readQuotas } from './quotas/read-quotas.ts';
+import {
+  autopilotSettingsCodec,
+  clusterAuthorityCodec,
+  memberIntentCodec,
+  type MountRecord,
+  type MountTuned,
+  mountTunedCodec,
+  type Quota,
+  quotaSettingsCodec,
+  shareBackupCodec,
+  storedInviteCodec,
+  storedLeftMountCodec,
+  storedMountsCodec,
+  storedPluginsCodec,
+  storedQuotasCodec,
+  type SystemFact,
+} from './facts.generated.ts';
 import { rememberVersion } from './version-history.ts';
 
 export function apply(state: WritableState, fact: SystemFact, at: Pick<AppliedAt, 'timeMs'>): undefined {
@@ -59,10 +62,10 @@ export function apply(state: WritableState, fact: SystemFact, at: Pick<AppliedAt
     case 'versionLed':
       return rememberVersion(state, { version: fact.version, sinceMs: at.timeMs });
     case 'clusterAuthorityMade':
-      state.put(authorityKey, clusterAuthority.encode(fact));
+      state.put(authorityKey, clusterAuthorityCodec.encode(fact));
       return undefined;
     case 'inviteMade':
-      state.put(inviteKey(fact.id), storedInvite.encode({ ...fact, use: undefined }));
+      state.put(inviteKey(fact.id), storedInviteCodec.encode({ ...fact, use: undefined }));
       return undefined;
     case 'inviteUsed':
       return useInvite(state, fact);
@@ -71,22 +74,22 @@ export function apply(state: WritableState, fact: SystemFact, at: Pick<AppliedAt
       return undefined;
     case 'memberIntended':
       if (fact.isGone) state.delete(intentKey(fact.node));
-      else state.put(intentKey(fact.node), memberIntent.encode(fact));
+      else state.put(intentKey(fact.node), memberIntentCodec.encode(fact));
       return undefined;
     case 'autopilotConfigured':
-      state.put(autopilotKey, autopilotSettings.encode(fact));
+      state.put(autopilotKey, autopilotSettingsCodec.encode(fact));
       return undefined;
     case 'pluginRegistered':
     case 'pluginDeregistered':
     case 'pluginReloaded':
-      state.put(pluginsKey, storedPlugins.encode({ plugins: changedPlugins(readPlugins(state), fact) }));
+      state.put(pluginsKey, storedPluginsCodec.encode({ plugins: changedPlugins(readPlugins(state), fact) }));
       return undefined;
     case 'quotaStored':
     case 'quotaRemoved':
     case 'quotasConfigured':
       return applyQuota(state, fact);
     case 'sharesBackedUp':
-      state.put(shareBackupKey, shareBackup.encode(fact));
+      state.put(shareBackupKey, shareBackupCodec.encode(fact));
       return undefined;
     case 'shareBackupForgotten':
       state.delete(shareBackupKey);
@@ -100,13 +103,13 @@ function applyQuota(
   state: WritableState,
   fact: SystemFact & { readonly type: 'quotaStored' | 'quotaRemoved' | 'quotasConfigured' },
 ): undefined {
-  if (fact.type === 'quotasConfigured') state.put(quotaSettingsKey, quotaSettings.encode(fact));
+  if (fact.type === 'quotasConfigured') state.put(quotaSettingsKey, quotaSettingsCodec.encode(fact));
   else replaceQuota(state, fact, fact.type === 'quotaStored' ? [fact] : []);
 }
 
 function replaceQuota(state: WritableState, of: Pick<Quota, 'kind' | 'name'>, by: readonly Quota[]): undefined {
   const others = readQuotas(state).filter((one) => one.kind !== of.kind || one.name !== of.name);
-  state.put(quotasKey, storedQuotas.encode({ quotas: [...others, ...by] }));
+  state.put(quotasKey, storedQuotasCodec.encode({ quotas: [...others, ...by] }));
 }
 
 function useInvite(
@@ -115,14 +118,14 @@ function useInvite(
 ): undefined {
   const stored = state.get(inviteKey(id));
   if (stored === undefined) return;
-  const invite = storedInvite.decode(stored);
+  const invite = storedInviteCodec.decode(stored);
   if (invite.use !== undefined) return;
-  state.put(inviteKey(id), storedInvite.encode({ ...invite, use: { node, pin } }));
-  state.put(intentKey(node), memberIntent.encode({ node, isVoter: invite.isVoter, isGone: false }));
+  state.put(inviteKey(id), storedInviteCodec.encode({ ...invite, use: { node, pin } }));
+  state.put(intentKey(node), memberIntentCodec.encode({ node, isVoter: invite.isVoter, isGone: false }));
 }
 
-function tune(state: WritableState, to: TunedMount): undefined {
-  if (to.id === tokenMountRecord.id) state.put(tokenSettingsKey, mountTuned.encode(to));
+function tune(state: WritableState, to: MountTuned): undefined {
+  if (to.id === tokenMountRecord.id) state.put(tokenSettingsKey, mountTunedCodec.encode(to));
   else change(state, to.id, (mount) => ({ ...mount, ...to }));
 }
 
@@ -140,7 +143,7 @@ function leave(state: WritableState, id: string, { timeMs }: Pick<AppliedAt, 'ti
   const { all, byId } = readMountTable(state);
   const mount = byId.get(id);
   if (mount === undefined) return undefined;
-  state.put(leftKey(id), storedLeftMount.encode({ mount, leftMs: timeMs }));
+  state.put(leftKey(id), storedLeftMountCodec.encode({ mount, leftMs: timeMs }));
   return write(
     state,
     all.filter((other) => other !== mount),
@@ -161,7 +164,7 @@ function move(
     one.path.startsWith(movedFrom) ? { ...one, path: to.path + one.path.slice(movedFrom.length) } : one,
   );
   if (quotas.some((one, at) => one.path !== changed[at]?.path))
-    state.put(quotasKey, storedQuotas.encode({ quotas: changed }));
+    state.put(quotasKey, storedQuotasCodec.encode({ quotas: changed }));
   const { path, migration } = to;
   return write(
     state,
@@ -178,5 +181,5 @@ function change(state: WritableState, id: string, changed: (mount: MountRecord) 
 }
 
 function write(state: WritableState, mounts: readonly MountRecord[]): undefined {
-  state.put(mountsKey, storedMounts.encode({ mounts: mounts.toSorted((a, b) => (a.path < b.path ? -1 : 1)) }));
+  state.put(mountsKey, storedMountsCodec.encode({ mounts: mounts.toSorted((a, b) => (a.path < b.path ? -1 : 1)) }));
 }

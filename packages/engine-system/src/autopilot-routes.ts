@@ -4,7 +4,7 @@ import { booleanField, durationField, integerField } from '@lockstep/contract/fi
 import { goDuration } from '@lockstep/contract/duration';
 import type { JsonObject } from '@lockstep/contract/json';
 import { readAutopilot } from './cluster-state.ts';
-import type { AutopilotSettings, SystemFact } from './facts.ts';
+import type { AutopilotSettings, SystemFact } from './facts.generated.ts';
 import { autopilotKey } from './keys.ts';
 import {
   autopilotContactSecondsMin,

@@ -1,5 +1,6 @@
 import { memoise, type ReadableState } from '@lockstep/contract/state';
-import { type MountRecord, mountTuned, plainMount } from './facts.ts';
+import { plainMount } from './facts.ts';
+import { type MountRecord, mountTunedCodec } from './facts.generated.ts';
 import { tokenSettingsKey } from './keys.ts';
 
 const builtIn = {
@@ -59,4 +60,4 @@ export function readTokenMount(state: Pick<ReadableState, 'get'>): MountRecord {
   return stored === undefined ? tokenMountRecord : parseTokenMount(stored);
 }
 
-const parseTokenMount = memoise((bytes): MountRecord => ({ ...tokenMountRecord, ...mountTuned.decode(bytes) }));
+const parseTokenMount = memoise((bytes): MountRecord => ({ ...tokenMountRecord, ...mountTunedCodec.decode(bytes) }));

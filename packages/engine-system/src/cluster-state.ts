@@ -1,29 +1,30 @@
 import type { ReadableState } from '@lockstep/contract/state';
+import { authorityKey, autopilotKey, intentKey, inviteKey } from './keys.ts';
 import {
   type AutopilotSettings,
-  autopilotSettings,
+  autopilotSettingsCodec,
   type ClusterAuthority,
-  clusterAuthority,
-  memberIntent,
-} from './facts.ts';
-import { authorityKey, autopilotKey, intentKey, inviteKey } from './keys.ts';
-import { type StoredInvite, storedInvite } from './stored-invites.ts';
+  clusterAuthorityCodec,
+  memberIntentCodec,
+  type StoredInvite,
+  storedInviteCodec,
+} from './facts.generated.ts';
 
 /** Undefined until somebody is invited. */
 export function readAuthority(state: Pick<ReadableState, 'get'>): ClusterAuthority | undefined {
   const stored = state.get(authorityKey);
-  return stored === undefined ? undefined : clusterAuthority.decode(stored);
+  return stored === undefined ? undefined : clusterAuthorityCodec.decode(stored);
 }
 
 export function readInvite(state: Pick<ReadableState, 'get'>, id: string): StoredInvite | undefined {
   const stored = state.get(inviteKey(id));
-  return stored === undefined ? undefined : storedInvite.decode(stored);
+  return stored === undefined ? undefined : storedInviteCodec.decode(stored);
 }
 
 /** Undefined where nobody said: then a member stays what it is. */
 export function readIntent(state: Pick<ReadableState, 'get'>, node: number): { readonly isVoter: boolean } | undefined {
   const stored = state.get(intentKey(node));
-  return stored === undefined ? undefined : memberIntent.decode(stored);
+  return stored === undefined ? undefined : memberIntentCodec.decode(stored);
 }
 
 /** Vault's defaults. */
@@ -38,5 +39,5 @@ export const autopilotDefaults: AutopilotSettings = {
 
 export function readAutopilot(state: Pick<ReadableState, 'get'>): AutopilotSettings {
   const stored = state.get(autopilotKey);
-  return stored === undefined ? autopilotDefaults : autopilotSettings.decode(stored);
+  return stored === undefined ? autopilotDefaults : autopilotSettingsCodec.decode(stored);
 }

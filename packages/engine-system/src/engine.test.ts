@@ -5,8 +5,7 @@ import { systemEngine } from './trial-system.fixture.ts';
 import { mountsMax } from './limits.ts';
 import { mountsKey } from './keys.ts';
 import { mountAt, mountOf, readMountTable } from './mount-table.ts';
-import { systemFacts } from './facts.ts';
-import { storedMounts } from './stored-mounts.ts';
+import { storedMountsCodec, systemFacts } from './facts.generated.ts';
 
 const system = () => tryEngine(systemEngine, { random: randomBytes, mountPath: 'sys/' });
 const kv = { type: 'kv', options: { version: '2' } };
@@ -141,7 +140,7 @@ test('the table takes its limit of mounts and refuses one more', async () => {
   const [first] = readMountTable(engine.state.readable).all;
   if (first === undefined) throw new Error('nothing is mounted');
   const others = Array.from({ length: mountsMax - 2 }, (_, n) => ({ ...first, id: `m${n}`, path: `m${n}/` }));
-  engine.state.transact(2, (state) => state.put(mountsKey, storedMounts.encode({ mounts: [first, ...others] })));
+  engine.state.transact(2, (state) => state.put(mountsKey, storedMountsCodec.encode({ mounts: [first, ...others] })));
   await engine.request('write', 'mounts/last', { type: 'pki' });
   await expect(engine.request('write', 'mounts/one-more', { type: 'pki' })).rejects.toThrow(/at most 1000 mounts/);
 });

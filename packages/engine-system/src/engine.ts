@@ -14,7 +14,7 @@ import { apply } from './apply.ts';
 import { autopilotRoutes } from './autopilot-routes.ts';
 import { builtInMounts } from './built-in-mounts.ts';
 import type { MountGone, OfferedEngine } from './change-mounts.ts';
-import { type MountRecord, type SystemFact, systemFacts } from './facts.ts';
+import { type MountRecord, type SystemFact, systemFacts } from './facts.generated.ts';
 import { mountReply, mountsReply } from './mount-replies.ts';
 import { mountRoutes } from './mount-routes.ts';
 import { quotaRoutes } from './quotas/routes.ts';

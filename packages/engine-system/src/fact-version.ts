@@ -1,6 +1,6 @@
 import { counterValue, readCounter } from '@lockstep/contract/counter';
 import type { ReadableState } from '@lockstep/contract/state';
-import { systemFacts } from './facts.ts';
+import { systemFacts } from './facts.generated.ts';
 import { factVersionKey } from './keys.ts';
 
 /** Of clusters that were founded before it was kept. */

@@ -1,5 +1,5 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import type { MountOption, MountRecord } from './facts.ts';
+import type { MountOption, MountRecord } from './facts.generated.ts';
 
 /** As in Vault, secrets have no versions unless the mount's options say so. */
 export function kvVersion(options: readonly MountOption[]): 1 | 2 {

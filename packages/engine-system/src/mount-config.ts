@@ -2,7 +2,8 @@ import { parseDuration } from '@lockstep/contract/duration';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, listField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import type { LockoutSettings, MountRecord, StatedSettings } from './facts.ts';
+import type { LockoutSettings, StatedSettings } from './facts.ts';
+import type { MountRecord } from './facts.generated.ts';
 import { defaultTtlSeconds, mountHeaderLengthMax, mountHeadersMax } from './limits.ts';
 import { lockoutKinds, parseLockout } from './mount-lockout.ts';
 

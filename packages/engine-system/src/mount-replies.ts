@@ -1,5 +1,5 @@
 import type { JsonObject } from '@lockstep/contract/json';
-import type { MountRecord } from './facts.ts';
+import type { MountRecord } from './facts.generated.ts';
 import { defaultTtlSeconds } from './limits.ts';
 import { lockoutReply } from './mount-lockout.ts';
 import { classOf } from './mount-table.ts';

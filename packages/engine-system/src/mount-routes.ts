@@ -10,7 +10,7 @@ import {
   requireMount,
   tuneMount,
 } from './change-mounts.ts';
-import type { MountRecord, SystemFact } from './facts.ts';
+import type { MountRecord, SystemFact } from './facts.generated.ts';
 import { descriptionLengthMax } from './limits.ts';
 import { moveRoutes } from './move-mount.ts';
 import { builtInMounts } from './built-in-mounts.ts';

@@ -2,12 +2,11 @@ import type { EngineClass, MountView } from '@lockstep/contract/engine';
 import { tokenKindOf } from '@lockstep/contract/token-terms';
 import { MountId, NamespaceId } from '@lockstep/contract/ids';
 import { memoise, type ReadableState } from '@lockstep/contract/state';
-import type { MountRecord } from './facts.ts';
 import { leftKey, mountsKey } from './keys.ts';
 import { kvVersion } from './kv-version.ts';
 import { defaultTtlSeconds } from './limits.ts';
 import { lockoutOf } from './mount-lockout.ts';
-import { storedLeftMount, storedMounts } from './stored-mounts.ts';
+import { type MountRecord, storedLeftMountCodec, storedMountsCodec } from './facts.generated.ts';
 
 /** The mount table, ready to be looked up. */
 export interface MountTable {
@@ -24,7 +23,7 @@ type TableState = Pick<ReadableState, 'get'>;
 const emptyTable: MountTable = { mounts: [], all: [], byPath: new Map(), byId: new Map() };
 
 const parseTable = memoise((bytes): MountTable => {
-  const { mounts: all } = storedMounts.decode(bytes);
+  const { mounts: all } = storedMountsCodec.decode(bytes);
   const mounts = all.filter((mount) => !mount.isClosing);
   return {
     mounts,
@@ -82,7 +81,7 @@ export function leftMountOf(state: TableState, id: string): (FoundMount & { read
   return mount === undefined ? undefined : { ...foundMount(mount), leftMs };
 }
 
-const parseLeft = memoise(storedLeftMount.decode);
+const parseLeft = memoise(storedLeftMountCodec.decode);
 
 function foundMount(mount: MountRecord): FoundMount {
   return { class: classOf(mount), kind: engineKind(mount), view: viewOf(mount) };

@@ -3,7 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
 import { withCanonicalForm } from '@lockstep/contract/canonical';
 import { generateUuid } from '@lockstep/contract/uuid';
-import type { SystemFact } from './facts.ts';
+import type { SystemFact } from './facts.generated.ts';
 import { mountsKey } from './keys.ts';
 import { requireFreePath, requireMountPath, trimTrailingSlashes } from './mount-path.ts';
 import { builtInMounts } from './built-in-mounts.ts';

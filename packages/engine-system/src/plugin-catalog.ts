@@ -1,25 +1,13 @@
 import { memoise, type ReadableState } from '@lockstep/contract/state';
-import { embed, type MessageCodec, message, repeatedEmbed, uint } from '@lockstep/contract/wire';
-import { type RegisteredPlugin, registeredPlugin, type SystemFact } from './facts.ts';
+import { type RegisteredPlugin, type StoredPlugin, storedPluginsCodec, type SystemFact } from './facts.generated.ts';
 import { pluginsKey } from './keys.ts';
-
-export interface StoredPlugin {
-  readonly registered: RegisteredPlugin | undefined;
-  /** Counts the orders to start it anew. */
-  readonly reloads: number;
-}
 
 export interface CatalogedPlugin extends StoredPlugin {
   readonly registered: RegisteredPlugin;
 }
 
-const storedPlugin: MessageCodec<StoredPlugin> = message({ registered: embed(1, registeredPlugin), reloads: uint(2) });
-export const storedPlugins: MessageCodec<{ readonly plugins: readonly StoredPlugin[] }> = message({
-  plugins: repeatedEmbed(1, storedPlugin),
-});
-
 const parse = memoise((bytes) =>
-  storedPlugins
+  storedPluginsCodec
     .decode(bytes)
     .plugins.flatMap(({ registered, reloads }) => (registered === undefined ? [] : [{ registered, reloads }])),
 );

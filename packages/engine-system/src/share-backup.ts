@@ -1,6 +1,6 @@
 import { type Route, routesOf } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { shareBackup, type SystemFact } from './facts.ts';
+import { shareBackupCodec, type SystemFact } from './facts.generated.ts';
 import { shareBackupKey } from './keys.ts';
 
 const route = routesOf<SystemFact>();
@@ -18,7 +18,7 @@ export const shareBackupRoutes: readonly Route<SystemFact>[] = places.flatMap((p
     handle: ({ state }) => {
       const stored = state.get(shareBackupKey);
       if (stored === undefined) throw new LockstepError('invalid-input', 'no backed-up keys found');
-      const { nonce, shares } = shareBackup.decode(stored);
+      const { nonce, shares } = shareBackupCodec.decode(stored);
       return { reply: { data: { nonce, keys: by(shares, 'hex'), keys_base64: by(shares, 'base64') } } };
     },
   }),

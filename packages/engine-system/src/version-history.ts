@@ -1,27 +1,14 @@
 import { type Route, routesOf } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { ReadableState, WritableState } from '@lockstep/contract/state';
-import { type MessageCodec, message, repeatedEmbed, text, uint } from '@lockstep/contract/wire';
-import { type SystemFact, systemFacts } from './facts.ts';
+import { type LedVersion, ledVersionsCodec, type SystemFact, systemFacts } from './facts.generated.ts';
 import { versionsKey } from './keys.ts';
 import { versionsRememberedMax } from './limits.ts';
-
-/** A version of Lockstep, and when a node that runs it led for the first time. */
-interface LedVersion {
-  readonly version: string;
-  readonly sinceMs: number;
-}
-
-const ledVersion: MessageCodec<LedVersion> = message({ version: text(1), sinceMs: uint(2) });
-/** As in protos/lockstep/facts/system/v1/records.proto. */
-export const ledVersions: MessageCodec<{ readonly versions: readonly LedVersion[] }> = message({
-  versions: repeatedEmbed(1, ledVersion),
-});
 
 /** In the order in which they led. */
 function readVersions(state: Pick<ReadableState, 'get'>): readonly LedVersion[] {
   const stored = state.get(versionsKey);
-  return stored === undefined ? [] : ledVersions.decode(stored).versions;
+  return stored === undefined ? [] : ledVersionsCodec.decode(stored).versions;
 }
 
 /** The fact that this version leads, for the host to record; undefined where that is known. */
@@ -34,7 +21,7 @@ export function versionLedFact(state: Pick<ReadableState, 'get'>, version: strin
 export function rememberVersion(state: WritableState, led: LedVersion): undefined {
   const known = readVersions(state);
   if (known.some(({ version }) => version === led.version)) return;
-  state.put(versionsKey, ledVersions.encode({ versions: [...known, led].slice(-versionsRememberedMax) }));
+  state.put(versionsKey, ledVersionsCodec.encode({ versions: [...known, led].slice(-versionsRememberedMax) }));
 }
 
 const route = routesOf<SystemFact>();

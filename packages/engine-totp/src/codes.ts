@@ -3,7 +3,7 @@ import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
 import { goDuration } from '@lockstep/contract/duration';
 import { LockstepError } from '@lockstep/contract/errors';
 import { predatesRollback } from '@lockstep/contract/rollback';
-import type { TotpFact, TotpKey } from './facts.ts';
+import type { TotpFact, TotpKey } from './facts.generated.ts';
 import { failuresKey, totpKeyKey, usedKey } from './keys.ts';
 import { failuresMax, lockoutMsFirst, lockoutMsMax } from './limits.ts';
 import { readFailures, readKey, readUsed } from './records.ts';

@@ -4,7 +4,7 @@ import { textField } from '@lockstep/contract/fields';
 import { listPage, listPageFields } from '@lockstep/contract/list-page';
 import { apply } from './apply.ts';
 import { checkCode, readCode } from './codes.ts';
-import { type TotpFact, totpFacts } from './facts.ts';
+import { type TotpFact, totpFacts } from './facts.generated.ts';
 import { keyPrefix } from './keys.ts';
 import { listedMax } from './limits.ts';
 import { readKey } from './records.ts';

@@ -1,9 +1,9 @@
 import { memoise, type ReadableState } from '@lockstep/contract/state';
-import { type Failures, failures, type TotpKey, totpKey, usedCodes } from './facts.ts';
+import { type Failures, failuresCodec, type TotpKey, totpKeyCodec, usedCodesCodec } from './facts.generated.ts';
 import { failuresKey, totpKeyKey, usedKey } from './keys.ts';
 
 type PointState = Pick<ReadableState, 'get'>;
-const parseKey = memoise((bytes) => totpKey.decode(bytes));
+const parseKey = memoise((bytes) => totpKeyCodec.decode(bytes));
 
 export function readKey(state: PointState, name: string): TotpKey | undefined {
   const stored = state.get(totpKeyKey(name));
@@ -12,10 +12,10 @@ export function readKey(state: PointState, name: string): TotpKey | undefined {
 
 export function readUsed(state: PointState, name: string): readonly number[] {
   const stored = state.get(usedKey(name));
-  return stored === undefined ? [] : usedCodes.decode(stored).counters;
+  return stored === undefined ? [] : usedCodesCodec.decode(stored).counters;
 }
 
 export function readFailures(state: PointState, name: string): Failures {
   const stored = state.get(failuresKey(name));
-  return stored === undefined ? failures.initial : failures.decode(stored);
+  return stored === undefined ? failuresCodec.initial : failuresCodec.decode(stored);
 }

@@ -10,7 +10,7 @@ import {
 } from '@lockstep/contract/fields';
 import { barcode } from './barcode.ts';
 import { decodeBase32, encodeBase32 } from './base32.ts';
-import type { TotpFact, TotpKey } from './facts.ts';
+import type { TotpFact, TotpKey } from './facts.generated.ts';
 import { usedKey } from './keys.ts';
 import { barcodePixelsMax, keyBytesMax, nameLengthMax, periodSecondsMax, urlLengthMax } from './limits.ts';
 import { readKey, readUsed } from './records.ts';

@@ -1,6 +1,12 @@
 import type { JsonObject } from '@lockstep/contract/json';
 import type { WritableState } from '@lockstep/contract/state';
-import { type KeySettings, keySettings, keyVersion, mountConfigured, type TransitFact } from './facts.ts';
+import {
+  type KeySettings,
+  keySettingsCodec,
+  keyVersionCodec,
+  mountSettingsCodec,
+  type TransitFact,
+} from './facts.generated.ts';
 import { mountSettingsKey, settingsKey, versionKey, wrappingKeyKey } from './keys.ts';
 import { firstVersion, readSettings, readVersion } from './records.ts';
 
@@ -8,12 +14,13 @@ export function apply(state: WritableState, fact: TransitFact): JsonObject | und
   switch (fact.type) {
     case 'keyCreated':
       removeVersions(state, fact.name, Number.POSITIVE_INFINITY);
-      for (const version of fact.versions) state.put(versionKey(fact.name, version.number), keyVersion.encode(version));
+      for (const version of fact.versions)
+        state.put(versionKey(fact.name, version.number), keyVersionCodec.encode(version));
       return configure(state, fact.name, fact);
     case 'versionWritten': {
       const settings = readSettings(state, fact.name);
       if (settings === undefined) return undefined;
-      state.put(versionKey(fact.name, fact.number), keyVersion.encode(fact));
+      state.put(versionKey(fact.name, fact.number), keyVersionCodec.encode(fact));
       return configure(state, fact.name, {
         ...settings,
         latestVersion: Math.max(settings.latestVersion, fact.number),
@@ -28,7 +35,7 @@ export function apply(state: WritableState, fact: TransitFact): JsonObject | und
       state.wake(settingsKey(fact.name), undefined);
       return undefined;
     case 'mountConfigured':
-      state.put(mountSettingsKey, mountConfigured.encode(fact));
+      state.put(mountSettingsKey, mountSettingsCodec.encode(fact));
       return undefined;
     case 'wrappingKeyMade':
       state.put(wrappingKeyKey, fact.pkcs8);
@@ -39,7 +46,7 @@ export function apply(state: WritableState, fact: TransitFact): JsonObject | und
 }
 
 function configure(state: WritableState, name: string, settings: KeySettings): undefined {
-  state.put(settingsKey(name), keySettings.encode(settings));
+  state.put(settingsKey(name), keySettingsCodec.encode(settings));
   const latest = settings.autoRotateSeconds === 0 ? undefined : readVersion(state, name, settings.latestVersion);
   state.wake(
     settingsKey(name),

@@ -6,7 +6,7 @@ import { extractPublicKey } from '@lockstep/x509/stored-key';
 import { parseUntrustedPrivateKey } from '@lockstep/x509/untrusted-key';
 import { decodeBase64 } from './base64.ts';
 import { requireKeySize } from './create-key.ts';
-import type { KeySettings, KeyVersion, NumberedVersion } from './facts.ts';
+import type { KeySettings, KeyVersion, NumberedVersion } from './facts.generated.ts';
 import { type Material, privateMaterial, requireTypeOf } from './import-key.ts';
 import { mapInTurns } from './in-turns.ts';
 import { requireAutoRotate } from './key-rules.ts';

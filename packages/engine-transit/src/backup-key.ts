@@ -4,7 +4,7 @@ import { booleanField, type FieldsOf, textField } from '@lockstep/contract/field
 import { decodeBackup, encodeBackup } from './backup-format.ts';
 import { requireKey } from './configure-key.ts';
 import { requireKeyName } from './create-key.ts';
-import type { TransitFact } from './facts.ts';
+import type { TransitFact } from './facts.generated.ts';
 import { requireMatchingHalves } from './import-key.ts';
 import { inputField } from './input-fields.ts';
 import { requireTypeInForce } from './key-rules.ts';

@@ -4,7 +4,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldsOf, textField } from '@lockstep/contract/fields';
 import { wrapKey } from './ciphers.ts';
 import { askedVersions } from './export-key.ts';
-import type { KeyVersion, TransitFact } from './facts.ts';
+import type { KeyVersion, TransitFact } from './facts.generated.ts';
 import { requireWrappingHash } from './import-key.ts';
 import type { KeyType } from './key-types.ts';
 import { mlDsaPkcs8 } from './ml-dsa.ts';

@@ -8,7 +8,7 @@ import { signatureAlgorithm } from '@lockstep/x509/sign-der';
 import { parseUntrustedCertificate } from '@lockstep/x509/untrusted-key';
 import { verifyCsr } from '@lockstep/x509/verify-csr';
 import { csrInfo } from '@lockstep/x509/write-csr';
-import type { KeyVersion, TransitFact } from './facts.ts';
+import type { KeyVersion, TransitFact } from './facts.generated.ts';
 import { keyVersionField, nameField } from './input-fields.ts';
 import type { KeyType } from './key-types.ts';
 import { settingsKey } from './keys.ts';

@@ -1,7 +1,7 @@
 // What changes a key without using it.
 import { type Call, type Decision, type Expect, unchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { KeySettings, NumberedVersion, TransitFact } from './facts.ts';
+import type { KeySettings, NumberedVersion, TransitFact } from './facts.generated.ts';
 import { requireAutoRotate } from './key-rules.ts';
 import { settingsKey } from './keys.ts';
 import { keyVersionsMax } from './limits.ts';

@@ -1,6 +1,6 @@
 // Convergent encryption: the same plaintext in the same context gives the same ciphertext, so that it can be looked up. The nonce is a MAC
 // of the plaintext, under a key that is derived beside the one that encrypts.
-import type { KeyVersion } from './facts.ts';
+import type { KeyVersion } from './facts.generated.ts';
 import { derive, hmacOf } from './usable-key.ts';
 
 /** Vault's third, which new keys get. */

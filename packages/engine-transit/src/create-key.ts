@@ -1,6 +1,6 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { KeySettings, NumberedVersion, TransitFact } from './facts.ts';
+import type { KeySettings, NumberedVersion, TransitFact } from './facts.generated.ts';
 import { settingsKey } from './keys.ts';
 import { findKeyType, type KeyType } from './key-types.ts';
 import { refuseExternalKey, requireAutoRotate, requireTypeInForce } from './key-rules.ts';

@@ -6,7 +6,7 @@ import { requireBase64 } from './base64.ts';
 import { batchFields, batchReply, type BatchRequest, referenceField, runBatch } from './batches.ts';
 import { open } from './ciphers.ts';
 import { refuseAssociatedData, requireEncryption, sealedReply } from './encrypt.ts';
-import type { TransitFact } from './facts.ts';
+import type { TransitFact } from './facts.generated.ts';
 import { associatedDataField, contextField, inputField, keyVersionField } from './input-fields.ts';
 import { runWork } from './run-work.ts';
 import {

@@ -4,7 +4,7 @@ import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldsOf, textField } from '@lockstep/contract/fields';
 import { newSettings, requireKeyName, requireKeyType } from './create-key.ts';
-import type { TransitFact } from './facts.ts';
+import type { TransitFact } from './facts.generated.ts';
 import { importedVersion, privateMaterial, requirePublicKey } from './import-key.ts';
 import { keyVersionField, nameField } from './input-fields.ts';
 import { canAgree } from './key-types.ts';

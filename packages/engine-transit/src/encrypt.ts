@@ -8,7 +8,7 @@ import { batchFields, batchReply, type BatchRequest, referenceField, runBatch } 
 import { nonceBytes, seal } from './ciphers.ts';
 import { convergentNonce } from './convergent.ts';
 import { createdKey, newSettings } from './create-key.ts';
-import type { TransitFact } from './facts.ts';
+import type { TransitFact } from './facts.generated.ts';
 import { associatedDataField, contextField, inputField, keyVersionField } from './input-fields.ts';
 import { findKeyType } from './key-types.ts';
 import { readMountSettings } from './records.ts';

@@ -12,7 +12,7 @@ import { decrypt, decryptFields, rewrap, rewrapFields } from './decrypt.ts';
 import { deriveFields, deriveKey } from './derive-key.ts';
 import { encrypt, encryptFields } from './encrypt.ts';
 import { exportFields, exportKey } from './export-key.ts';
-import { type TransitFact, transitFacts } from './facts.ts';
+import { type TransitFact, transitFacts } from './facts.generated.ts';
 import { importFields, importKey, importVersion, importVersionFields, readWrappingKeyReply } from './import-key.ts';
 import { contextField, nameField } from './input-fields.ts';
 import { refuseExternalKey } from './key-rules.ts';

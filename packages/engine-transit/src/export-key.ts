@@ -2,7 +2,7 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldsOf, textField } from '@lockstep/contract/fields';
 import { pem } from '@lockstep/x509/pem';
-import type { KeySettings, KeyVersion, NumberedVersion, TransitFact } from './facts.ts';
+import type { KeySettings, KeyVersion, NumberedVersion, TransitFact } from './facts.generated.ts';
 import { exportVersionField, nameField } from './input-fields.ts';
 import { canAgree, type KeyType } from './key-types.ts';
 import { mlDsaPkcs8 } from './ml-dsa.ts';

@@ -1,7 +1,7 @@
 // What takes milliseconds, as functions that a thread of its own can run: arguments and results can be cloned, and nothing is thrown
 // that a caller should hear of.
 import { constants, generateKeyPairSync, type KeyObject, privateDecrypt, sign, verify } from 'node:crypto';
-import type { KeyVersion } from './facts.ts';
+import type { KeyVersion } from './facts.generated.ts';
 import { isSlhDsa } from './key-types.ts';
 import { checkDigest, signDigest, withLowS } from './sign-digest.ts';
 import type { SignatureWork } from './signature-work.ts';

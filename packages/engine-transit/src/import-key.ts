@@ -11,7 +11,7 @@ import { unwrapKey } from './ciphers.ts';
 import { requireKey, requireRoom } from './configure-key.ts';
 import { convergentVersion } from './convergent.ts';
 import { newSettings, requireKeyName, requireKeyType } from './create-key.ts';
-import type { KeyVersion, TransitFact } from './facts.ts';
+import type { KeyVersion, TransitFact } from './facts.generated.ts';
 import { contextField, inputField, nameField } from './input-fields.ts';
 import { isSlhDsa, type KeyType } from './key-types.ts';
 import { requireAutoRotate, requireTypeInForce } from './key-rules.ts';

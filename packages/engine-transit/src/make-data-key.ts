@@ -2,7 +2,7 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldsOf, integerField, textField } from '@lockstep/contract/fields';
 import { sealedReply } from './encrypt.ts';
-import type { TransitFact } from './facts.ts';
+import type { TransitFact } from './facts.generated.ts';
 import { associatedDataField, contextField, keyVersionField, nameField } from './input-fields.ts';
 import { requireUsableKey } from './usable-key.ts';
 

@@ -5,7 +5,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { aliasField } from '@lockstep/contract/canonical';
 import { requireBase64 } from './base64.ts';
 import { type Batch, batchField, referenceField, runBatch } from './batches.ts';
-import type { TransitFact } from './facts.ts';
+import type { TransitFact } from './facts.generated.ts';
 import { requireHash } from './hashes.ts';
 import { inputField, keyVersionField, nameField } from './input-fields.ts';
 import { hmacOf, requireUsableKey, versionForNew } from './usable-key.ts';

@@ -2,7 +2,7 @@
 import type { KeyObject } from 'node:crypto';
 import { encode, implicit, integer, octetString, oid, sequence } from '@lockstep/x509/der';
 import { extractPublicKey, loadStoredPrivateKey } from '@lockstep/x509/stored-key';
-import type { KeyVersion } from './facts.ts';
+import type { KeyVersion } from './facts.generated.ts';
 import type { MlDsaType } from './key-types.ts';
 
 export const seedBytes = 32;

@@ -1,7 +1,7 @@
 import { type Route, routesOf, unchanged } from '@lockstep/contract/engine';
 import { booleanField, integerField } from '@lockstep/contract/fields';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { TransitFact } from './facts.ts';
+import type { TransitFact } from './facts.generated.ts';
 import { mountSettingsKey } from './keys.ts';
 import { readMountSettings } from './records.ts';
 

@@ -1,6 +1,6 @@
 import type { Call } from '@lockstep/contract/engine';
 import { generateKey } from '@lockstep/x509/generate-key';
-import type { KeySettings, KeyVersion } from './facts.ts';
+import type { KeySettings, KeyVersion } from './facts.generated.ts';
 import { convergentVersion } from './convergent.ts';
 import { isOwnType, type KeyType } from './key-types.ts';
 import { mlDsaMaterial, seedBytes } from './ml-dsa.ts';

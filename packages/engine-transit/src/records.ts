@@ -1,18 +1,18 @@
 import { memoise, type ReadableState } from '@lockstep/contract/state';
 import {
   type KeySettings,
+  keySettingsCodec,
   type KeyVersion,
-  keySettings,
-  keyVersion,
+  keyVersionCodec,
   type MountSettings,
-  mountConfigured,
-} from './facts.ts';
+  mountSettingsCodec,
+} from './facts.generated.ts';
 import { mountSettingsKey, settingsKey, versionKey, wrappingKeyKey } from './keys.ts';
 
 type PointState = Pick<ReadableState, 'get'>;
-const parseSettings = memoise((bytes) => keySettings.decode(bytes));
-const parseVersion = memoise((bytes) => keyVersion.decode(bytes));
-const parseMountSettings = memoise((bytes) => mountConfigured.decode(bytes));
+const parseSettings = memoise((bytes) => keySettingsCodec.decode(bytes));
+const parseVersion = memoise((bytes) => keyVersionCodec.decode(bytes));
+const parseMountSettings = memoise((bytes) => mountSettingsCodec.decode(bytes));
 
 /** Undefined where there is no such key. */
 export function readSettings(state: PointState, name: string): KeySettings | undefined {
@@ -33,7 +33,7 @@ export function firstVersion(settings: KeySettings): number {
 
 export function readMountSettings(state: PointState): MountSettings {
   const stored = state.get(mountSettingsKey);
-  return stored === undefined ? mountConfigured.initial : parseMountSettings(stored);
+  return stored === undefined ? mountSettingsCodec.initial : parseMountSettings(stored);
 }
 
 /** PKCS #8; undefined until somebody has asked for it. */

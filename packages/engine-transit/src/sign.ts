@@ -6,7 +6,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { aliasField } from '@lockstep/contract/canonical';
 import { requireBase64 } from './base64.ts';
 import { type Batch, batchField, referenceField, runBatch } from './batches.ts';
-import type { KeyVersion, TransitFact } from './facts.ts';
+import type { KeyVersion, TransitFact } from './facts.generated.ts';
 import { requireHash } from './hashes.ts';
 import { contextField, inputField, keyVersionField, nameField } from './input-fields.ts';
 import { isSlhDsa, type KeyType } from './key-types.ts';

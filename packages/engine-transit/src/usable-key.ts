@@ -4,7 +4,7 @@ import type { Call } from '@lockstep/contract/engine';
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import { memoise } from '@lockstep/contract/state';
 import { loadStoredPrivateKey, loadStoredPublicKey } from '@lockstep/x509/stored-key';
-import type { KeySettings, KeyVersion } from './facts.ts';
+import type { KeySettings, KeyVersion } from './facts.generated.ts';
 import { findKeyType, type KeyType } from './key-types.ts';
 import { mlDsaKeyOf } from './ml-dsa.ts';
 import { readSettings, readVersion } from './records.ts';

@@ -6,7 +6,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { extractPublicKey } from '@lockstep/x509/stored-key';
 import { decodeBase64Url, requireBase64 } from './base64.ts';
 import { type Batch, batchField, referenceField, runBatch } from './batches.ts';
-import type { KeyVersion, TransitFact } from './facts.ts';
+import type { KeyVersion, TransitFact } from './facts.generated.ts';
 import { requireHash } from './hashes.ts';
 import { contextField, inputField, nameField } from './input-fields.ts';
 import { runWork } from './run-work.ts';

@@ -1,7 +1,7 @@
 import { counterValue, readCounter } from '@lockstep/contract/counter';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { WritableState } from '@lockstep/contract/state';
-import type { PolicyFact } from './facts.ts';
+import type { PolicyFact } from './facts.generated.ts';
 import { passwordPolicyKey, policyCountKey, policyKey } from './keys.ts';
 
 export function apply(state: WritableState, fact: PolicyFact): JsonObject | undefined {

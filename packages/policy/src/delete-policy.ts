@@ -2,7 +2,7 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { policyName } from '@lockstep/contract/policy-name';
 import { defaultPolicyName, rootPolicyName } from './built-in.ts';
-import type { PolicyFact } from './facts.ts';
+import type { PolicyFact } from './facts.generated.ts';
 import { policyKey } from './keys.ts';
 
 /** Deletes a policy; no error when there is none, as in Vault. `root` and `default` stay. */

@@ -8,7 +8,7 @@ import { type TriedEngine, tryEngine } from '@lockstep/contract/try-engine';
 import { apply } from './apply.ts';
 import { defaultPolicyText } from './built-in.ts';
 import { policyEngine } from './engine.ts';
-import { type PolicyFact, policyFacts } from './facts.ts';
+import { type PolicyFact, policyFacts } from './facts.generated.ts';
 import { policyCountKey, policyKey } from './keys.ts';
 import { policiesMax } from './limits.ts';
 import { readPolicy } from './read-policy.ts';

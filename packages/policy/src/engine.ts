@@ -9,7 +9,7 @@ import { aliasField, lowerCaseField } from '@lockstep/contract/canonical';
 import { apply } from './apply.ts';
 import { defaultPolicyName, defaultPolicyText, rootPolicyName } from './built-in.ts';
 import { deletePolicy } from './delete-policy.ts';
-import { type PolicyFact, policyFacts } from './facts.ts';
+import { type PolicyFact, policyFacts } from './facts.generated.ts';
 import { policyKey } from './keys.ts';
 import { detailedLengthMax, policyBytesMax } from './limits.ts';
 import { listPolicies } from './list-policies.ts';

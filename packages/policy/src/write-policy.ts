@@ -5,7 +5,7 @@ import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { policyName } from '@lockstep/contract/policy-name';
 import { responseWrappingPolicyName, rootPolicyName } from './built-in.ts';
 import { compilePolicy } from './compile.ts';
-import type { PolicyFact } from './facts.ts';
+import type { PolicyFact } from './facts.generated.ts';
 import { policyCountKey, policyKey } from './keys.ts';
 import { policiesMax } from './limits.ts';
 

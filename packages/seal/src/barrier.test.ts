@@ -10,10 +10,10 @@ import { guardRootKey, type SealChoice, unwrapWithKey } from './root-key.ts';
 import {
   decodeSealConfiguration,
   encodeSealConfiguration,
-  type GuardedRootKey,
   type SealConfiguration,
   sharesOf,
 } from './seal-configuration.ts';
+import type { GuardedRootKey } from '@lockstep/contract/log.generated';
 import { ShareCollection } from './shamir/share-collection.ts';
 import { shareTexts } from './shamir/share.ts';
 import { staticSeal } from './static/static-seal.ts';

@@ -7,8 +7,9 @@ import { freshKey, type Keyring, openKeyring, sealKeyring } from './keyring.ts';
 import { MemberSealer } from './member-sealer.ts';
 import type { Random } from './random.ts';
 import { RecordSealer } from './record-sealer.ts';
-import type { GuardedRootKey, SealConfiguration } from './seal-configuration.ts';
-import { type EntryBody, type EntryPlace, openEntry, sealEntry } from './sealed-entry.ts';
+import type { SealConfiguration } from './seal-configuration.ts';
+import { type EntryPlace, openEntry, sealEntry } from './sealed-entry.ts';
+import type { EntryBody, GuardedRootKey } from '@lockstep/contract/log.generated';
 
 export type BarrierState =
   | { readonly state: 'sealed' }

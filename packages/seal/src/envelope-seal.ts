@@ -1,7 +1,8 @@
 import type { AutoSeal } from '@lockstep/contract/seal';
 import { SealError } from '@lockstep/contract/seal';
 import { Secret } from '@lockstep/contract/secret';
-import { bytes, type MessageCodec, message, text, WireError } from '@lockstep/contract/wire';
+import { WireError } from '@lockstep/contract/wire';
+import { type EnvelopedRootKey, envelopedRootKeyCodec } from '@lockstep/contract/log.generated';
 import { BatchSealer, RecordOpener, saltBytes } from './aead.ts';
 import { freshKey, keyBytes } from './keyring.ts';
 import { kmsError } from './kms-error.ts';
@@ -23,19 +24,6 @@ export interface KeyService {
   readonly decrypt: (encrypted: EncryptedKey, signal: AbortSignal) => Promise<Secret>;
 }
 
-interface EnvelopedRootKey {
-  readonly keyId: string;
-  readonly encryptedKey: Uint8Array;
-  readonly sealedRootKey: Uint8Array;
-}
-
-/** As in protos/lockstep/log/v1/log.proto. */
-export const envelopedRootKeyWire: MessageCodec<EnvelopedRootKey> = message({
-  keyId: text(1),
-  encryptedKey: bytes(2),
-  sealedRootKey: bytes(3),
-});
-
 /**
  * A seal by a key service. The service is given a fresh key, not the root key: what it sees opens nothing without the cluster's own
  * log. What is bound to the context is bound here, alike for services that can't.
@@ -55,7 +43,7 @@ export function envelopeSeal(service: KeyService, random: Random): AutoSeal {
           context,
           salt: random(saltBytes),
         });
-        return envelopedRootKeyWire.encode({
+        return envelopedRootKeyCodec.encode({
           keyId,
           encryptedKey,
           sealedRootKey: sealer.seal(place, rootKey.reveal()),
@@ -93,7 +81,7 @@ async function sensible<T>(name: string, call: Promise<T>): Promise<T> {
 
 function decode(wrapped: Uint8Array, name: string): EnvelopedRootKey {
   try {
-    return envelopedRootKeyWire.decode(Buffer.from(wrapped));
+    return envelopedRootKeyCodec.decode(Buffer.from(wrapped));
   } catch (cause) {
     if (!(cause instanceof WireError)) throw cause;
     throw new SealError('nonsense', `the root key of seal "${name}" is not a valid message`, { cause });

@@ -2,7 +2,8 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { type AutoSeal, SealError } from '@lockstep/contract/seal';
 import type { Secret } from '@lockstep/contract/secret';
 import { unwrapWithSeal } from './root-key.ts';
-import type { GuardedRootKey, SealConfiguration } from './seal-configuration.ts';
+import type { SealConfiguration } from './seal-configuration.ts';
+import type { GuardedRootKey } from '@lockstep/contract/log.generated';
 
 /** Those of a node's seals that guard this cluster. */
 export function sealsInCommon(

@@ -4,7 +4,8 @@ import { Secret } from '@lockstep/contract/secret';
 import { BatchSealer, RecordOpener, saltBytes } from './aead.ts';
 import { deriveUseKey, freshKey, keyBytes } from './keyring.ts';
 import type { Random } from './random.ts';
-import { type GuardedRootKey, setIdBytes, shamirKind } from './seal-configuration.ts';
+import { setIdBytes, shamirKind } from './seal-configuration.ts';
+import type { GuardedRootKey } from '@lockstep/contract/log.generated';
 import { checkShareCounts } from './shamir/share-counts.ts';
 import { splitKey } from './shamir/split-key.ts';
 

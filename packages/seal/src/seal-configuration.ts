@@ -1,34 +1,11 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import {
-  bool,
-  bytes,
-  embed,
-  type MessageCodec,
-  message,
-  repeatedEmbed,
-  text,
-  uint,
-  WireError,
-} from '@lockstep/contract/wire';
+import { WireError } from '@lockstep/contract/wire';
+import { type GuardedRootKey, sealConfigurationCodec } from '@lockstep/contract/log.generated';
 import { recordOverheadBytes } from './aead.ts';
 import { keyBytes, sealedKeyringBytesMax } from './keyring.ts';
 import { contextBytesMax, sealsMax, wrappedRootKeyBytesMax } from './limits.ts';
 import { defaultRotation, type KeyRotation } from './key-rotation.ts';
 import { checkShareCounts } from './shamir/share-counts.ts';
-
-/** One of the seals that guard the root key. It opens the cluster, and what was saved of it, by itself. */
-export interface GuardedRootKey {
-  /** Different for each seal of a cluster. */
-  readonly name: string;
-  /** `shamir`, or the kind of an AutoSeal. */
-  readonly kind: string;
-  /** Shamir's numbers; 0 for an AutoSeal. */
-  readonly shares: number;
-  readonly threshold: number;
-  /** Names this set of shares: a share of another set is refused by it. */
-  readonly setId: Uint8Array;
-  readonly wrappedRootKey: Uint8Array;
-}
 
 /**
  * How the cluster is sealed: replicated as an unsealed control entry, because a sealed node must read it. It holds no
@@ -59,53 +36,18 @@ export function sharesOf({ seals }: Pick<SealConfiguration, 'seals'>): GuardedRo
   return seals.find(({ kind }) => kind === shamirKind);
 }
 
-const sealFields = {
-  kind: text(3),
-  shares: uint(4),
-  threshold: uint(5),
-  setId: bytes(6),
-  wrappedRootKey: bytes(7),
-} as const;
-
-const guardedRootKeyWire: MessageCodec<GuardedRootKey> = message({ name: text(1), ...sealFields });
-const rotationWire: MessageCodec<KeyRotation> = message({
-  isEnabled: bool(1),
-  intervalSeconds: uint(2),
-  operationsMax: uint(3),
-});
-
-/** As in protos/lockstep/log/v1/log.proto. The first seal's fields are those of the time when there was one. */
-export const sealConfigurationWire: MessageCodec<
-  Omit<SealConfiguration, 'seals' | 'rotation'> &
-    GuardedRootKey & {
-      readonly otherSeals: readonly GuardedRootKey[];
-      readonly rotation: KeyRotation | undefined;
-    }
-> = message({
-  clusterId: text(1),
-  version: uint(2),
-  ...sealFields,
-  sealedKeyring: bytes(8),
-  restoredInto: text(9),
-  name: text(10),
-  otherSeals: repeatedEmbed(11, guardedRootKeyWire),
-  rotation: embed(12, rotationWire),
-  keyFromIndex: uint(13),
-  handedOver: bytes(14),
-});
-
 export function encodeSealConfiguration(configuration: SealConfiguration): Buffer {
   const { seals, ...rest } = checked(configuration);
   const [first, ...otherSeals] = seals;
   if (first === undefined) throw new LockstepError('invalid-input', 'seal configuration: it has no seal');
-  return sealConfigurationWire.encode({ ...rest, ...first, otherSeals });
+  return sealConfigurationCodec.encode({ ...rest, ...first, otherSeals });
 }
 
 /** Refuses with `invalid-input` anything but a complete, well-formed configuration. The arrays are copies. */
 export function decodeSealConfiguration(input: Uint8Array): SealConfiguration {
   try {
     const { name, kind, shares, threshold, setId, wrappedRootKey, otherSeals, rotation, ...rest } =
-      sealConfigurationWire.decode(Buffer.from(input));
+      sealConfigurationCodec.decode(Buffer.from(input));
     // While there was one seal it had no name.
     const first = { name: name === '' ? kind : name, kind, shares, threshold, setId, wrappedRootKey };
     return checked({ ...rest, seals: [first, ...otherSeals], rotation: rotation ?? defaultRotation });

@@ -1,6 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { LogIndex, Term } from '@lockstep/contract/ids';
-import { type MessageCodec, message, repeatedBytes, uint, WireError } from '@lockstep/contract/wire';
+import { WireError } from '@lockstep/contract/wire';
+import { type EntryBody, entryBodyCodec } from '@lockstep/contract/log.generated';
 import { transactionsPerEntryMax } from './limits.ts';
 import type { RecordSealer } from './record-sealer.ts';
 
@@ -10,28 +11,19 @@ export interface EntryPlace {
   readonly term: Term;
 }
 
-export interface EntryBody {
-  /** The log's time, stamped by the leader. */
-  readonly timeMs: number;
-  readonly transactions: readonly Uint8Array[];
-}
-
-/** As in protos/lockstep/log/v1/log.proto. */
-export const entryBodyWire: MessageCodec<EntryBody> = message({ timeMs: uint(1), transactions: repeatedBytes(2) });
-
 /** One record for the whole entry, under a derived key of its own, bound to cluster, index and term. */
 export function sealEntry(sealer: RecordSealer, entry: EntryPlace & EntryBody): Buffer {
   const { timeMs, transactions } = entry;
   if (transactions.length > transactionsPerEntryMax)
     throw new LockstepError('too-large', `an entry holds at most ${transactionsPerEntryMax} transactions`);
-  return sealer.startBatch().seal(placeOf(entry), entryBodyWire.encode({ timeMs, transactions }));
+  return sealer.startBatch().seal(placeOf(entry), entryBodyCodec.encode({ timeMs, transactions }));
 }
 
 /** Refuses with `internal` what was sealed for another place, cluster or key, and with `unavailable` an unknown key version. */
 export function openEntry(sealer: RecordSealer, entry: EntryPlace & { readonly sealed: Uint8Array }): EntryBody {
   const plain = sealer.open(placeOf(entry), entry.sealed);
   try {
-    return entryBodyWire.decode(plain);
+    return entryBodyCodec.decode(plain);
   } catch (cause) {
     if (!(cause instanceof WireError)) throw cause;
     throw new LockstepError('internal', `the entry at index ${entry.index} opens to bytes that are not an entry`, {

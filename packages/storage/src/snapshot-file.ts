@@ -2,17 +2,11 @@ import { createHash, type Hash, timingSafeEqual } from 'node:crypto';
 import { type FileHandle, open } from 'node:fs/promises';
 import { LockstepError } from '@lockstep/contract/errors';
 import { LogIndex } from '@lockstep/contract/ids';
-import { embed, type MessageCodec, message, optionalBytes, text, uint } from '@lockstep/contract/wire';
 import { recordOverheadBytes } from '@lockstep/seal/aead';
 import { placeBytesMax } from '@lockstep/seal/limits';
 import { snapshotChunkBytes, snapshotHeaderBytesMax, valueBytesMax } from './limits.ts';
-import {
-  type ControlRecord,
-  type RestoredRecord,
-  type RestoredWire,
-  restoredOf,
-  restoredWire,
-} from './state-records.ts';
+import { type ControlRecord, type RestoredRecord, restoredOf } from './state-records.ts';
+import { snapshotHeaderCodec } from '@lockstep/contract/log.generated';
 
 // file   := "LKSS" format:u8 length:u32 header record* 0x00 records:u64 sha256(32) of all before it
 // record := 0x01 length:u16 key length:u32 value          keys in byte order, values sealed, as the database has them
@@ -39,22 +33,6 @@ const endMark = 0;
 const hashBytes = 32;
 export const trailerBytes: number = 1 + 8 + hashBytes;
 const storedValueBytesMax: number = valueBytesMax + recordOverheadBytes + 8;
-/** As in protos/lockstep/log/v1/state.proto. */
-export const snapshotHeaderWire: MessageCodec<{
-  readonly clusterId: string;
-  readonly applied: number;
-  readonly controlIndex: number;
-  readonly control: Uint8Array | undefined;
-  readonly restored: RestoredWire | undefined;
-  readonly digest: Uint8Array | undefined;
-}> = message({
-  clusterId: text(1),
-  applied: uint(2),
-  controlIndex: uint(3),
-  control: optionalBytes(4),
-  restored: embed(5, restoredWire),
-  digest: optionalBytes(6),
-});
 
 /** Sixteen digits, so that ids sort as indexes do. */
 export function snapshotId(index: LogIndex, hash: Buffer): string {
@@ -89,7 +67,7 @@ export class SnapshotWriter {
   static async create(path: string, header: SnapshotHeader): Promise<SnapshotWriter> {
     const writer = new SnapshotWriter(await open(path, 'wx', 0o600));
     const { clusterId, applied, control, restored, digest } = header;
-    const body = snapshotHeaderWire.encode({
+    const body = snapshotHeaderCodec.encode({
       clusterId,
       applied,
       controlIndex: control?.index ?? 0,
@@ -269,7 +247,7 @@ async function exactly(file: FileHandle, length: number): Promise<Buffer> {
 
 function headerOf(body: Buffer): SnapshotHeader {
   try {
-    const { clusterId, applied, controlIndex, control, restored, digest } = snapshotHeaderWire.decode(body);
+    const { clusterId, applied, controlIndex, control, restored, digest } = snapshotHeaderCodec.decode(body);
     return {
       clusterId,
       applied: LogIndex(applied),

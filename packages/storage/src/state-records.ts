@@ -1,7 +1,17 @@
 import { crc32 } from 'node:zlib';
 import { LockstepError } from '@lockstep/contract/errors';
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
-import { bool, bytes, type MessageCodec, message, repeatedUint, text, uint, WireError } from '@lockstep/contract/wire';
+import { WireError } from '@lockstep/contract/wire';
+import {
+  appliedIndexCodec,
+  controlRecordCodec,
+  installedSnapshotCodec,
+  type Restored as RestoredWire,
+  restoredCodec,
+  stateDigestCodec,
+  type StateIdentity,
+  stateIdentityCodec,
+} from '@lockstep/contract/log.generated';
 import { decodeRoster, encodeRoster } from '@lockstep/core/raft/roster-codec';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
 
@@ -12,11 +22,6 @@ import type { SnapshotMeta } from '@lockstep/core/raft/types';
 export interface ControlRecord {
   readonly index: LogIndex;
   readonly data: Uint8Array;
-}
-
-export interface StateIdentity {
-  readonly format: number;
-  readonly clusterId: string;
 }
 
 /** How the state came from a saved snapshot. */
@@ -30,69 +35,18 @@ export interface RestoredRecord {
   readonly versionOffset: number;
 }
 
-export interface RestoredWire {
-  readonly index: number;
-  readonly savedId: string;
-  readonly timeMs: number;
-  readonly versionOffset: number;
-}
-
-interface InstalledWire {
-  readonly id: string;
-  readonly index: number;
-  readonly term: number;
-  readonly voters: readonly number[];
-  readonly votersOutgoing: readonly number[];
-  readonly learners: readonly number[];
-  readonly learnersNext: readonly number[];
-  readonly autoLeave: boolean;
-  /** As consensus writes it; empty in records of earlier versions. */
-  readonly roster: Uint8Array;
-}
-
 interface RecordCodec<T> {
   readonly encode: (value: T) => Buffer;
   readonly decode: (stored: Uint8Array) => T;
 }
 
-// The tables of protos/lockstep/log/v1/state.proto.
-export const stateIdentityWire: MessageCodec<StateIdentity> = message({ format: uint(1), clusterId: text(2) });
-export const appliedIndexWire: MessageCodec<{ readonly index: number }> = message({ index: uint(1) });
-export const controlRecordWire: MessageCodec<{ readonly index: number; readonly data: Uint8Array }> = message({
-  index: uint(1),
-  data: bytes(2),
-});
-export const installedSnapshotWire: MessageCodec<InstalledWire> = message({
-  id: text(1),
-  index: uint(2),
-  term: uint(3),
-  voters: repeatedUint(4),
-  votersOutgoing: repeatedUint(5),
-  learners: repeatedUint(6),
-  learnersNext: repeatedUint(7),
-  autoLeave: bool(8),
-  roster: bytes(9),
-});
-
-export const restoredWire: MessageCodec<RestoredWire> = message({
-  index: uint(1),
-  savedId: text(2),
-  timeMs: uint(3),
-  versionOffset: uint(4),
-});
-
-export const stateDigestWire: MessageCodec<{ readonly digest: Uint8Array; readonly index: number }> = message({
-  digest: bytes(1),
-  index: uint(2),
-});
-
-export const identityRecord: RecordCodec<StateIdentity> = checked('identity', stateIdentityWire);
+export const identityRecord: RecordCodec<StateIdentity> = checked('identity', stateIdentityCodec);
 
 export const appliedRecord: RecordCodec<LogIndex> = {
   encode: (index) => appliedCodec.encode({ index }),
   decode: (stored) => LogIndex(appliedCodec.decode(stored).index),
 };
-const appliedCodec = checked('applied index', appliedIndexWire);
+const appliedCodec = checked('applied index', appliedIndexCodec);
 
 export const controlRecord: RecordCodec<ControlRecord> = {
   encode: (record) => controlCodec.encode(record),
@@ -101,13 +55,13 @@ export const controlRecord: RecordCodec<ControlRecord> = {
     return { index: LogIndex(index), data };
   },
 };
-const controlCodec = checked('control record', controlRecordWire);
+const controlCodec = checked('control record', controlRecordCodec);
 
 export const restoredRecord: RecordCodec<RestoredRecord> = {
-  encode: (record) => restoredCodec.encode(record),
-  decode: (stored) => restoredOf(restoredCodec.decode(stored)),
+  encode: (record) => checkedRestoredCodec.encode(record),
+  decode: (stored) => restoredOf(checkedRestoredCodec.decode(stored)),
 };
-const restoredCodec = checked('restored snapshot', restoredWire);
+const checkedRestoredCodec = checked('restored snapshot', restoredCodec);
 
 export function restoredOf(wire: RestoredWire): RestoredRecord {
   return { ...wire, index: LogIndex(wire.index) };
@@ -131,12 +85,12 @@ export const installedRecord: RecordCodec<SnapshotMeta> = {
     return { id, index: LogIndex(index), term: Term(term), membership };
   },
 };
-const installedCodec = checked('installed snapshot', installedSnapshotWire);
+const installedCodec = checked('installed snapshot', installedSnapshotCodec);
 
 /** The digest of the state as of an entry. It says nothing where the state has applied another since: a version without digests may have. */
 export const digestRecord: RecordCodec<{ readonly digest: Uint8Array; readonly index: number }> = checked(
   'digest',
-  stateDigestWire,
+  stateDigestCodec,
 );
 
 function checked<T>(what: string, codec: RecordCodec<T>): RecordCodec<T> {

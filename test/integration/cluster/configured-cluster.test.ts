@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { newestFactVersion } from '@lockstep/contract/fact-version';
-import { policyFacts } from '@lockstep/policy/facts';
+import { policyFacts } from '@lockstep/policy/facts.generated';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { adminCall } from '@lockstep/dev-cluster/admin-call';
 import { type ClusterFiles, openClusterFiles } from '@lockstep/dev-cluster/cluster-files';

@@ -1,16 +1,16 @@
-import { type TokenFact, tokenFacts } from '@lockstep/auth/token/facts';
 import type { Reply } from '@lockstep/contract/engine';
 import type { MountId } from '@lockstep/contract/ids';
 import type { JsonObject } from '@lockstep/contract/json';
-import { type ForwardingFact, forwardingFacts } from '@lockstep/engine-system/forwarding/facts';
-import { auditFacts } from '@lockstep/engine-system/audit/facts';
-import { type CubbyholeFact, cubbyholeFacts } from '@lockstep/engine-system/cubbyhole/facts';
-import { type SystemFact, systemFacts } from '@lockstep/engine-system/facts';
-import { type Lease, type LeaseFact, leaseFacts } from '@lockstep/engine-system/leases/facts';
-import { type HostFact, hostFacts } from '@lockstep/server/apply/host-facts';
 import { hostMount, rootMounts } from '@lockstep/storage/mounts';
 import type { Asked } from '../../support/recorded-node.fixture.ts';
-import { webhookFacts } from '@lockstep/server/apply/webhooks/facts';
+import { webhookFacts } from '@lockstep/server/apply/webhooks/facts.generated';
+import { type SystemFact, systemFacts } from '@lockstep/engine-system/facts.generated';
+import { type ForwardingFact, forwardingFacts } from '@lockstep/engine-system/forwarding/facts.generated';
+import { auditFacts } from '@lockstep/engine-system/audit/facts.generated';
+import { type TokenFact, tokenFacts } from '@lockstep/auth/token/facts.generated';
+import { type CubbyholeFact, cubbyholeFacts } from '@lockstep/engine-system/cubbyhole/facts.generated';
+import { type Lease, type LeaseFact, leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
+import { type HostFact, hostFacts } from '@lockstep/server/apply/facts.generated';
 
 interface Told {
   readonly ask: (asked: Asked) => Promise<Reply>;

@@ -1,4 +1,4 @@
-import type { PkiFact } from '@lockstep/engine-pki/facts';
+import type { PkiFact } from '@lockstep/engine-pki/facts.generated';
 
 /** A client that orders a certificate by ACME, told in facts: a recorded cluster has no doors for its requests. */
 const directory = 'acme';

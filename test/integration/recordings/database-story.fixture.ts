@@ -1,4 +1,4 @@
-import { type DatabaseFact, databaseFacts } from '@lockstep/engine-database/facts';
+import { type DatabaseFact, databaseFacts } from '@lockstep/engine-database/facts.generated';
 import type { Asked } from '../../support/recorded-node.fixture.ts';
 
 const credential = { rotation: 1, username: 'billing', secret: Buffer.from('static-password'), sinceMs: 1 };

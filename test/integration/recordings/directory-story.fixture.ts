@@ -1,4 +1,4 @@
-import { type LdapFact, ldapFacts } from '@lockstep/auth/ldap/facts';
+import { type LdapFact, ldapFacts } from '@lockstep/auth/ldap/facts.generated';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Asked } from '../../support/recorded-node.fixture.ts';
 

@@ -1,4 +1,4 @@
-import { type JwtFact, jwtFacts } from '@lockstep/auth/jwt/facts';
+import { type JwtFact, jwtFacts } from '@lockstep/auth/jwt/facts.generated';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Asked } from '../../support/recorded-node.fixture.ts';
 

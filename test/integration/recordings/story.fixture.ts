@@ -1,10 +1,10 @@
 import type { Reply } from '@lockstep/contract/engine';
 import { MountId } from '@lockstep/contract/ids';
 import type { JsonObject } from '@lockstep/contract/json';
-import { pkiFacts } from '@lockstep/engine-pki/facts';
 import { autopilotDefaults } from '@lockstep/engine-system/cluster-state';
 import { raiseFactVersion } from '@lockstep/engine-system/fact-version';
-import { type SystemFact, systemFacts } from '@lockstep/engine-system/facts';
+import { type SystemFact, systemFacts } from '@lockstep/engine-system/facts.generated';
+import { pkiFacts } from '@lockstep/engine-pki/facts.generated';
 import { mountAt } from '@lockstep/engine-system/mount-table';
 import { encodeControlEntry } from '@lockstep/server/apply/control-entry';
 import { rememberedMs } from '@lockstep/server/limits';

@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { NodeId } from '@lockstep/contract/ids';
 import { Secret } from '@lockstep/contract/secret';
-import { policyFacts } from '@lockstep/policy/facts';
 import { initialise } from '@lockstep/seal/initialise';
 import { Keyring, openKeyring } from '@lockstep/seal/keyring';
 import { RecordSealer } from '@lockstep/seal/record-sealer';
@@ -13,13 +12,9 @@ import { encodeSealConfiguration } from '@lockstep/seal/seal-configuration';
 import { afterEach, describe, expect, test } from 'vitest';
 import { rootMounts } from '@lockstep/storage/mounts';
 import { until } from '../../support/recorded-node.fixture.ts';
-import {
-  chunkPlace,
-  SavedFileParser,
-  savedHead,
-  type SavedSnapshot,
-  sha256,
-} from '@lockstep/storage/snapshot-archive/saved-file';
+import { chunkPlace, SavedFileParser, savedHead, sha256 } from '@lockstep/storage/snapshot-archive/saved-file';
+import type { SavedSnapshot } from '@lockstep/contract/log.generated';
+import { policyFacts } from '@lockstep/policy/facts.generated';
 import { verifyWithShares } from '@lockstep/storage/snapshot-archive/verify-with-shares';
 import { encodeTransaction } from '@lockstep/server/apply/transaction';
 import { restoreReserveBytes } from '@lockstep/server/features/snapshots/restore/limits';

@@ -3,7 +3,13 @@ import type { AppliedAt } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { WritableState } from '@lockstep/contract/state';
 import { roleKey } from '../roles/role-name.ts';
-import { type AppRole, type AppRoleFact, appRole, type IssuedSecretId, issuedSecretId } from './facts.ts';
+import {
+  type AppRole,
+  appRoleCodec,
+  type AppRoleFact,
+  type IssuedSecretId,
+  issuedSecretIdCodec,
+} from './facts.generated.ts';
 import { accessorKey, goneRoleKey, roleIdKey, saltKey, secretIdKey, usesKey } from './keys.ts';
 
 /**
@@ -36,8 +42,8 @@ export function apply(state: WritableState, fact: AppRoleFact, at: AppliedAt): J
 function writeRole(state: WritableState, role: AppRole): undefined {
   const key = roleKey(role.name);
   const before = state.get(key);
-  if (before !== undefined) state.delete(roleIdKey(appRole.decode(before).roleIdHash));
-  state.put(key, appRole.encode(role));
+  if (before !== undefined) state.delete(roleIdKey(appRoleCodec.decode(before).roleIdHash));
+  state.put(key, appRoleCodec.encode(role));
   state.put(roleIdKey(role.roleIdHash), Buffer.from(key));
 }
 
@@ -45,7 +51,7 @@ function deleteRole(state: WritableState, name: string, at: AppliedAt): undefine
   const key = roleKey(name);
   const stored = state.get(key);
   if (stored === undefined) return;
-  const { uid, roleIdHash } = appRole.decode(stored);
+  const { uid, roleIdHash } = appRoleCodec.decode(stored);
   state.delete(key);
   state.delete(roleIdKey(roleIdHash));
   state.wake(goneRoleKey(uid), at.timeMs);
@@ -53,7 +59,7 @@ function deleteRole(state: WritableState, name: string, at: AppliedAt): undefine
 
 function issue(state: WritableState, issued: IssuedSecretId): JsonObject {
   const key = secretIdKey(issued);
-  state.put(key, issuedSecretId.encode(issued));
+  state.put(key, issuedSecretIdCodec.encode(issued));
   state.put(accessorKey(issued.uid, issued.accessor), Buffer.from(issued.hash));
   if (issued.expiresMs > 0) state.wake(key, issued.expiresMs);
   return { uid: issued.uid, hash: issued.hash };
@@ -68,7 +74,7 @@ function spend(state: WritableState, spent: SecretIdName, at: AppliedAt): JsonOb
   const stored = state.get(secretIdKey(spent));
   if (stored === undefined) return undefined;
   const uses = readCounter(state.get(usesKey(spent))) + 1;
-  if (uses < issuedSecretId.decode(stored).numUses) {
+  if (uses < issuedSecretIdCodec.decode(stored).numUses) {
     state.put(usesKey(spent), Buffer.concat([counterValue(uses), counterValue(at.timeMs)]));
     return undefined;
   }
@@ -80,7 +86,7 @@ function forget(state: WritableState, forgotten: SecretIdName): void {
   const key = secretIdKey(forgotten);
   const stored = state.get(key);
   if (stored === undefined) return;
-  const { uid, accessor, expiresMs } = issuedSecretId.decode(stored);
+  const { uid, accessor, expiresMs } = issuedSecretIdCodec.decode(stored);
   state.delete(key);
   state.delete(usesKey(forgotten));
   state.delete(accessorKey(uid, accessor));

@@ -1,5 +1,5 @@
 import { type Call, type Decision, observe } from '@lockstep/contract/engine';
-import { type AppRoleFact, type IssuedSecretId, issuedSecretId } from './facts.ts';
+import { type AppRoleFact, type IssuedSecretId, issuedSecretIdCodec } from './facts.generated.ts';
 import { isGood } from './find-secret-id.ts';
 import { goneRolePrefix, secretIdsOf } from './keys.ts';
 import { forgottenAtOnceMax } from './limits.ts';
@@ -14,7 +14,7 @@ export async function forgetSecretIds(call: Call, dueKey: string): Promise<Decis
     const { value, unchanged } = observe(call.state, dueKey);
     return value === undefined || isGood(call, value)
       ? { reply: {} }
-      : { ...destroySecretId(issuedSecretId.decode(value)), expects: [unchanged] };
+      : { ...destroySecretId(issuedSecretIdCodec.decode(value)), expects: [unchanged] };
   }
   const uid = dueKey.slice(goneRolePrefix.length);
   const prefix = secretIdsOf(uid);

@@ -6,7 +6,7 @@ import { listNames, pageFields } from '../roles/list-names.ts';
 import { roleNameField, rolePrefix } from '../roles/role-name.ts';
 import { apply } from './apply.ts';
 import { destroySecretId, forgetSecretIds } from './destroy-secret-ids.ts';
-import { type AppRoleFact, appRoleFacts } from './facts.ts';
+import { type AppRoleFact, appRoleFacts } from './facts.generated.ts';
 import { appRoles, requireRole } from './find-role.ts';
 import { findByAccessor, findSecretId, type FoundSecretId, secretIdReply } from './find-secret-id.ts';
 import { issueSecretId } from './issue-secret-id.ts';

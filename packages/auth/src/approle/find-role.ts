@@ -1,11 +1,11 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { ReadableState } from '@lockstep/contract/state';
 import { type FoundRole, type Roles, rolesOf } from '../roles/find-role.ts';
-import { type AppRole, appRole } from './facts.ts';
+import { type AppRole, appRoleCodec } from './facts.generated.ts';
 import { idHash } from './id-hash.ts';
 import { roleIdKey } from './keys.ts';
 
-export const appRoles: Roles<AppRole> = rolesOf(appRole);
+export const appRoles: Roles<AppRole> = rolesOf(appRoleCodec);
 
 export function findByRoleId(
   state: ReadableState,

@@ -2,7 +2,7 @@ import { readCounter } from '@lockstep/contract/counter';
 import { type Call, type Expect, observe, unchanged } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
 import { memoise } from '@lockstep/contract/state';
-import { type AppRole, type IssuedSecretId, issuedSecretId } from './facts.ts';
+import { type AppRole, type IssuedSecretId, issuedSecretIdCodec } from './facts.generated.ts';
 import { idHash } from './id-hash.ts';
 import { accessorKey, saltKey, secretIdKey, usesKey } from './keys.ts';
 
@@ -12,7 +12,7 @@ export interface FoundSecretId {
   readonly unchanged: Expect;
 }
 
-const decodeSecretId = memoise((bytes) => issuedSecretId.decode(bytes));
+const decodeSecretId = memoise((bytes) => issuedSecretIdCodec.decode(bytes));
 
 /** Undefined for one that has expired, whether or not it was forgotten yet. */
 export function findSecretId(

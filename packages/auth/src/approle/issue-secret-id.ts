@@ -1,7 +1,7 @@
 import { isSubnet, requireCidr } from '@lockstep/contract/cidr';
 import { type Call, type Decision, type Expect, observe } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import type { AppRole, AppRoleFact, IssuedSecretId } from './facts.ts';
+import type { AppRole, AppRoleFact, IssuedSecretId } from './facts.generated.ts';
 import { requireRole } from './find-role.ts';
 import { isGood } from './find-secret-id.ts';
 import { drawId, idHash } from './id-hash.ts';

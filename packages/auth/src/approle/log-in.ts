@@ -2,7 +2,13 @@ import { isWithin } from '@lockstep/contract/cidr';
 import type { Call, Decision, Held, LoginGrant } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { restoredTerms } from '@lockstep/contract/token-terms';
-import { type AppRole, type AppRoleFact, type AppRoleLogin, appRoleLogin, type IssuedSecretId } from './facts.ts';
+import {
+  type AppRole,
+  type AppRoleFact,
+  type AppRoleLogin,
+  appRoleLoginCodec,
+  type IssuedSecretId,
+} from './facts.generated.ts';
 import { appRoles, findByRoleId } from './find-role.ts';
 import { findSecretId, findSpentBefore, type FoundSecretId } from './find-secret-id.ts';
 import { saltKey } from './keys.ts';
@@ -68,7 +74,7 @@ function useOf({ uid, hash }: IssuedSecretId): AppRoleFact {
 
 /** By the role's terms as they are now. The secret id need not be good any more, as in Vault; the role must be the same. */
 export async function renewLogin(call: Call, held: Held): Promise<Decision<AppRoleFact>> {
-  const login = appRoleLogin.decode(held.payload);
+  const login = appRoleLoginCodec.decode(held.payload);
   const found = appRoles.find(call.state, login.roleName);
   if (found?.role.uid !== login.uid)
     throw new LockstepError('failed-precondition', `role "${login.roleName}" does not exist`);
@@ -89,7 +95,7 @@ function grantOf(role: AppRole, login: AppRoleLogin): LoginGrant {
     displayName: '',
     metadata,
     terms: login.tokenBoundCidrs.length === 0 ? terms : { ...terms, boundCidrs: login.tokenBoundCidrs },
-    payload: appRoleLogin.encode(login),
+    payload: appRoleLoginCodec.encode(login),
     allowsAddedPolicies: true,
   };
 }

@@ -2,7 +2,7 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
 import { restoredTerms } from '@lockstep/contract/token-terms';
 import { termsReplyWithOldNames } from '../roles/old-terms.ts';
-import type { AppRole, AppRoleFact } from './facts.ts';
+import type { AppRole, AppRoleFact } from './facts.generated.ts';
 import { appRoles } from './find-role.ts';
 
 interface Named {

@@ -2,7 +2,7 @@ import { type Route, routesOf } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldValues, parseFields } from '@lockstep/contract/fields';
 import { roleNameField } from '../roles/role-name.ts';
-import type { AppRoleFact } from './facts.ts';
+import type { AppRoleFact } from './facts.generated.ts';
 import { appRoles } from './find-role.ts';
 import { readSettings } from './read-role.ts';
 import { roleFields, type RoleValues } from './role-fields.ts';

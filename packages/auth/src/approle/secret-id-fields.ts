@@ -8,7 +8,7 @@ import {
   listField,
   textField,
 } from '@lockstep/contract/fields';
-import type { MetadataPair } from './facts.ts';
+import type { MetadataPair } from './facts.generated.ts';
 import { idLengthMax, metadataKeyLengthMax, metadataPairsMax, metadataValueLengthMax, usesMax } from './limits.ts';
 
 export const secretIdFields: {

@@ -4,7 +4,7 @@ import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { changedTerms, restoredTerms, type TokenTerms } from '@lockstep/contract/token-terms';
 import { oldNamesUsed, underNewNames } from '../roles/old-terms.ts';
 import { roleKey } from '../roles/role-name.ts';
-import type { AppRole, AppRoleFact } from './facts.ts';
+import type { AppRole, AppRoleFact } from './facts.generated.ts';
 import { appRoles, requireRole } from './find-role.ts';
 import { drawId, idHash } from './id-hash.ts';
 import { roleIdKey, saltKey } from './keys.ts';

@@ -2,7 +2,7 @@ import { setImmediate } from 'node:timers/promises';
 import { LockstepError } from '@lockstep/contract/errors';
 import { memoise, type ReadableState } from '@lockstep/contract/state';
 import { type PathCertificate, parsePathCertificate } from '@lockstep/x509/path/path-certificate';
-import { trustedCertificate } from './facts.ts';
+import { trustedCertificateCodec } from './facts.generated.ts';
 
 const cacheOf = memoise((): { anchors?: readonly PathCertificate[] } => ({}));
 
@@ -12,7 +12,7 @@ export async function loadAnchors(state: ReadableState, key: string): Promise<re
   if (stored === undefined) return [];
   const cache = cacheOf(stored);
   if (cache.anchors === undefined) {
-    const blocks = trustedCertificate
+    const blocks = trustedCertificateCodec
       .decode(stored)
       .certificate.matchAll(/-----BEGIN CERTIFICATE-----([^-]+)-----END CERTIFICATE-----/g);
     cache.anchors = parseSupported([...blocks].map(([, base64 = '']) => Buffer.from(base64, 'base64')));

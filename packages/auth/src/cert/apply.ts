@@ -1,21 +1,21 @@
 import { emptyValue, type WritableState } from '@lockstep/contract/state';
 import { roleKey } from '../roles/role-name.ts';
-import { certConfig, type CertFact, storedCrl, trustedCertificate } from './facts.ts';
+import { certConfigCodec, type CertFact, storedCrlCodec, trustedCertificateCodec } from './facts.generated.ts';
 import { configKey, crlEditionKey, crlKey } from './keys.ts';
 
 export function apply(state: WritableState, fact: CertFact): undefined {
   switch (fact.type) {
     case 'certificateTrusted':
-      state.put(roleKey(fact.name), trustedCertificate.encode(fact));
+      state.put(roleKey(fact.name), trustedCertificateCodec.encode(fact));
       return undefined;
     case 'certificateForgotten':
       state.delete(roleKey(fact.name));
       return undefined;
     case 'configWritten':
-      state.put(configKey, certConfig.encode(fact));
+      state.put(configKey, certConfigCodec.encode(fact));
       return undefined;
     case 'crlStored':
-      state.put(crlKey(fact.name), storedCrl.encode(fact));
+      state.put(crlKey(fact.name), storedCrlCodec.encode(fact));
       state.put(crlEditionKey, emptyValue);
       state.wake(crlKey(fact.name), fact.refreshMs === 0 ? undefined : fact.refreshMs);
       return undefined;

@@ -5,7 +5,7 @@ import { type OcspQuestion, type OcspStatus, readOcspResponse, writeOcspRequest 
 import type { Chain } from '@lockstep/x509/path/chain-builder';
 import { roleKey } from '../roles/role-name.ts';
 import { parseSupported } from './anchors.ts';
-import type { TrustedCertificate } from './facts.ts';
+import type { TrustedCertificate } from './facts.generated.ts';
 import {
   answerMsMax,
   clockSkewMs,

@@ -7,7 +7,7 @@ import { canonicalName } from '@lockstep/x509/path/distinguished-name';
 import type { PathCertificate } from '@lockstep/x509/path/path-certificate';
 import { pemBlocks } from '@lockstep/x509/pem';
 import { roleNameField } from '../roles/role-name.ts';
-import { type CertFact, type StoredCrl, storedCrl } from './facts.ts';
+import { type CertFact, type StoredCrl, storedCrlCodec } from './facts.generated.ts';
 import { crlEditionKey, crlKey, crlPrefix } from './keys.ts';
 import { answerMsMax, crlBytesMax, crlRefreshMsMax, crlRefreshMsMin, crlsMax } from './limits.ts';
 import { verifyCrl } from './verify-crl.ts';
@@ -16,7 +16,7 @@ const route = routesOf<CertFact>();
 
 /** A list as logins need it, read once for as long as it is the same. */
 const revokedIn = memoise((stored) => {
-  const { issuer, entries } = readCrl(storedCrl.decode(stored).der, 'crl');
+  const { issuer, entries } = readCrl(storedCrlCodec.decode(stored).der, 'crl');
   return { issuerName: canonicalName(issuer), serials: new Set(entries.map(({ serial }) => serial)) };
 });
 
@@ -95,7 +95,7 @@ async function writeCrl(
 export async function refreshCrl(call: Call, key: string): Promise<Decision<CertFact>> {
   const present = call.state.get(key);
   if (present === undefined) return { reply: {} };
-  const { name, url, der } = storedCrl.decode(present);
+  const { name, url, der } = storedCrlCodec.decode(present);
   const expects = [unchanged(call.state, key)];
   const fact = stored(call, { name, url, bytes: await fetched(call, url) });
   await verifyCrl(call, fact.der, der);
@@ -105,7 +105,7 @@ export async function refreshCrl(call: Call, key: string): Promise<Decision<Cert
 function requireCrl(call: Call, name: string): StoredCrl {
   const present = call.state.get(crlKey(name));
   if (present === undefined) throw new LockstepError('invalid-input', `no such CRL ${name}`);
-  return storedCrl.decode(present);
+  return storedCrlCodec.decode(present);
 }
 
 const named = { name: roleNameField };

@@ -5,7 +5,7 @@ import { listNames, pageFields } from '../roles/list-names.ts';
 import { roleNameField, rolePrefix } from '../roles/role-name.ts';
 import { apply } from './apply.ts';
 import { crlRoutes, refreshCrl } from './crls.ts';
-import { type CertFact, certFacts } from './facts.ts';
+import { type CertFact, certFacts } from './facts.generated.ts';
 import { logIn, renewLogin } from './log-in.ts';
 import { configRoutes } from './settings.ts';
 import { trusted, trustedFields, trustedReply, writeTrusted } from './trusted.ts';

@@ -13,7 +13,7 @@ import { roleKey, rolePrefix } from '../roles/role-name.ts';
 import { loadAnchors, parseSupported } from './anchors.ts';
 import { isGoodByOcsp } from './ask-responders.ts';
 import { revocations } from './crls.ts';
-import type { CertFact, TrustedCertificate } from './facts.ts';
+import type { CertFact, TrustedCertificate } from './facts.generated.ts';
 import { extensionMetadata, hasExtensions } from './holder-extensions.ts';
 import { rolesTriedMax } from './limits.ts';
 import { type HolderNames, namesOf } from './names-of.ts';

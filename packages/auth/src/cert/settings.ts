@@ -2,15 +2,15 @@ import { type Call, type Decision, type Route, routesOf } from '@lockstep/contra
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, integerField } from '@lockstep/contract/fields';
 import { memoise } from '@lockstep/contract/state';
-import { type CertConfig, certConfig, type CertFact } from './facts.ts';
+import { type CertConfig, certConfigCodec, type CertFact } from './facts.generated.ts';
 import { configKey } from './keys.ts';
 
 const route = routesOf<CertFact>();
-const decode = memoise((bytes) => certConfig.decode(bytes));
+const decode = memoise((bytes) => certConfigCodec.decode(bytes));
 
 export function readConfig(call: Pick<Call, 'state'>): CertConfig {
   const stored = call.state.get(configKey);
-  return stored === undefined ? certConfig.initial : decode(stored);
+  return stored === undefined ? certConfigCodec.initial : decode(stored);
 }
 
 interface Given {

@@ -16,11 +16,11 @@ import { parseUntrustedCertificates } from '@lockstep/x509/untrusted-key';
 import { type Roles, rolesOf } from '../roles/find-role.ts';
 import { oldNamesUsed, oldTermFields, termsReplyWithOldNames, underNewNames } from '../roles/old-terms.ts';
 import { roleKey, roleNameField } from '../roles/role-name.ts';
-import { type CertFact, type TrustedCertificate, trustedCertificate } from './facts.ts';
+import { type CertFact, type TrustedCertificate, trustedCertificateCodec } from './facts.generated.ts';
 import { requireExtensionRules, requireOids } from './holder-extensions.ts';
 import { certificateLengthMax, extensionsMax, namesMax, ocspServersMax } from './limits.ts';
 
-export const trusted: Roles<TrustedCertificate> = rolesOf(trustedCertificate);
+export const trusted: Roles<TrustedCertificate> = rolesOf(trustedCertificateCodec);
 
 const names = (of: string): FieldSpec<readonly string[] | undefined> =>
   listField({ description: `${of} that are let in, with * for any text; without any, all`, max: namesMax });

@@ -5,7 +5,7 @@ import { listPageFields } from '@lockstep/contract/list-page';
 import { aliasField } from '@lockstep/contract/canonical';
 import { generateUuid } from '@lockstep/contract/uuid';
 import { requireMetadata } from './checked-values.ts';
-import type { Alias, IdentityFact } from './facts.ts';
+import type { Alias, IdentityFact } from './facts.generated.ts';
 import { aliasKey, aliasLookupKeys, aliasPrefix, groupKey, knownAsKey, membershipsKey } from './keys.ts';
 import { nameLengthMax } from './limits.ts';
 import { listRecords } from './list-records.ts';

@@ -1,7 +1,6 @@
 import { counterValue } from '@lockstep/contract/counter';
 import type { AppliedAt } from '@lockstep/contract/engine';
 import { emptyValue, type WritableState } from '@lockstep/contract/state';
-import { type Alias, alias, type Entity, entity, type Group, group, type IdentityFact, memberships } from './facts.ts';
 import {
   aliasKey,
   entityKey,
@@ -17,7 +16,19 @@ import {
   oidcKeyKey,
   oidcRoleKey,
 } from './keys.ts';
-import { oidcConfig, oidcKey, oidcRole } from './oidc/records.ts';
+import {
+  type Alias,
+  aliasCodec,
+  type Entity,
+  entityCodec,
+  type Group,
+  groupCodec,
+  type IdentityFact,
+  membershipsCodec,
+  oidcConfigCodec,
+  oidcKeyCodec,
+  oidcRoleCodec,
+} from './facts.generated.ts';
 
 export function apply(state: WritableState, fact: IdentityFact, at: Pick<AppliedAt, 'factVersion'>): undefined {
   switch (fact.type) {
@@ -42,7 +53,7 @@ export function apply(state: WritableState, fact: IdentityFact, at: Pick<Applied
       for (const member of fact.added) join(state, member, fact.groupId);
       return undefined;
     case 'oidcKeyStored':
-      state.put(oidcKeyKey(fact.name), oidcKey.encode(fact));
+      state.put(oidcKeyKey(fact.name), oidcKeyCodec.encode(fact));
       state.wake(oidcKeyKey(fact.name), fact.rotatesMs);
       return undefined;
     case 'oidcKeyForgotten':
@@ -50,13 +61,13 @@ export function apply(state: WritableState, fact: IdentityFact, at: Pick<Applied
       state.wake(oidcKeyKey(fact.name), undefined);
       return undefined;
     case 'oidcRoleStored':
-      state.put(oidcRoleKey(fact.name), oidcRole.encode(fact));
+      state.put(oidcRoleKey(fact.name), oidcRoleCodec.encode(fact));
       return undefined;
     case 'oidcRoleForgotten':
       state.delete(oidcRoleKey(fact.name));
       return undefined;
     case 'oidcConfigStored':
-      state.put(oidcConfigKey, oidcConfig.encode(fact));
+      state.put(oidcConfigKey, oidcConfigCodec.encode(fact));
       return undefined;
     default:
       return fact satisfies never;
@@ -73,14 +84,14 @@ function read<T>(
 }
 
 function storeEntity(state: WritableState, stored: Entity): undefined {
-  const before = read(state, entityKey(stored.id), entity);
+  const before = read(state, entityKey(stored.id), entityCodec);
   if (before !== undefined && before.name !== stored.name) state.delete(entityNameKey(before.name));
-  state.put(entityKey(stored.id), entity.encode(stored));
+  state.put(entityKey(stored.id), entityCodec.encode(stored));
   state.put(entityNameKey(stored.name), Buffer.from(stored.id));
 }
 
 function removeEntity(state: WritableState, id: string): undefined {
-  const before = read(state, entityKey(id), entity);
+  const before = read(state, entityKey(id), entityCodec);
   if (before === undefined) return;
   for (const aliasId of before.aliasIds) dropAlias(state, aliasId);
   leaveAll(state, id);
@@ -89,12 +100,12 @@ function removeEntity(state: WritableState, id: string): undefined {
 }
 
 function storeAlias(state: WritableState, stored: Alias): undefined {
-  const before = read(state, aliasKey(stored.id), alias);
+  const before = read(state, aliasKey(stored.id), aliasCodec);
   if (before !== undefined) {
     unindexAlias(state, before);
     if (before.ownerId !== stored.ownerId) disown(state, before);
   }
-  state.put(aliasKey(stored.id), alias.encode(stored));
+  state.put(aliasKey(stored.id), aliasCodec.encode(stored));
   state.put(knownAsKey(stored), Buffer.from(stored.id));
   own(state, stored);
 }
@@ -107,7 +118,7 @@ function indexAliases(
 ): undefined {
   if (factVersion < 4) return;
   for (const id of ids) {
-    const stored = read(state, aliasKey(id), alias);
+    const stored = read(state, aliasKey(id), aliasCodec);
     if (stored === undefined || stored.name === foldAliasName(stored.name)) continue;
     if (state.get(foldedAliasKey(stored)) === undefined) state.put(foldedAliasKey(stored), Buffer.from(id));
   }
@@ -121,21 +132,21 @@ function unindexAlias(state: WritableState, stored: Alias): void {
 
 /** Nothing but the record itself changes: whoever logs in by it relies on its other keys alone. */
 function describeAlias(state: WritableState, described: Pick<Alias, 'id' | 'metadata' | 'updatedMs'>): undefined {
-  const before = read(state, aliasKey(described.id), alias);
+  const before = read(state, aliasKey(described.id), aliasCodec);
   if (before === undefined) return;
   const { metadata, updatedMs } = described;
-  state.put(aliasKey(described.id), alias.encode({ ...before, metadata, updatedMs }));
+  state.put(aliasKey(described.id), aliasCodec.encode({ ...before, metadata, updatedMs }));
 }
 
 function removeAlias(state: WritableState, id: string): undefined {
-  const before = read(state, aliasKey(id), alias);
+  const before = read(state, aliasKey(id), aliasCodec);
   if (before === undefined) return;
   dropAlias(state, id);
   disown(state, before);
 }
 
 function dropAlias(state: WritableState, id: string): void {
-  const before = read(state, aliasKey(id), alias);
+  const before = read(state, aliasKey(id), aliasCodec);
   if (before === undefined) return;
   unindexAlias(state, before);
   state.delete(aliasKey(id));
@@ -143,37 +154,37 @@ function dropAlias(state: WritableState, id: string): void {
 
 function own(state: WritableState, { id, ownerId, isOfGroup }: Alias): void {
   if (isOfGroup) {
-    const owner = read(state, groupKey(ownerId), group);
-    if (owner !== undefined) state.put(groupKey(ownerId), group.encode({ ...owner, aliasId: id }));
+    const owner = read(state, groupKey(ownerId), groupCodec);
+    if (owner !== undefined) state.put(groupKey(ownerId), groupCodec.encode({ ...owner, aliasId: id }));
     return;
   }
-  const owner = read(state, entityKey(ownerId), entity);
+  const owner = read(state, entityKey(ownerId), entityCodec);
   if (owner !== undefined && !owner.aliasIds.includes(id))
-    state.put(entityKey(ownerId), entity.encode({ ...owner, aliasIds: [...owner.aliasIds, id] }));
+    state.put(entityKey(ownerId), entityCodec.encode({ ...owner, aliasIds: [...owner.aliasIds, id] }));
 }
 
 function disown(state: WritableState, { id, ownerId, isOfGroup }: Alias): void {
   if (isOfGroup) {
-    const owner = read(state, groupKey(ownerId), group);
-    if (owner !== undefined) state.put(groupKey(ownerId), group.encode({ ...owner, aliasId: '' }));
+    const owner = read(state, groupKey(ownerId), groupCodec);
+    if (owner !== undefined) state.put(groupKey(ownerId), groupCodec.encode({ ...owner, aliasId: '' }));
     return;
   }
-  const owner = read(state, entityKey(ownerId), entity);
+  const owner = read(state, entityKey(ownerId), entityCodec);
   if (owner === undefined) return;
   const aliasIds = owner.aliasIds.filter((aliasId) => aliasId !== id);
-  state.put(entityKey(ownerId), entity.encode({ ...owner, aliasIds }));
+  state.put(entityKey(ownerId), entityCodec.encode({ ...owner, aliasIds }));
 }
 
 function storeGroup(state: WritableState, stored: Group): undefined {
-  const before = read(state, groupKey(stored.id), group);
+  const before = read(state, groupKey(stored.id), groupCodec);
   if (before !== undefined && before.name !== stored.name) state.delete(groupNameKey(before.name));
-  state.put(groupKey(stored.id), group.encode(stored));
+  state.put(groupKey(stored.id), groupCodec.encode(stored));
   state.put(groupNameKey(stored.name), Buffer.from(stored.id));
 }
 
 /** Its members are not looked for: who is in a group that is gone is in none. */
 function removeGroup(state: WritableState, id: string): undefined {
-  const before = read(state, groupKey(id), group);
+  const before = read(state, groupKey(id), groupCodec);
   if (before === undefined) return;
   if (before.aliasId !== '') dropAlias(state, before.aliasId);
   leaveAll(state, id);
@@ -182,22 +193,22 @@ function removeGroup(state: WritableState, id: string): undefined {
 }
 
 function groupsOf(state: WritableState, member: string): readonly string[] {
-  return read(state, membershipsKey(member), memberships)?.groupIds ?? [];
+  return read(state, membershipsKey(member), membershipsCodec)?.groupIds ?? [];
 }
 
 function join(state: WritableState, member: string, groupId: string): void {
   const groupIds = groupsOf(state, member);
-  const epoch = read(state, groupKey(groupId), group)?.memberEpoch ?? 0;
+  const epoch = read(state, groupKey(groupId), groupCodec)?.memberEpoch ?? 0;
   state.put(membersPrefix(groupId) + member, epoch === 0 ? emptyValue : counterValue(epoch));
   if (!groupIds.includes(groupId))
-    state.put(membershipsKey(member), memberships.encode({ groupIds: [...groupIds, groupId] }));
+    state.put(membershipsKey(member), membershipsCodec.encode({ groupIds: [...groupIds, groupId] }));
 }
 
 function leave(state: WritableState, member: string, groupId: string): void {
   const groupIds = groupsOf(state, member).filter((id) => id !== groupId);
   state.delete(membersPrefix(groupId) + member);
   if (groupIds.length === 0) state.delete(membershipsKey(member));
-  else state.put(membershipsKey(member), memberships.encode({ groupIds }));
+  else state.put(membershipsKey(member), membershipsCodec.encode({ groupIds }));
 }
 
 function leaveAll(state: WritableState, member: string): void {

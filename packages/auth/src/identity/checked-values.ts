@@ -1,5 +1,5 @@
 import { fieldError } from '@lockstep/contract/errors';
-import type { Pair } from './facts.ts';
+import type { Pair } from './facts.generated.ts';
 import { metadataKeyLengthMax, metadataKeysMax, metadataValueLengthMax, policiesMax } from './limits.ts';
 import { pairsOf } from './log-in-entity.ts';
 

@@ -5,7 +5,7 @@ import { textField } from '@lockstep/contract/fields';
 import { aliasRoutes } from './alias-routes.ts';
 import { apply } from './apply.ts';
 import { entityRoutes } from './entity-routes.ts';
-import { type IdentityFact, identityFacts } from './facts.ts';
+import { type IdentityFact, identityFacts } from './facts.generated.ts';
 import { groupRoutes } from './group-routes.ts';
 import { keyRoutes } from './oidc/key-routes.ts';
 import { roleRoutes } from './oidc/role-routes.ts';

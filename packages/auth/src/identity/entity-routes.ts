@@ -5,7 +5,7 @@ import { listPageFields } from '@lockstep/contract/list-page';
 import { caseInsensitiveField } from '@lockstep/contract/canonical';
 import { generateUuid } from '@lockstep/contract/uuid';
 import { requireMetadata, requirePolicies } from './checked-values.ts';
-import type { Entity, IdentityFact } from './facts.ts';
+import type { Entity, IdentityFact } from './facts.generated.ts';
 import { entityKey, entityNameKey, entityPrefix } from './keys.ts';
 import { nameLengthMax } from './limits.ts';
 import { listRecords } from './list-records.ts';

@@ -7,7 +7,7 @@ import { caseInsensitiveField } from '@lockstep/contract/canonical';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import { generateUuid } from '@lockstep/contract/uuid';
 import { requireMetadata, requirePolicies } from './checked-values.ts';
-import type { Group, IdentityFact } from './facts.ts';
+import type { Group, IdentityFact } from './facts.generated.ts';
 import { groupKey, groupNameKey, groupPrefix } from './keys.ts';
 import { groupsOfMemberMax, membersAtOnceMax, nameLengthMax } from './limits.ts';
 import { listRecords } from './list-records.ts';

@@ -2,7 +2,7 @@ import type { Call, LoginGrant } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { ReadableState } from '@lockstep/contract/state';
 import { generateUuid } from '@lockstep/contract/uuid';
-import type { IdentityFact, Pair } from './facts.ts';
+import type { IdentityFact, Pair } from './facts.generated.ts';
 import { aliasLookupKeys, groupKey, membershipsKey } from './keys.ts';
 import { groupsOfMemberMax } from './limits.ts';
 import { aliasKnownAs, directGroups, readAlias, readEntity, readGroup } from './read-identity.ts';

@@ -1,7 +1,7 @@
 import { type Call, type Decision, type Expect, unchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldsOf, listField, textField } from '@lockstep/contract/fields';
-import type { Alias, Entity, IdentityFact } from './facts.ts';
+import type { Alias, Entity, IdentityFact } from './facts.generated.ts';
 import { entityKey, groupKey, membershipsKey } from './keys.ts';
 import { aliasesMax } from './limits.ts';
 import { directGroups, readAlias, readEntity } from './read-identity.ts';

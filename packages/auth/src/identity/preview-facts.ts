@@ -1,6 +1,6 @@
 import type { ReadableState, WritableState } from '@lockstep/contract/state';
 import { apply } from './apply.ts';
-import type { IdentityFact } from './facts.ts';
+import type { IdentityFact } from './facts.generated.ts';
 
 /** Returns a view of the state as it will be after `facts` are applied. Does not modify `state`. */
 export function previewFacts(

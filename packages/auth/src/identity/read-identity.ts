@@ -1,6 +1,15 @@
 import { readCounter } from '@lockstep/contract/counter';
 import { memoise, type ReadableState } from '@lockstep/contract/state';
-import { type Alias, alias, type Entity, entity, type Group, group, memberships, type Pair } from './facts.ts';
+import {
+  type Alias,
+  aliasCodec,
+  type Entity,
+  entityCodec,
+  type Group,
+  groupCodec,
+  membershipsCodec,
+  type Pair,
+} from './facts.generated.ts';
 import {
   aliasKey,
   aliasLookupKeys,
@@ -15,10 +24,10 @@ import { effectiveGroupsMax } from './limits.ts';
 
 type Points = Pick<ReadableState, 'get'>;
 
-const decodeEntity = memoise((bytes): Entity => entity.decode(bytes));
-const decodeAlias = memoise((bytes): Alias => alias.decode(bytes));
-const decodeGroup = memoise((bytes): Group => group.decode(bytes));
-const decodeMemberships = memoise((bytes) => memberships.decode(bytes));
+const decodeEntity = memoise((bytes): Entity => entityCodec.decode(bytes));
+const decodeAlias = memoise((bytes): Alias => aliasCodec.decode(bytes));
+const decodeGroup = memoise((bytes): Group => groupCodec.decode(bytes));
+const decodeMemberships = memoise((bytes) => membershipsCodec.decode(bytes));
 
 function read<T>(state: Points, key: string, decode: (bytes: Uint8Array) => T): T | undefined {
   const stored = state.get(key);

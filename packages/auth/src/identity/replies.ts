@@ -1,6 +1,6 @@
 import type { Call } from '@lockstep/contract/engine';
 import { type JsonObject, orNull } from '@lockstep/contract/json';
-import type { Alias, Entity, Group, Pair } from './facts.ts';
+import type { Alias, Entity, Group, Pair } from './facts.generated.ts';
 import { groupKey, membersPrefix } from './keys.ts';
 import { listedMax } from './limits.ts';
 import { directGroups, identityOf, isCurrentMember, readAlias, readEntity } from './read-identity.ts';

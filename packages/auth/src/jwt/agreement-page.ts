@@ -1,5 +1,5 @@
 import type { Decision, Reply } from '@lockstep/contract/engine';
-import type { JwtFact } from './facts.ts';
+import type { JwtFact } from './facts.generated.ts';
 import type { Flow } from './flow-state.ts';
 
 /** Nothing but the page itself, in no frame: nobody else can have the button pressed. */

@@ -1,21 +1,21 @@
 import type { WritableState } from '@lockstep/contract/state';
 import { roleKey } from '../roles/role-name.ts';
-import { agreedLogin, type JwtFact, jwtConfig, jwtRole } from './facts.ts';
+import { agreedLoginCodec, jwtConfigCodec, type JwtFact, jwtRoleCodec } from './facts.generated.ts';
 import { agreedKey, configKey } from './keys.ts';
 
 export function apply(state: WritableState, fact: JwtFact): undefined {
   switch (fact.type) {
     case 'configWritten':
-      state.put(configKey, jwtConfig.encode(fact));
+      state.put(configKey, jwtConfigCodec.encode(fact));
       return undefined;
     case 'roleWritten':
-      state.put(roleKey(fact.name), jwtRole.encode(fact));
+      state.put(roleKey(fact.name), jwtRoleCodec.encode(fact));
       return undefined;
     case 'roleDeleted':
       state.delete(roleKey(fact.name));
       return undefined;
     case 'loginAgreed':
-      state.put(agreedKey(fact.id), agreedLogin.encode(fact));
+      state.put(agreedKey(fact.id), agreedLoginCodec.encode(fact));
       state.wake(agreedKey(fact.id), fact.expiresMs);
       return undefined;
     case 'agreedLoginEnded':

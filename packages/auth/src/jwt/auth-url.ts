@@ -3,7 +3,7 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { findConfig } from './config.ts';
 import { postForm } from './exchange-code.ts';
-import type { JwtConfig, JwtFact, JwtRole } from './facts.ts';
+import type { JwtConfig, JwtFact, JwtRole } from './facts.generated.ts';
 import { beginFlow, type CallbackMode, modeOf } from './flow-state.ts';
 import { discover, type Provider } from './issuer.ts';
 import { flowBytes, pollSecondsUsual } from './limits.ts';

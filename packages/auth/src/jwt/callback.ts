@@ -5,7 +5,7 @@ import { askUser, tellUser } from './agreement-page.ts';
 import { requireOidc } from './auth-url.ts';
 import { findConfig } from './config.ts';
 import { errorCode, exchangeCode } from './exchange-code.ts';
-import { type JwtConfig, type JwtFact, jwtLogin, type JwtRole } from './facts.ts';
+import { type JwtConfig, type JwtFact, jwtLoginCodec, type JwtRole } from './facts.generated.ts';
 import { findFlow, type Flow, isSame } from './flow-state.ts';
 import { grantLogin, loginByClaims } from './grant.ts';
 import { flowMsMax } from './limits.ts';
@@ -32,7 +32,7 @@ export async function endFlow(call: Call, fields: CallbackValues): Promise<Decis
   const { role, claims, expects } = await provenClaims(call, config, { flow, code: fields.code });
   const login = loginByClaims(role, claims);
   if (!isDirect) return { expects, reply: {}, login: grantLogin(role, login) };
-  const kept = { id: flow.id, login: jwtLogin.encode(login), expiresMs: call.now + flowMsMax };
+  const kept = { id: flow.id, login: jwtLoginCodec.encode(login), expiresMs: call.now + flowMsMax };
   return { facts: [{ type: 'loginAgreed', ...kept }], expects, reply: tellUser };
 }
 

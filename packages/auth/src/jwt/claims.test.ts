@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { JsonObject } from '@lockstep/contract/json';
 import { requireBoundClaims } from './claims.ts';
-import type { JwtRole } from './facts.ts';
+import type { JwtRole } from './facts.generated.ts';
 import { boundClaimsLengthMax } from './limits.ts';
 
 const roleOf = (bound: JsonObject, matchesGlobs: boolean): JwtRole =>

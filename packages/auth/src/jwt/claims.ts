@@ -2,7 +2,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { matchesGlob, requireMatchable } from '@lockstep/contract/glob';
 import { isObject } from '@lockstep/contract/fields';
 import type { Json, JsonObject } from '@lockstep/contract/json';
-import type { JwtRole, MetadataPair } from './facts.ts';
+import type { JwtRole, MetadataPair } from './facts.generated.ts';
 import { groupsMax, nameLengthMax } from './limits.ts';
 
 /** A claim by its name, or by a JSON pointer (RFC 6901) where `name` begins with a slash. */

@@ -14,7 +14,7 @@ import { unsupportedField } from '@lockstep/contract/unsupported-field';
 import { checkTlsCertificates } from '@lockstep/x509/untrusted-key';
 import { pemLengthMax } from '../signed-token/limits.ts';
 import { algorithms, pemKeys } from '../signed-token/verify-signature.ts';
-import { type JwtConfig, type JwtFact, jwtConfig } from './facts.ts';
+import { type JwtConfig, jwtConfigCodec, type JwtFact } from './facts.generated.ts';
 import { requireReachable } from './issuer.ts';
 import { configKey } from './keys.ts';
 import { addressLengthMax, flowBytes, nameLengthMax } from './limits.ts';
@@ -125,7 +125,7 @@ function requireConsistent(config: JwtConfig): void {
   pemKeys('jwt_validation_pubkeys', config.publicKeys);
 }
 
-const decodeConfig = memoise((bytes) => jwtConfig.decode(bytes));
+const decodeConfig = memoise((bytes) => jwtConfigCodec.decode(bytes));
 
 export function findConfig(call: Call): { readonly config: JwtConfig | undefined; readonly unchanged: Expect } {
   const { value, unchanged } = observe(call.state, configKey);

@@ -8,7 +8,7 @@ import { apply } from './apply.ts';
 import { makeAuthUrl } from './auth-url.ts';
 import { endFlow } from './callback.ts';
 import { configFields, readConfig, writeConfig } from './config.ts';
-import { type JwtFact, jwtFacts } from './facts.ts';
+import { type JwtFact, jwtFacts } from './facts.generated.ts';
 import { renewLogin } from './grant.ts';
 import { addressLengthMax, nameLengthMax } from './limits.ts';
 import { logIn } from './log-in.ts';

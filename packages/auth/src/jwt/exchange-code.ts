@@ -5,7 +5,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { redact } from '@lockstep/contract/redact';
 import { answerMsMax } from '../signed-token/limits.ts';
 import { entraGroups } from './entra-groups.ts';
-import type { JwtConfig } from './facts.ts';
+import type { JwtConfig } from './facts.generated.ts';
 import type { Flow } from './flow-state.ts';
 import { discover, type Provider, verifyToken } from './issuer.ts';
 import { exchangesMax } from './limits.ts';

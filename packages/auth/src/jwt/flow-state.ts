@@ -1,5 +1,5 @@
 import { createHmac, createSecretKey, timingSafeEqual } from 'node:crypto';
-import type { JwtRole } from './facts.ts';
+import type { JwtRole } from './facts.generated.ts';
 import { flowMsMax } from './limits.ts';
 
 /**

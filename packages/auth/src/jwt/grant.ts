@@ -3,7 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import { restoredTerms } from '@lockstep/contract/token-terms';
 import { mappedClaims, requireBoundClaims, requireGroups, requireUser } from './claims.ts';
-import { type JwtFact, type JwtLogin, jwtLogin, type JwtRole } from './facts.ts';
+import { type JwtFact, type JwtLogin, jwtLoginCodec, type JwtRole } from './facts.generated.ts';
 import { filledPolicies } from './policy-names.ts';
 import { roles } from './write-role.ts';
 
@@ -35,14 +35,14 @@ export function grantLogin(role: JwtRole, login: JwtLogin): LoginGrant {
     displayName: login.user,
     metadata,
     terms: role.fillsInPolicies ? { ...terms, policies: login.policies } : terms,
-    payload: jwtLogin.encode(login),
+    payload: jwtLoginCodec.encode(login),
     allowsAddedPolicies: true,
   };
 }
 
 /** By the role's terms as they are now. */
 export async function renewLogin(call: Call, held: Held): Promise<Decision<JwtFact>> {
-  const login = jwtLogin.decode(held.payload);
+  const login = jwtLoginCodec.decode(held.payload);
   const found = roles.find(call.state, login.roleName);
   if (found === undefined)
     throw new LockstepError('failed-precondition', `role "${login.roleName}" does not exist during renewal`);

@@ -6,7 +6,7 @@ import { keysFreshMs } from '../signed-token/limits.ts';
 import { type ParsedToken, parseToken } from '../signed-token/parse-token.ts';
 import { publishedKeys, RemoteDocument, someKeys } from '../signed-token/remote-document.ts';
 import { isSignedBy, pemKeys, type VerificationKey } from '../signed-token/verify-signature.ts';
-import type { JwtConfig } from './facts.ts';
+import type { JwtConfig } from './facts.generated.ts';
 import { configKey } from './keys.ts';
 import { refused } from './validate-token.ts';
 

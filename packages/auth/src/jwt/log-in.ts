@@ -1,7 +1,7 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { findConfig } from './config.ts';
-import type { JwtFact } from './facts.ts';
+import type { JwtFact } from './facts.generated.ts';
 import { grantLogin, loginByClaims } from './grant.ts';
 import { verifyToken } from './issuer.ts';
 import { requireAudience, requireCurrent, requireSubject, usualLeeways } from './validate-token.ts';

@@ -2,7 +2,7 @@ import { type Call, type Decision, observe } from '@lockstep/contract/engine';
 import { predatesRollback } from '@lockstep/contract/rollback';
 import { provenClaims, requireFlow, unknownFlow } from './callback.ts';
 import { pending } from './exchange-code.ts';
-import { agreedLogin, type JwtFact, jwtLogin } from './facts.ts';
+import { agreedLoginCodec, type JwtFact, jwtLoginCodec } from './facts.generated.ts';
 import { grantLogin, loginByClaims } from './grant.ts';
 import { agreedKey } from './keys.ts';
 import { roles } from './write-role.ts';
@@ -27,7 +27,7 @@ export async function pollFlow(
     facts: [{ type: 'agreedLoginEnded', id: flow.id }],
     expects: [found.unchanged, unchanged],
     reply: {},
-    login: grantLogin(found.role, jwtLogin.decode(agreedLogin.decode(value).login)),
+    login: grantLogin(found.role, jwtLoginCodec.decode(agreedLoginCodec.decode(value).login)),
   };
 }
 

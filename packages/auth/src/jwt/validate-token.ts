@@ -1,6 +1,6 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
-import type { JwtRole } from './facts.ts';
+import type { JwtRole } from './facts.generated.ts';
 
 /** Seconds, where a role doesn't say; as in Vault. */
 const usualLeeway = { expiration: 150, notBefore: 150, clockSkew: 60 };

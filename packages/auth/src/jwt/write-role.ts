@@ -6,13 +6,13 @@ import { changedTerms, restoredTerms, type TokenTerms } from '@lockstep/contract
 import { type Roles, rolesOf } from '../roles/find-role.ts';
 import { oldNamesUsed, termsReplyWithOldNames, underNewNames } from '../roles/old-terms.ts';
 import { roleKey } from '../roles/role-name.ts';
-import { type ClaimMapping, type JwtFact, type JwtRole, jwtRole } from './facts.ts';
+import { type ClaimMapping, type JwtFact, type JwtRole, jwtRoleCodec } from './facts.generated.ts';
 import { modeOf } from './flow-state.ts';
 import { boundClaimsLengthMax, claimMappingsMax } from './limits.ts';
 import { requirePolicyNames } from './policy-names.ts';
 import { leewayReply, type roleFields, switchedOff } from './role-fields.ts';
 
-export const roles: Roles<JwtRole> = rolesOf(jwtRole);
+export const roles: Roles<JwtRole> = rolesOf(jwtRoleCodec);
 
 type RoleValues = FieldValues<typeof roleFields>;
 
@@ -55,7 +55,7 @@ export function writeRole(call: Call, fields: RoleValues): Decision<JwtFact> {
 }
 
 const newRole: JwtRole = {
-  ...jwtRole.initial,
+  ...jwtRoleCodec.initial,
   kind: 'oidc',
   callbackMode: 'client',
   expirationLeeway: 0,

@@ -1,15 +1,15 @@
 import type { WritableState } from '@lockstep/contract/state';
 import { roleKey } from '../roles/role-name.ts';
-import { type KubernetesFact, kubernetesConfig, kubernetesRole } from './facts.ts';
+import { kubernetesConfigCodec, type KubernetesFact, kubernetesRoleCodec } from './facts.generated.ts';
 import { configKey } from './keys.ts';
 
 export function apply(state: WritableState, fact: KubernetesFact): undefined {
   switch (fact.type) {
     case 'configWritten':
-      state.put(configKey, kubernetesConfig.encode(fact));
+      state.put(configKey, kubernetesConfigCodec.encode(fact));
       return undefined;
     case 'roleWritten':
-      state.put(roleKey(fact.name), kubernetesRole.encode(fact));
+      state.put(roleKey(fact.name), kubernetesRoleCodec.encode(fact));
       return undefined;
     case 'roleDeleted':
       state.delete(roleKey(fact.name));

@@ -2,7 +2,7 @@ import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import type { Cluster } from './cluster.ts';
-import type { KubernetesLogin } from './facts.ts';
+import type { KubernetesLogin } from './facts.generated.ts';
 import { answerBytesMax, renewalCheckMsMax } from './limits.ts';
 
 /**

@@ -6,7 +6,7 @@ import { memoise } from '@lockstep/contract/state';
 import { checkTlsCertificates } from '@lockstep/x509/untrusted-key';
 import { pemLengthMax, tokenLengthMax } from '../signed-token/limits.ts';
 import { pemKeys } from '../signed-token/verify-signature.ts';
-import { type KubernetesConfig, type KubernetesFact, kubernetesConfig } from './facts.ts';
+import { type KubernetesConfig, kubernetesConfigCodec, type KubernetesFact } from './facts.generated.ts';
 import { configKey } from './keys.ts';
 import { resolveConnection } from './pod.ts';
 
@@ -105,8 +105,8 @@ function configReply(config: KubernetesConfig): JsonObject {
   };
 }
 
-const decodeConfig = memoise((bytes) => kubernetesConfig.decode(bytes));
-const noConfig: KubernetesConfig = { ...kubernetesConfig.initial, ignoresIssuer: true };
+const decodeConfig = memoise((bytes) => kubernetesConfigCodec.decode(bytes));
+const noConfig: KubernetesConfig = { ...kubernetesConfigCodec.initial, ignoresIssuer: true };
 
 /** The cluster as it was configured; for the rest, and without any configuration, that of the pod in which this node runs. */
 export async function findCluster(call: Call): Promise<Cluster> {

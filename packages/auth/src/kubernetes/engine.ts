@@ -6,7 +6,7 @@ import { roleNameField, rolePrefix } from '../roles/role-name.ts';
 import { tokenLengthMax } from '../signed-token/limits.ts';
 import { apply } from './apply.ts';
 import { configFields, readConfig, writeConfig } from './cluster.ts';
-import { type KubernetesFact, kubernetesFacts } from './facts.ts';
+import { type KubernetesFact, kubernetesFacts } from './facts.generated.ts';
 import { logIn, renewLogin } from './log-in.ts';
 import { roleFields, roleReply, roles, writeRole } from './write-role.ts';
 

@@ -6,7 +6,12 @@ import { restoredTerms } from '@lockstep/contract/token-terms';
 import { answerMsMax } from '../signed-token/limits.ts';
 import { requireAccountExists } from './check-account.ts';
 import { type Cluster, findCluster } from './cluster.ts';
-import { type KubernetesFact, type KubernetesLogin, kubernetesLogin, type KubernetesRole } from './facts.ts';
+import {
+  type KubernetesFact,
+  type KubernetesLogin,
+  kubernetesLoginCodec,
+  type KubernetesRole,
+} from './facts.generated.ts';
 import { type Labels, requireSelector } from './namespace-selector.ts';
 import { proveAccount, type ServiceAccount } from './prove-account.ts';
 import { roles } from './write-role.ts';
@@ -105,7 +110,7 @@ async function labelsOf(call: Call, { url, ca, ownToken }: Cluster, namespace: s
 
 /** Returns the role's current grant, if the service account still exists and the role still allows it. */
 export async function renewLogin(call: Call, held: Held): Promise<Decision<KubernetesFact>> {
-  const login = kubernetesLogin.decode(held.payload);
+  const login = kubernetesLoginCodec.decode(held.payload);
   const found = roles.find(call.state, login.roleName);
   if (found === undefined)
     throw new LockstepError('failed-precondition', `role "${login.roleName}" does not exist during renewal`);
@@ -143,7 +148,7 @@ function grantOf(role: KubernetesRole, login: KubernetesLogin): LoginGrant {
     displayName: `${login.namespace}-${login.accountName}`,
     metadata: { ...metadata, role: role.name },
     terms: restoredTerms(role.terms),
-    payload: kubernetesLogin.encode(login),
+    payload: kubernetesLoginCodec.encode(login),
     allowsAddedPolicies: true,
   };
 }

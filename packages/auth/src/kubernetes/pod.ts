@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Call } from '@lockstep/contract/engine';
-import type { KubernetesConfig } from './facts.ts';
+import type { KubernetesConfig } from './facts.generated.ts';
 
 /** A mount's connection to its API server. A field is undefined if neither the mount nor the pod provides it. */
 export interface Connection {

@@ -6,11 +6,11 @@ import { changedTerms, restoredTerms, tokenTermFields } from '@lockstep/contract
 import { type Roles, rolesOf } from '../roles/find-role.ts';
 import { oldNamesUsed, oldTermFields, termsReplyWithOldNames, underNewNames } from '../roles/old-terms.ts';
 import { roleKey, roleNameField } from '../roles/role-name.ts';
-import { type KubernetesFact, type KubernetesRole, kubernetesRole } from './facts.ts';
+import { type KubernetesFact, type KubernetesRole, kubernetesRoleCodec } from './facts.generated.ts';
 import { boundNamesMax, selectorLengthMax } from './limits.ts';
 import { requireSelector } from './namespace-selector.ts';
 
-export const roles: Roles<KubernetesRole> = rolesOf(kubernetesRole);
+export const roles: Roles<KubernetesRole> = rolesOf(kubernetesRoleCodec);
 
 const aliasNameSources: readonly string[] = ['serviceaccount_uid', 'serviceaccount_name'];
 

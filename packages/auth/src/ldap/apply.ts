@@ -1,21 +1,21 @@
 import type { WritableState } from '@lockstep/contract/state';
 import { countFailure, failuresKey } from '../lockout/failures.ts';
-import { ldapConfig, type LdapFact, ldapGroup, ldapUser } from './facts.ts';
+import { ldapConfigCodec, type LdapFact, ldapGroupCodec, ldapUserCodec } from './facts.generated.ts';
 import { configKey, groupPrefix, userPrefix } from './keys.ts';
 
 export function apply(state: WritableState, fact: LdapFact): undefined {
   switch (fact.type) {
     case 'configWritten':
-      state.put(configKey, ldapConfig.encode(fact));
+      state.put(configKey, ldapConfigCodec.encode(fact));
       return undefined;
     case 'userWritten':
-      state.put(userPrefix + fact.name, ldapUser.encode(fact));
+      state.put(userPrefix + fact.name, ldapUserCodec.encode(fact));
       return undefined;
     case 'userForgotten':
       state.delete(userPrefix + fact.name);
       return undefined;
     case 'groupWritten':
-      state.put(groupPrefix + fact.name, ldapGroup.encode(fact));
+      state.put(groupPrefix + fact.name, ldapGroupCodec.encode(fact));
       return undefined;
     case 'groupForgotten':
       state.delete(groupPrefix + fact.name);

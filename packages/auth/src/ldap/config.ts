@@ -5,14 +5,14 @@ import { memoise } from '@lockstep/contract/state';
 import { changedTerms, restoredTerms, termsReply } from '@lockstep/contract/token-terms';
 import { checkTlsCertificates, checkTlsKey } from '@lockstep/x509/untrusted-key';
 import type { GivenConfig } from './config-fields.ts';
-import { type LdapConfig, ldapConfig, type LdapFact } from './facts.ts';
+import { type LdapConfig, ldapConfigCodec, type LdapFact } from './facts.generated.ts';
 import { defaultUserFilter, requireFilter } from './filter.ts';
 import { configKey } from './keys.ts';
 import { connectSecondsUsual, requestSecondsUsual, secondsMax } from './limits.ts';
 
 /** As Vault's. */
 const usual: LdapConfig = {
-  ...ldapConfig.initial,
+  ...ldapConfigCodec.initial,
   urls: ['ldap://127.0.0.1'],
   userAttribute: 'cn',
   userFilter: defaultUserFilter,
@@ -25,7 +25,7 @@ const usual: LdapConfig = {
   dereferences: 'never',
 };
 
-const decode = memoise((bytes) => ldapConfig.decode(bytes));
+const decode = memoise((bytes) => ldapConfigCodec.decode(bytes));
 
 export function findConfig(call: Pick<Call, 'state'>): { readonly config: LdapConfig; readonly unchanged: Expect } {
   const stored = observe(call.state, configKey);

@@ -5,7 +5,7 @@ import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { redactError } from '@lockstep/contract/redact';
 import { Client, type Entry, ResultCodeError } from 'ldapts';
-import type { LdapConfig } from './facts.ts';
+import type { LdapConfig } from './facts.generated.ts';
 
 export type Directory = Pick<Client, 'bind' | 'search'>;
 

@@ -5,7 +5,7 @@ import { failuresPrefix } from '../lockout/failures.ts';
 import { apply } from './apply.ts';
 import { readConfig, writeConfig } from './config.ts';
 import { configFields } from './config-fields.ts';
-import { type LdapFact, ldapFacts } from './facts.ts';
+import { type LdapFact, ldapFacts } from './facts.generated.ts';
 import { textMax } from './limits.ts';
 import { logIn, renewLogin } from './log-in.ts';
 import { loginName, policyRoutes } from './policies.ts';

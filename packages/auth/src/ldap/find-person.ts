@@ -1,7 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Entry } from 'ldapts';
 import { type Directory, isPasswordOf, valuesOf } from './directory.ts';
-import type { LdapConfig } from './facts.ts';
+import type { LdapConfig } from './facts.generated.ts';
 import { commonName, defaultUserFilter, dnOf, renderFilter } from './filter.ts';
 import { groupsMax } from './limits.ts';
 

@@ -5,7 +5,7 @@ import { embed, message, type MessageCodec, repeatedText, text } from '@lockstep
 import { failedNow, failuresKey, hasFailed, isLockedOut } from '../lockout/failures.ts';
 import { findConfig } from './config.ts';
 import { askDirectory } from './directory.ts';
-import type { LdapConfig, LdapFact } from './facts.ts';
+import type { LdapConfig, LdapFact } from './facts.generated.ts';
 import { findPerson, looksPeopleUp, type Person, provePerson } from './find-person.ts';
 import { groupPrefix, userPrefix } from './keys.ts';
 import { findGroup, findUser, spelled } from './policies.ts';

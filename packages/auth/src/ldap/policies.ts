@@ -5,7 +5,7 @@ import { caseInsensitiveField } from '@lockstep/contract/canonical';
 import { requirePolicies } from '../identity/checked-values.ts';
 import { listNames, pageFields } from '../roles/list-names.ts';
 import { findConfig } from './config.ts';
-import { type LdapFact, type LdapGroup, ldapGroup, type LdapUser, ldapUser } from './facts.ts';
+import { type LdapFact, type LdapGroup, ldapGroupCodec, type LdapUser, ldapUserCodec } from './facts.generated.ts';
 import { groupPrefix, userPrefix } from './keys.ts';
 import { listMax, textMax } from './limits.ts';
 
@@ -48,12 +48,12 @@ export function spelled(call: Pick<Call, 'state'>, name: string): string {
 
 export function findUser(call: Pick<Call, 'state'>, name: string): LdapUser | undefined {
   const stored = call.state.get(userPrefix + spelled(call, name));
-  return stored === undefined ? undefined : ldapUser.decode(stored);
+  return stored === undefined ? undefined : ldapUserCodec.decode(stored);
 }
 
 export function findGroup(call: Pick<Call, 'state'>, name: string): LdapGroup | undefined {
   const stored = call.state.get(groupPrefix + spelled(call, name));
-  return stored === undefined ? undefined : ldapGroup.decode(stored);
+  return stored === undefined ? undefined : ldapGroupCodec.decode(stored);
 }
 
 const named = { name: caseInsensitiveField(personName) };

@@ -1,30 +1,7 @@
 import type { Call } from '@lockstep/contract/engine';
 import { usualLockout } from '@lockstep/contract/lockout';
 import type { ReadableState, WritableState } from '@lockstep/contract/state';
-import { type MessageCodec, message, text, uint } from '@lockstep/contract/wire';
-
-/** Wrong passwords of somebody: the message `Failures` of each method that has them. */
-export interface Failures {
-  readonly count: number;
-  readonly lastMs: number;
-}
-export const storedFailures: MessageCodec<Failures> = message({ count: uint(1), lastMs: uint(2) });
-
-/** One more, with the bounds that held for it, which apply can't ask the mount for. Those of before have none: then the usual ones hold. */
-export interface FailedLogin {
-  readonly name: string;
-  readonly atMs: number;
-  readonly threshold: number;
-  readonly lockedMs: number;
-  readonly resetMs: number;
-}
-export const failedLogin: MessageCodec<FailedLogin> = message({
-  name: text(1),
-  atMs: uint(2),
-  threshold: uint(3),
-  lockedMs: uint(4),
-  resetMs: uint(5),
-});
+import { type FailedLogin, type Failures, failuresCodec } from './facts.generated.ts';
 
 export const failuresPrefix = 'failures/';
 
@@ -35,7 +12,7 @@ export function failuresKey(name: string): string {
 
 function readFailures(state: Pick<ReadableState, 'get'>, key: string): Failures | undefined {
   const stored = state.get(key);
-  return stored === undefined ? undefined : storedFailures.decode(stored);
+  return stored === undefined ? undefined : failuresCodec.decode(stored);
 }
 
 export function hasFailed(state: Pick<ReadableState, 'get'>, name: string): boolean {
@@ -64,5 +41,5 @@ export function countFailure(state: WritableState, failed: FailedLogin): void {
       ? failed.lockedMs || usualLockout.lockedMs
       : failed.resetMs || usualLockout.resetMs;
   const goesOn = before !== undefined && failed.atMs - before.lastMs < lastsMs;
-  state.put(key, storedFailures.encode({ count: goesOn ? before.count + 1 : 1, lastMs: failed.atMs }));
+  state.put(key, failuresCodec.encode({ count: goesOn ? before.count + 1 : 1, lastMs: failed.atMs }));
 }

@@ -1,6 +1,6 @@
 import type { Call } from '@lockstep/contract/engine';
-import { ldapFacts } from '../ldap/facts.ts';
-import { userpassFacts } from '../userpass/facts.ts';
+import { ldapFacts } from '../ldap/facts.generated.ts';
+import { userpassFacts } from '../userpass/facts.generated.ts';
 import { failuresPrefix, isLockedOut } from './failures.ts';
 import { lockedUsersMax } from './limits.ts';
 

@@ -1,7 +1,7 @@
 import { counterValue, readCounter } from '@lockstep/contract/counter';
 import type { JsonObject } from '@lockstep/contract/json';
 import { emptyValue, type WritableState } from '@lockstep/contract/state';
-import { type TokenFact, tokenRole } from './facts.ts';
+import { type TokenFact, tokenRoleCodec } from './facts.generated.ts';
 import {
   accessorKey,
   childPrefix,
@@ -38,7 +38,7 @@ export function apply(state: WritableState, fact: TokenFact): JsonObject | undef
       for (const id of fact.ids) state.delete(endedKey(id));
       return undefined;
     case 'roleStored':
-      state.put(roleKey(fact.name), tokenRole.encode(fact));
+      state.put(roleKey(fact.name), tokenRoleCodec.encode(fact));
       return undefined;
     case 'roleRemoved':
       state.delete(roleKey(fact.name));

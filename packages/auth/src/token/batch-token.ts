@@ -1,5 +1,5 @@
 import { Secret } from '@lockstep/contract/secret';
-import { type IssuedToken, tokenIssued } from './facts.ts';
+import { type IssuedToken, issuedTokenCodec } from './facts.generated.ts';
 import { batchTokenLengthMax } from './limits.ts';
 import { lookupToken, type Token } from './lookup.ts';
 import type { TokenHost } from './token-host.ts';
@@ -19,7 +19,9 @@ export function batchId(random: (size: number) => Buffer): string {
 }
 
 export function sealBatchToken(host: Pick<TokenHost, 'sealToken'>, issued: IssuedToken): Secret {
-  return Secret.fromText(batchHead + Buffer.from(host.sealToken(tokenIssued.encode(issued))).toString('base64url'));
+  return Secret.fromText(
+    batchHead + Buffer.from(host.sealToken(issuedTokenCodec.encode(issued))).toString('base64url'),
+  );
 }
 
 /** The token, if it is a batch token of this cluster and alive, and so is the one that made it; undefined for every other text. */
@@ -33,7 +35,7 @@ export function openBatchToken(
     return undefined;
   const opened = host.openToken(Buffer.from(text.subarray(batchHead.length).toString('latin1'), 'base64url'));
   if (opened === undefined) return undefined;
-  const issued = tokenIssued.decode(opened);
+  const issued = issuedTokenCodec.decode(opened);
   if (nowMs >= issued.expiresMs) return undefined;
   const isOrphaned = issued.parentId !== '' && !isParentAlive(state, issued, nowMs);
   return isOrphaned ? undefined : { ...issued, renewedMs: 0, isReleased: false };

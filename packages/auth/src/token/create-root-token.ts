@@ -1,6 +1,7 @@
 import type { Secret } from '@lockstep/contract/secret';
 import { drawAccessor, drawToken } from './draw-token.ts';
-import { plainToken, tokenFacts } from './facts.ts';
+import { plainToken } from './facts.ts';
+import { tokenFacts } from './facts.generated.ts';
 import { saltBytes } from './limits.ts';
 import { tokenId } from './token-id.ts';
 

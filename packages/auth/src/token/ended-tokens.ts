@@ -1,6 +1,6 @@
 import { type Expect, unchanged } from '@lockstep/contract/engine';
 import type { ReadableState } from '@lockstep/contract/state';
-import { tokenFacts } from './facts.ts';
+import { tokenFacts } from './facts.generated.ts';
 import { duePrefix, timeOfDue, tokenKey, tokenPrefix } from './keys.ts';
 import { lookupToken, mayBeUsedUp } from './lookup.ts';
 

@@ -11,7 +11,8 @@ import { holds, type TriedEngine, tryEngine } from '@lockstep/contract/try-engin
 import { createRootToken } from './create-root-token.ts';
 import { tokenEngineOf } from './engine.ts';
 import { deadTokens, expiredTokens } from './ended-tokens.ts';
-import { plainToken, type TokenFact, tokenFacts } from './facts.ts';
+import { plainToken } from './facts.ts';
+import { type TokenFact, tokenFacts } from './facts.generated.ts';
 import { endedPrefix, saltKey } from './keys.ts';
 import {
   ancestorsMax,

@@ -5,7 +5,7 @@ import { durationField, integerField, textField } from '@lockstep/contract/field
 import { apply } from './apply.ts';
 import { createFields } from './create-fields.ts';
 import { createToken } from './create-token.ts';
-import { type TokenFact, tokenFacts } from './facts.ts';
+import { type TokenFact, tokenFacts } from './facts.generated.ts';
 import { batchTokenLengthMax, listedAccessorsMax, tokenLengthMax } from './limits.ts';
 import { listAccessors } from './list-accessors.ts';
 import type { Token } from './lookup.ts';

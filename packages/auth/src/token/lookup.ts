@@ -2,7 +2,7 @@ import { readCounter } from '@lockstep/contract/counter';
 import type { Expect } from '@lockstep/contract/engine';
 import type { Secret } from '@lockstep/contract/secret';
 import { memoise, type ReadableState } from '@lockstep/contract/state';
-import { tokenFacts } from './facts.ts';
+import { tokenFacts } from './facts.generated.ts';
 import { accessorKey, saltKey, tokenKey, usesKey } from './keys.ts';
 import { ancestorsMax, tokenLengthMax } from './limits.ts';
 import { tokenId } from './token-id.ts';

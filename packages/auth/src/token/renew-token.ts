@@ -2,7 +2,7 @@ import { type Call, type Decision, type MountView, unchanged } from '@lockstep/c
 import { LockstepError } from '@lockstep/contract/errors';
 import { restoredTerms, type TokenTerms } from '@lockstep/contract/token-terms';
 import { isBatch } from './batch-token.ts';
-import type { TokenFact } from './facts.ts';
+import type { TokenFact } from './facts.generated.ts';
 import { lifeOf } from './issue-login.ts';
 import { tokenKey } from './keys.ts';
 import { hasLivingParent, type Token } from './lookup.ts';

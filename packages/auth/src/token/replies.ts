@@ -1,6 +1,6 @@
 import type { AuthReply, Call } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
-import type { IssuedToken } from './facts.ts';
+import type { IssuedToken } from './facts.generated.ts';
 import type { Ttl } from '@lockstep/contract/ttl';
 import { isBatch } from './batch-token.ts';
 import { metadataOf } from './token-metadata.ts';

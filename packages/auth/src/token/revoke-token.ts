@@ -1,7 +1,7 @@
 import type { Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isBatch } from './batch-token.ts';
-import type { TokenFact } from './facts.ts';
+import type { TokenFact } from './facts.generated.ts';
 import type { Token } from './lookup.ts';
 
 /** Ends a token and all its descendants at once, on every node, or with `releasesChildren` the token alone. */

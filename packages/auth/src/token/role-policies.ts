@@ -1,7 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { matchesGlob } from '@lockstep/contract/glob';
 import { policyName } from '@lockstep/contract/policy-name';
-import type { TokenRole } from './facts.ts';
+import type { TokenRole } from './facts.generated.ts';
 import { policiesPerTokenMax } from './limits.ts';
 import type { Token } from './lookup.ts';
 

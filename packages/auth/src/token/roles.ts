@@ -6,7 +6,7 @@ import { changedTerms, restoredTerms, termsReply, tokenTermFields } from '@locks
 import { aliasField } from '@lockstep/contract/canonical';
 import { createFields } from './create-fields.ts';
 import { createToken } from './create-token.ts';
-import { type TokenFact, type TokenRole, tokenRole } from './facts.ts';
+import { type TokenFact, type TokenRole, tokenRoleCodec } from './facts.generated.ts';
 import { roleKey, rolePrefix } from './keys.ts';
 import { roleNameLengthMax, rolesListedMax } from './limits.ts';
 import type { TokenHost } from './token-host.ts';
@@ -38,7 +38,7 @@ const fields = {
 /** The role of that name; undefined where there is none. */
 export function readRole(call: Pick<Call, 'state'>, role: string): TokenRole | undefined {
   const stored = call.state.get(roleKey(role));
-  return stored === undefined ? undefined : withLowerCasePolicies(tokenRole.decode(stored));
+  return stored === undefined ? undefined : withLowerCasePolicies(tokenRoleCodec.decode(stored));
 }
 
 /** Policy names are case-insensitive. Folding on read also covers roles that earlier versions stored. */

@@ -1,5 +1,5 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import type { IssuedToken, MetaPair } from './facts.ts';
+import type { IssuedToken, MetaPair } from './facts.generated.ts';
 import { metaKeyLengthMax, metaKeysMax, metaValueLengthMax } from './limits.ts';
 
 export function metadataOf(token: IssuedToken): { readonly [key: string]: string } {

@@ -1,12 +1,12 @@
 import type { WritableState } from '@lockstep/contract/state';
 import { countFailure, failuresKey } from '../lockout/failures.ts';
 import { roleKey } from '../roles/role-name.ts';
-import { user, type UserpassFact } from './facts.ts';
+import { userCodec, type UserpassFact } from './facts.generated.ts';
 
 export function apply(state: WritableState, fact: UserpassFact): undefined {
   switch (fact.type) {
     case 'userStored':
-      state.put(roleKey(fact.name), user.encode(fact));
+      state.put(roleKey(fact.name), userCodec.encode(fact));
       return undefined;
     case 'userRemoved':
       state.delete(roleKey(fact.name));

@@ -4,7 +4,7 @@ import { textField } from '@lockstep/contract/fields';
 import { listNames, pageFields } from '../roles/list-names.ts';
 import { roleNameField, rolePrefix } from '../roles/role-name.ts';
 import { apply } from './apply.ts';
-import { type UserpassFact, userpassFacts } from './facts.ts';
+import { type UserpassFact, userpassFacts } from './facts.generated.ts';
 import { passwordBytesMax } from './limits.ts';
 import { logIn, renewLogin } from './log-in.ts';
 import { changeUser, passwordFields, policyFields, readUser, userFields, users, writeUser } from './users.ts';

@@ -2,7 +2,7 @@ import { type Call, type Decision, type Held, type LoginGrant, unchanged } from 
 import { LockstepError } from '@lockstep/contract/errors';
 import { restoredTerms } from '@lockstep/contract/token-terms';
 import { failedNow, failuresKey, hasFailed, isLockedOut } from '../lockout/failures.ts';
-import type { User, UserpassFact } from './facts.ts';
+import type { User, UserpassFact } from './facts.generated.ts';
 import { users, worker } from './users.ts';
 
 /** Nobody's: it is compared with where there is no such user, so that an answer takes as long. */

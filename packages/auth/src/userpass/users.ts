@@ -7,11 +7,11 @@ import { lowerCaseField } from '@lockstep/contract/canonical';
 import { type Roles, rolesOf } from '../roles/find-role.ts';
 import { oldNamesUsed, oldTermFields, termsReplyWithOldNames, underNewNames } from '../roles/old-terms.ts';
 import { roleKey, roleNameField } from '../roles/role-name.ts';
-import { type User, user, type UserpassFact } from './facts.ts';
+import { type User, userCodec, type UserpassFact } from './facts.generated.ts';
 import { bcryptCostMax, passwordBytesMax, saltBytes } from './limits.ts';
 
 /** Names of users are found whatever their case, as in Vault. */
-export const users: Roles<User> = rolesOf(user);
+export const users: Roles<User> = rolesOf(userCodec);
 export const worker: URL = new URL('./password-hash.ts', import.meta.url);
 
 export const userFields: typeof tokenTermFields &

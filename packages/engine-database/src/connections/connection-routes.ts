@@ -2,7 +2,7 @@ import { type Call, type Decision, type Route, routesOf } from '@lockstep/contra
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import { listPageFields } from '@lockstep/contract/list-page';
-import type { Connection, DatabaseFact } from '../facts.ts';
+import type { Connection, DatabaseFact } from '../facts.generated.ts';
 import { connectionPrefix } from '../keys.ts';
 import { listNames, nameField } from '../names.ts';
 import { isPlanned, planReply } from '../rotations/rotation-plan.ts';

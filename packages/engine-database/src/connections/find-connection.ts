@@ -2,10 +2,10 @@ import { type Call, type Expect, observe } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { matchesGlob } from '@lockstep/contract/glob';
 import { memoise, type ReadableState } from '@lockstep/contract/state';
-import { type Connection, connection } from '../facts.ts';
+import { type Connection, connectionCodec } from '../facts.generated.ts';
 import { connectionKey } from '../keys.ts';
 
-const parse = memoise((bytes) => connection.decode(bytes));
+const parse = memoise((bytes) => connectionCodec.decode(bytes));
 
 export interface FoundConnection {
   readonly connection: Connection;

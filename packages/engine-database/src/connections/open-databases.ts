@@ -9,7 +9,7 @@ import type { Credential, Database, DatabaseKind, Told } from '@lockstep/databas
 import { LoginRefused } from '@lockstep/database-plugin/login-refused';
 import { secretSettings } from '@lockstep/database-plugin/secret-settings';
 import { type Catalog, requireKind } from '../databases.ts';
-import type { Connection } from '../facts.ts';
+import type { Connection } from '../facts.generated.ts';
 import { passwordInUrl } from './password-in-url.ts';
 
 type Opened = Pick<Connection, 'name' | 'pluginName' | 'pluginVersion' | 'details' | 'password' | 'resets'>;

@@ -3,7 +3,7 @@ import { drawPassword } from '@lockstep/contract/draw-password';
 import { LockstepError } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
 import { passwordPolicyOf } from '../credentials/password-policy.ts';
-import type { Connection, DatabaseFact } from '../facts.ts';
+import type { Connection, DatabaseFact } from '../facts.generated.ts';
 import { isInWindow, nextRotationMs } from '../rotations/rotation-plan.ts';
 import { textDetail } from './detail-fields.ts';
 import { findConnection, requireConnection } from './find-connection.ts';

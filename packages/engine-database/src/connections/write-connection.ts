@@ -3,7 +3,7 @@ import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import type { FieldValues } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { requireKind, versionFor } from '../databases.ts';
-import type { Connection, DatabaseFact } from '../facts.ts';
+import type { Connection, DatabaseFact } from '../facts.generated.ts';
 import { connectionKey, markKey } from '../keys.ts';
 import { detailsLengthMax, markKeyBytes, urlLengthMax } from '../limits.ts';
 import { checkUsernameTemplate } from '../credentials/username.ts';

@@ -17,7 +17,7 @@ import { drawSerial } from '@lockstep/x509/serials';
 import { signatureAlgorithm, signatureBitsAllowed, type SigningKey, signingKey } from '@lockstep/x509/sign-der';
 import { subjectName } from '@lockstep/x509/subject';
 import { writeCertificate } from '@lockstep/x509/write-certificate';
-import type { Setting } from '../facts.ts';
+import type { Setting } from '../facts.generated.ts';
 import { authorityBytesMax, certificateBackdatedMs } from '../limits.ts';
 
 export interface ClientCertificate {

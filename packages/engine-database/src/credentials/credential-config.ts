@@ -1,7 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { CredentialType } from '@lockstep/database-plugin/database';
-import type { Setting } from '../facts.ts';
+import type { Setting } from '../facts.generated.ts';
 import { readIssuer } from './client-certificate.ts';
 import { checkUsernameTemplate } from './username.ts';
 

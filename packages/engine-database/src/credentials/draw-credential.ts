@@ -8,7 +8,7 @@ import { generateKey, keySpec } from '@lockstep/x509/generate-key';
 import { pem } from '@lockstep/x509/pem';
 import { extractPublicKey } from '@lockstep/x509/stored-key';
 import { parseUntrustedPrivateKey } from '@lockstep/x509/untrusted-key';
-import type { Connection, Setting } from '../facts.ts';
+import type { Connection, Setting } from '../facts.generated.ts';
 import { drawCertificate } from './client-certificate.ts';
 import { passwordPolicyOf } from './password-policy.ts';
 

@@ -2,7 +2,7 @@ import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { grantTtl } from '@lockstep/contract/ttl';
 import { requireKind } from '../databases.ts';
-import { type Connection, leasedUser, type Role } from '../facts.ts';
+import { type Connection, leasedUserCodec, type Role } from '../facts.generated.ts';
 import { expiryLeewayMs } from '../limits.ts';
 import { drawCredential, type DrawnCredential } from './draw-credential.ts';
 import { drawUsername } from './username.ts';
@@ -27,7 +27,12 @@ export async function drawUser(
   const username = drawUsername(call, { connection, kind, roleName: role.name, template });
   const untilMs = longestLifeMs(call, role);
   const drawn = await drawCredential(call, { connection, kind, credentialType, settings, username, untilMs });
-  const payload = leasedUser.encode({ connection: connection.name, username, role: role.name, revocationStatements });
+  const payload = leasedUserCodec.encode({
+    connection: connection.name,
+    username,
+    role: role.name,
+    revocationStatements,
+  });
   return { username, drawn, payload };
 }
 

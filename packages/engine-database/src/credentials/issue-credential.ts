@@ -1,7 +1,7 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { requireAllowed } from '../connections/find-connection.ts';
 import { useDatabase } from '../connections/open-databases.ts';
-import type { DatabaseFact } from '../facts.ts';
+import type { DatabaseFact } from '../facts.generated.ts';
 import { userKey } from '../keys.ts';
 import { expiryLeewayMs } from '../limits.ts';
 import { findRole, requireKnown } from '../roles/find-role.ts';

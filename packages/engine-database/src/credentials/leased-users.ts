@@ -3,7 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { grantTtl } from '@lockstep/contract/ttl';
 import { requireConnection } from '../connections/find-connection.ts';
 import { useDatabase } from '../connections/open-databases.ts';
-import { type DatabaseFact, leasedUser } from '../facts.ts';
+import { type DatabaseFact, leasedUserCodec } from '../facts.generated.ts';
 import { expiryLeewayMs, extraSweepEveryMs, settledAfterMs } from '../limits.ts';
 import { findRole } from '../roles/find-role.ts';
 import { givenName } from './given-name.ts';
@@ -13,7 +13,7 @@ export async function renewUser(
   call: Call,
   held: Held & { readonly incrementSeconds: number },
 ): Promise<Decision<DatabaseFact>> {
-  const { connection: connectionName, username: leasedBy, role: roleName } = leasedUser.decode(held.payload);
+  const { connection: connectionName, username: leasedBy, role: roleName } = leasedUserCodec.decode(held.payload);
   const role = findRole(call.state, roleName)?.role;
   if (role === undefined)
     throw new LockstepError('failed-precondition', `error during renew: could not find role with name "${roleName}"`);
@@ -35,7 +35,7 @@ export async function renewUser(
 }
 
 export async function dropUser(call: Call, held: Held): Promise<Decision<DatabaseFact>> {
-  const { connection: name, username, revocationStatements: statements } = leasedUser.decode(held.payload);
+  const { connection: name, username, revocationStatements: statements } = leasedUserCodec.decode(held.payload);
   const { connection } = requireConnection(call.state, name);
   await useDatabase(call, connection, (database) =>
     database.dropUser({ username: givenName(call.state, username), statements }, call.signal),

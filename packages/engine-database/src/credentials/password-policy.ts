@@ -1,7 +1,7 @@
 import { defaultPasswordPolicy, type PasswordPolicy } from '@lockstep/contract/draw-password';
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { Connection, Setting } from '../facts.ts';
+import type { Connection, Setting } from '../facts.generated.ts';
 
 /** The role's own policy, or its connection's, or Vault's default. */
 export function passwordPolicyOf(

@@ -3,7 +3,7 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import type { ReadableState } from '@lockstep/contract/state';
 import { findConnection } from '../connections/find-connection.ts';
 import { useDatabase } from '../connections/open-databases.ts';
-import type { Connection, DatabaseFact } from '../facts.ts';
+import type { Connection, DatabaseFact } from '../facts.generated.ts';
 import { markKey, userKey } from '../keys.ts';
 import { namesAtOnceMax, orphansAtOnceMax } from '../limits.ts';
 import { isMarked } from './marks.ts';

@@ -4,7 +4,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import type { Database } from '@lockstep/database-plugin/database';
 import { requireAllowed } from '../connections/find-connection.ts';
 import { openDatabase } from '../connections/open-databases.ts';
-import type { DatabaseFact, Role } from '../facts.ts';
+import type { DatabaseFact, Role } from '../facts.generated.ts';
 import { userKey } from '../keys.ts';
 import { expiryLeewayMs, trialTtlSeconds } from '../limits.ts';
 import { findRole, requireKnown } from '../roles/find-role.ts';

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { type TriedEngine, tryEngine } from '@lockstep/contract/try-engine';
 import { expect, test } from 'vitest';
 import { database } from '../engine.ts';
-import { leasedUser } from '../facts.ts';
+import { leasedUserCodec } from '../facts.generated.ts';
 import { markKey } from '../keys.ts';
 import { mysql } from '../mysql/mysql.ts';
 import { postgresql } from '../postgresql/postgresql.ts';
@@ -53,6 +53,6 @@ test.each([postgresql, mysql, redis])('accounts of $names.0 are known again, how
   await engine.request('write', 'config/db', { ...connection, ...url, verify_connection: false });
   await engine.request('write', `roles/${role}`, { db_name: 'db', creation_statements: 'any' });
   const { lease } = await engine.decide('read', `creds/${role}`);
-  const { username } = leasedUser.decode(lease?.payload ?? Buffer.alloc(0));
+  const { username } = leasedUserCodec.decode(lease?.payload ?? Buffer.alloc(0));
   expect(isMarked(engine.call().state.get(markKey) ?? expect.unreachable(), username), username).toBe(true);
 });

@@ -3,7 +3,7 @@ import type { Call } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import type { DatabaseKind } from '@lockstep/database-plugin/database';
 import { textDetail } from '../connections/detail-fields.ts';
-import type { Connection } from '../facts.ts';
+import type { Connection } from '../facts.generated.ts';
 import { markKey, userKey } from '../keys.ts';
 import { templateLengthMax } from '../limits.ts';
 import { renderTemplate } from '../templates/render.ts';

@@ -1,11 +1,11 @@
 import { type Expect, observe } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { memoise, type ReadableState } from '@lockstep/contract/state';
-import { type Role, role, type StaticRole, staticRole } from '../facts.ts';
+import { type Role, roleCodec, type StaticRole, staticRoleCodec } from '../facts.generated.ts';
 import { roleKey, staticRoleKey } from '../keys.ts';
 
-const parseRole = memoise((bytes) => role.decode(bytes));
-const parseStaticRole = memoise((bytes) => staticRole.decode(bytes));
+const parseRole = memoise((bytes) => roleCodec.decode(bytes));
+const parseStaticRole = memoise((bytes) => staticRoleCodec.decode(bytes));
 
 type Points = Pick<ReadableState, 'get' | 'version'>;
 

@@ -3,7 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { durationField, type FieldSpec, type FieldValues, mapField, textField } from '@lockstep/contract/fields';
 import { listPageFields } from '@lockstep/contract/list-page';
 import { credentialConfig, shownConfig } from '../credentials/credential-config.ts';
-import type { DatabaseFact, Role } from '../facts.ts';
+import type { DatabaseFact, Role } from '../facts.generated.ts';
 import { roleKey, rolePrefix } from '../keys.ts';
 import { nameLengthMax } from '../limits.ts';
 import { listNames, nameField } from '../names.ts';

@@ -6,7 +6,7 @@ import { requireAllowed } from '../connections/find-connection.ts';
 import { useDatabase } from '../connections/open-databases.ts';
 import { drawCredential, knownCredential } from '../credentials/draw-credential.ts';
 import { requireKind } from '../databases.ts';
-import type { DatabaseFact, StaticCredential, StaticRole } from '../facts.ts';
+import type { DatabaseFact, StaticCredential, StaticRole } from '../facts.generated.ts';
 import { isInWindow, nextRotationMs } from '../rotations/rotation-plan.ts';
 import { findStaticRole } from '../roles/find-role.ts';
 

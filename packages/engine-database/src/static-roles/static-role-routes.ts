@@ -8,7 +8,7 @@ import { textDetail } from '../connections/detail-fields.ts';
 import { requireAllowed } from '../connections/find-connection.ts';
 import { credentialConfig, shownConfig } from '../credentials/credential-config.ts';
 import { knownCredential } from '../credentials/draw-credential.ts';
-import type { DatabaseFact, StaticCredential, StaticRole } from '../facts.ts';
+import type { DatabaseFact, StaticCredential, StaticRole } from '../facts.generated.ts';
 import { staticRoleKey, staticRolePrefix } from '../keys.ts';
 import { nameLengthMax } from '../limits.ts';
 import { listNames, nameField } from '../names.ts';

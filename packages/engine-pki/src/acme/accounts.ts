@@ -11,7 +11,7 @@ import { type AcmeKey, checkSignature, headerOf, isBoundBy, keyOf, payloadOf, th
 import { accountKey, bindingKey, ordersOfAccount, orderPrefix, thumbprintKey } from './keys.ts';
 import { contactLengthMax, contactsMax, listedOrdersMax } from './limits.ts';
 import { AcmeProblem } from './problem.ts';
-import { type AcmeAccount, acmeAccount, acmeBinding } from './records.ts';
+import { type AcmeAccount, acmeAccountCodec, acmeBindingCodec } from '../facts.generated.ts';
 
 /** Makes one, or answers the one that the key has already. */
 export async function newAccount(asked: AcmeAsked): Promise<AcmeAnswer> {
@@ -52,7 +52,7 @@ const accountUrl = ({ url }: Directory, id: string): string => `${url}/account/$
 
 function knownAccount({ call, directory }: AcmeAsked, id: string): AcmeAnswer {
   const stored = call.state.get(accountKey(id));
-  const account = stored === undefined ? undefined : acmeAccount.decode(stored);
+  const account = stored === undefined ? undefined : acmeAccountCodec.decode(stored);
   if (account === undefined || account.directory !== directory.path)
     throw new AcmeProblem('unauthorized', 'the key belongs to an account of another directory');
   requireUsableAccount(directory, account);
@@ -102,7 +102,7 @@ function bindingOf({ call, directory, header, payload = {} }: AcmeAsked, jwk: Ac
   const jws = { protected: head, payload: inner, signature };
   const { alg, kid = '', url } = headerOf(jws);
   const stored = call.state.get(bindingKey(kid));
-  const known = stored === undefined ? undefined : acmeBinding.decode(stored);
+  const known = stored === undefined ? undefined : acmeBindingCodec.decode(stored);
   if (alg !== 'HS256' || url !== header.url) return refused('must be signed by HS256 for the same URL');
   if (known === undefined || known.directory !== directory.path || !isBoundBy(jws, known.key))
     return refused('is not known, was used, or is not signed by its key');

@@ -7,14 +7,13 @@ import type { ReadableState } from '@lockstep/contract/state';
 import { networkOf } from '@lockstep/x509/general-names';
 import { generateUuid } from '@lockstep/contract/uuid';
 import { findIssuer } from '../issuers/load-issuer.ts';
-import type { PkiFact } from '../facts.ts';
 import { isoTime } from '../iso-time.ts';
 import { roleKey } from '../keys.ts';
 import { addressOf } from '../settings/configure.ts';
 import { type DirectoryInPath, directoryPath } from './directory-path.ts';
 import { acmeConfigKey, bindingKey, bindingPrefix } from './keys.ts';
 import { bindingsMax } from './limits.ts';
-import { type AcmeConfig, acmeBinding, acmeConfig } from './records.ts';
+import { acmeBindingCodec, type AcmeConfig, acmeConfigCodec, type PkiFact } from '../facts.generated.ts';
 
 export interface AcmeConfigValues {
   readonly enabled: boolean | undefined;
@@ -46,7 +45,7 @@ export const acmeConfigFields: { readonly [K in keyof AcmeConfigValues]: FieldSp
 };
 
 const initial: AcmeConfig = {
-  ...acmeConfig.initial,
+  ...acmeConfigCodec.initial,
   allowedIssuers: ['*'],
   allowedRoles: ['*'],
   defaultPolicy: 'sign-verbatim',
@@ -55,7 +54,7 @@ const initial: AcmeConfig = {
 
 export function acmeConfigOf(state: Pick<ReadableState, 'get'>): AcmeConfig {
   const stored = state.get(acmeConfigKey);
-  return stored === undefined ? initial : acmeConfig.decode(stored);
+  return stored === undefined ? initial : acmeConfigCodec.decode(stored);
 }
 
 export const allowsAll = (allowed: readonly string[]): boolean => allowed.includes('*');
@@ -164,7 +163,7 @@ export async function listBindings(call: Call): Promise<Decision<PkiFact>> {
   const found = keys.flatMap((key): readonly (readonly [string, JsonObject])[] => {
     const stored = call.state.get(key);
     if (stored === undefined) return [];
-    const { createdMs, directory } = acmeBinding.decode(stored);
+    const { createdMs, directory } = acmeBindingCodec.decode(stored);
     const about = { key_type: 'hs', acme_directory: `${directory}/directory`, created_on: isoTime(createdMs) };
     return [[key.slice(bindingPrefix.length), about]];
   });

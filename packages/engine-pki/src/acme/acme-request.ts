@@ -2,7 +2,6 @@
 import type { Call, Decision, Expect, Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, textField } from '@lockstep/contract/fields';
-import type { PkiFact } from '../facts.ts';
 import { acmeConfigOf } from './acme-config.ts';
 import { type Directory, openDirectory } from './directory.ts';
 import { type DirectoryInPath } from './directory-path.ts';
@@ -12,7 +11,7 @@ import { accountKey } from './keys.ts';
 import { jwsTextMax } from './limits.ts';
 import { newNonce, type SpentNonce, takeNonce } from './nonces.ts';
 import { AcmeProblem, problemStatus, problemType } from './problem.ts';
-import { type AcmeAccount, acmeAccount } from './records.ts';
+import { type AcmeAccount, acmeAccountCodec, type PkiFact } from '../facts.generated.ts';
 
 const part = (description: string): FieldSpec<string> => textField({ default: '', max: jwsTextMax, description });
 export const jwsFields: { readonly [K in keyof JwsValues]: FieldSpec<JwsValues[K]> } = {
@@ -116,7 +115,7 @@ export function accountOf({ call, directory, header }: AcmeAsked): KnownAccount 
   const stored = id === undefined ? undefined : call.state.get(accountKey(id));
   if (id === undefined || stored === undefined)
     throw new AcmeProblem('accountDoesNotExist', 'the account that kid names does not exist in this directory');
-  const account = acmeAccount.decode(stored);
+  const account = acmeAccountCodec.decode(stored);
   if (account.directory !== directory.path)
     throw new AcmeProblem('accountDoesNotExist', 'the account that kid names does not exist in this directory');
   requireUsableAccount(directory, account);

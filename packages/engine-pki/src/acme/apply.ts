@@ -5,7 +5,15 @@ import { emptyValue, type WritableState } from '@lockstep/contract/state';
 import type { AcmeFact } from './facts.ts';
 import * as key from './keys.ts';
 import { orderKeptMs } from './limits.ts';
-import * as record from './records.ts';
+import {
+  type AcmeAccount,
+  acmeAccountCodec,
+  acmeAuthorizationCodec,
+  acmeBindingCodec,
+  acmeConfigCodec,
+  type AcmeOrder,
+  acmeOrderCodec,
+} from '../facts.generated.ts';
 
 const idBytes = new TextEncoder();
 
@@ -13,10 +21,10 @@ export function applyAcme(state: WritableState, happened: AcmeFact, _at: Applied
   switch (happened.type) {
     case 'acmeConfigured':
       assert(happened.config !== undefined, 'a configured ACME has its settings');
-      return put(state, key.acmeConfigKey, record.acmeConfig.encode(happened.config));
+      return put(state, key.acmeConfigKey, acmeConfigCodec.encode(happened.config));
     case 'acmeBindingMade':
       assert(happened.binding !== undefined, 'a binding has its key');
-      return put(state, key.bindingKey(happened.id), record.acmeBinding.encode(happened.binding));
+      return put(state, key.bindingKey(happened.id), acmeBindingCodec.encode(happened.binding));
     case 'acmeBindingDeleted':
       state.delete(key.bindingKey(happened.id));
       return undefined;
@@ -27,7 +35,7 @@ export function applyAcme(state: WritableState, happened: AcmeFact, _at: Applied
     case 'acmeAuthorizationChanged':
       assert(happened.authorization !== undefined, 'an authorization has its fields');
       state.wake(key.authorizationKey(happened.id), happened.tryAtMs === 0 ? undefined : happened.tryAtMs);
-      return put(state, key.authorizationKey(happened.id), record.acmeAuthorization.encode(happened.authorization));
+      return put(state, key.authorizationKey(happened.id), acmeAuthorizationCodec.encode(happened.authorization));
     case 'acmeNonceSpent':
       state.wake(key.spentHourKey(happened.hour), (happened.hour + 1) * 3600_000);
       return put(state, key.spentNonceKey(happened.hour, happened.nonce), emptyValue);
@@ -50,30 +58,30 @@ function put(state: WritableState, at: string, value: Uint8Array): undefined {
   return undefined;
 }
 
-function putAccount(state: WritableState, id: string, account: record.AcmeAccount | undefined): undefined {
+function putAccount(state: WritableState, id: string, account: AcmeAccount | undefined): undefined {
   assert(account !== undefined, 'an account has its fields');
   const before = state.get(key.accountKey(id));
-  const old = before === undefined ? undefined : record.acmeAccount.decode(before);
+  const old = before === undefined ? undefined : acmeAccountCodec.decode(before);
   if (old !== undefined && old.thumbprint !== account.thumbprint) state.delete(key.thumbprintKey(old.thumbprint));
   // A binding is for one account.
   if (account.binding !== '') state.delete(key.bindingKey(account.binding));
   state.put(key.thumbprintKey(account.thumbprint), idBytes.encode(id));
-  return put(state, key.accountKey(id), record.acmeAccount.encode(account));
+  return put(state, key.accountKey(id), acmeAccountCodec.encode(account));
 }
 
-function putOrder(state: WritableState, id: string, order: record.AcmeOrder | undefined): undefined {
+function putOrder(state: WritableState, id: string, order: AcmeOrder | undefined): undefined {
   assert(order !== undefined, 'an order has its fields');
   state.put(key.orderOfAccountKey(order.accountId, id), emptyValue);
   if (order.serial !== '') state.put(key.ordererKey(order.serial), idBytes.encode(order.accountId));
   // Orders of before this was kept name no time to be forgotten at.
   if (order.forgottenMs !== 0) state.put(key.accountUsedKey(order.accountId), counterValue(order.createdMs));
   state.wake(key.orderKey(id), order.forgottenMs === 0 ? order.expiresMs + orderKeptMs : order.forgottenMs);
-  return put(state, key.orderKey(id), record.acmeOrder.encode(order));
+  return put(state, key.orderKey(id), acmeOrderCodec.encode(order));
 }
 
 function forgetAccount(state: WritableState, id: string): void {
   const stored = state.get(key.accountKey(id));
-  if (stored !== undefined) state.delete(key.thumbprintKey(record.acmeAccount.decode(stored).thumbprint));
+  if (stored !== undefined) state.delete(key.thumbprintKey(acmeAccountCodec.decode(stored).thumbprint));
   state.delete(key.accountKey(id));
   state.delete(key.accountUsedKey(id));
 }
@@ -82,7 +90,7 @@ function forgetAccount(state: WritableState, id: string): void {
 function forgetOrder(state: WritableState, id: string): undefined {
   const stored = state.get(key.orderKey(id));
   if (stored === undefined) return undefined;
-  const { accountId, authorizationIds } = record.acmeOrder.decode(stored);
+  const { accountId, authorizationIds } = acmeOrderCodec.decode(stored);
   for (const authorization of authorizationIds) {
     state.wake(key.authorizationKey(authorization), undefined);
     state.delete(key.authorizationKey(authorization));

@@ -13,7 +13,7 @@ import {
   thumbprintKey,
 } from './keys.ts';
 import { accountOrdersMax, accountsMax, ordersMax } from './limits.ts';
-import { acmeAccount, acmeOrder } from './records.ts';
+import { acmeAccountCodec, acmeOrderCodec } from '../facts.generated.ts';
 
 const from = { address: '', certificate: undefined };
 const order = { identifiers: [{ type: 'dns', value: 'a.example.com' }] };
@@ -39,7 +39,7 @@ function addOrders(number: number, ownerOf: (at: number) => string): void {
   mount.state.transact(1, (state) => {
     for (let at = 0; at < number; at++) {
       const accountId = ownerOf(at);
-      state.put(orderKey(`${accountId}.${at}`), acmeOrder.encode({ ...acmeOrder.initial, accountId }));
+      state.put(orderKey(`${accountId}.${at}`), acmeOrderCodec.encode({ ...acmeOrderCodec.initial, accountId }));
       state.put(orderOfAccountKey(accountId, `${accountId}.${at}`), new Uint8Array(0));
     }
   });
@@ -75,7 +75,7 @@ test.each([
       const id = `00000000-${at}`;
       state.put(
         accountKey(id),
-        acmeAccount.encode({ ...acmeAccount.initial, thumbprint: id, binding: kind === 'bound' ? id : '' }),
+        acmeAccountCodec.encode({ ...acmeAccountCodec.initial, thumbprint: id, binding: kind === 'bound' ? id : '' }),
       );
       state.put(thumbprintKey(id), Buffer.from(id));
       if (kind === 'used') state.put(accountUsedKey(id), new Uint8Array(8));

@@ -8,7 +8,7 @@ import type { AcmeFact } from './facts.ts';
 import { accountKey, accountOrdersPrefix, accountPrefix, accountUsedKey, orderKey } from './keys.ts';
 import { accountOrdersMax, accountsMax, evictionCandidatesMax, ordersMax } from './limits.ts';
 import { AcmeProblem } from './problem.ts';
-import { type AcmeConfig, acmeAccount } from './records.ts';
+import { acmeAccountCodec, type AcmeConfig } from '../facts.generated.ts';
 
 /** Recorded in the same transaction as the new order or account. */
 export interface Eviction {
@@ -55,7 +55,9 @@ export async function reserveAccount(call: Call, accountId: string): Promise<Evi
   const evicted = candidates.slice(0, evictionCandidatesMax).find((id) => {
     const stored = state.get(accountKey(id));
     return (
-      stored !== undefined && acmeAccount.decode(stored).binding === '' && state.get(accountUsedKey(id)) === undefined
+      stored !== undefined &&
+      acmeAccountCodec.decode(stored).binding === '' &&
+      state.get(accountUsedKey(id)) === undefined
     );
   });
   if (evicted === undefined) throw new AcmeProblem('rateLimited', `there are ${accountsMax} accounts already`);

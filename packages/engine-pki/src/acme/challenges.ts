@@ -3,14 +3,13 @@
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
-import type { PkiFact } from '../facts.ts';
 import { acmeConfigOf } from './acme-config.ts';
 import type { AcmeAnswer, AcmeAsked, KnownAccount } from './acme-request.ts';
 import { accountKey, authorizationKey, authorizationPrefix } from './keys.ts';
 import { challengeLookMs, challengePauseMs, challengeTriesMax } from './limits.ts';
 import { authorizationOf, authorizationWith, challengeKinds, challengeReply } from './orders.ts';
 import { AcmeProblem } from './problem.ts';
-import { acmeAccount, type AcmeAuthorization } from './records.ts';
+import { acmeAccountCodec, type AcmeAuthorization, type PkiFact } from '../facts.generated.ts';
 import { lookAtDns, lookAtHttp, lookAtTls, type Proof } from './look-at-proof.ts';
 
 export interface ChallengeInPath {
@@ -44,7 +43,7 @@ export async function lookAtChallenge(call: Call, key: string): Promise<Decision
   const before = authorizationWith(call.state, id);
   const stored = before === undefined ? undefined : call.state.get(accountKey(before.accountId));
   if (before?.status !== 'pending' || stored === undefined) return { reply: {} };
-  const { thumbprint } = acmeAccount.decode(stored);
+  const { thumbprint } = acmeAccountCodec.decode(stored);
   const problem = before.expiresMs <= call.now ? expired : await lookedAt(call, before, thumbprint);
   const tries = before.tries + 1;
   const isOver = problem === undefined || problem === expired || tries >= challengeTriesMax;

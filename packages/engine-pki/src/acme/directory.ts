@@ -4,7 +4,6 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { memoise } from '@lockstep/contract/state';
 import { findIssuer } from '../issuers/load-issuer.ts';
 import { notBeforeSecondsDefault } from '../limits.ts';
-import { type Role, role as roleRecord } from '../records.ts';
 import { type FoundRole, requireRole, roleProfile } from '../roles/role-profile.ts';
 import { addressOf } from '../settings/configure.ts';
 import { acmeConfigOf, allowsAll, allowsRole } from './acme-config.ts';
@@ -12,7 +11,7 @@ import { type DirectoryInPath, directoryPath } from './directory-path.ts';
 import { acmeConfigKey } from './keys.ts';
 import { acmeTtlSecondsMax } from './limits.ts';
 import { AcmeProblem } from './problem.ts';
-import type { AcmeConfig } from './records.ts';
+import { type AcmeConfig, type Role, roleCodec } from '../facts.generated.ts';
 
 export interface Directory {
   readonly config: AcmeConfig;
@@ -94,7 +93,7 @@ const forServers = (role: Role): Role => ({
 });
 
 const anyProvenRole: Role = forServers({
-  ...roleRecord.initial,
+  ...roleCodec.initial,
   issuer_ref: 'default',
   allow_any_name: true,
   allow_wildcard_certificates: true,
@@ -106,8 +105,8 @@ const anyProvenRole: Role = forServers({
   not_after_bound: 'ttl-limited',
   max_ttl: acmeTtlSecondsMax,
 });
-const profileOf = memoise((bytes) => roleProfile(roleRecord.decode(bytes)));
-const encodedRole = roleRecord.encode(anyProvenRole);
+const profileOf = memoise((bytes) => roleProfile(roleCodec.decode(bytes)));
+const encodedRole = roleCodec.encode(anyProvenRole);
 const anyProvenName = (): FoundRole['profile'] => profileOf(encodedRole);
 
 export function directoryReply({ url, config }: Directory): object {

@@ -1,6 +1,6 @@
 // What ACME has the leader do when its time comes.
 import type { Call, Decision } from '@lockstep/contract/engine';
-import type { PkiFact } from '../facts.ts';
+import type { PkiFact } from '../facts.generated.ts';
 import { lookAtChallenge } from './challenges.ts';
 import { authorizationPrefix, orderPrefix, spentNoncePrefix } from './keys.ts';
 import { forgottenNoncesMax } from './limits.ts';

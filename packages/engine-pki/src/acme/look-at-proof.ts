@@ -9,7 +9,7 @@ import { ipBytes, isWithin, type Network, networkOf } from '@lockstep/x509/gener
 import { acmeIdentifier } from '@lockstep/x509/oids';
 import { parseCertificate } from '@lockstep/x509/parse-certificate';
 import { challengeAnswerMax, challengeTimeoutMs, redirectsMax } from './limits.ts';
-import type { AcmeConfig } from './records.ts';
+import type { AcmeConfig } from '../facts.generated.ts';
 
 export interface Proof {
   /** A host's name or an address. */

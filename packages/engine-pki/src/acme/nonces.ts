@@ -6,7 +6,7 @@ import type { AcmeFact } from './facts.ts';
 import { spentNonceKey } from './keys.ts';
 import { nonceLifeMs } from './limits.ts';
 import { AcmeProblem } from './problem.ts';
-import type { AcmeConfig } from './records.ts';
+import type { AcmeConfig } from '../facts.generated.ts';
 
 const randomBytes = 12;
 const macBytes = 16;

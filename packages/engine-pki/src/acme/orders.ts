@@ -16,7 +16,7 @@ import type { AcmeFact } from './facts.ts';
 import { authorizationKey, orderKey } from './keys.ts';
 import { identifiersMax, orderLifeMs } from './limits.ts';
 import { AcmeProblem, problemType } from './problem.ts';
-import { type AcmeAuthorization, acmeAuthorization, type AcmeOrder, acmeOrder } from './records.ts';
+import { type AcmeAuthorization, acmeAuthorizationCodec, type AcmeOrder, acmeOrderCodec } from '../facts.generated.ts';
 
 export async function newOrder(asked: AcmeAsked, { id: accountId }: KnownAccount): Promise<AcmeAnswer> {
   const { call, directory, payload = {} } = asked;
@@ -103,7 +103,7 @@ function newAuthorization(
   const id = generateUuid(call.random);
   const isWildcard = identifier.startsWith('dns:*.');
   const authorization: AcmeAuthorization = {
-    ...acmeAuthorization.initial,
+    ...acmeAuthorizationCodec.initial,
     accountId,
     identifier: isWildcard ? `dns:${identifier.slice('dns:*.'.length)}` : identifier,
     isWildcard,
@@ -123,7 +123,7 @@ export interface KnownOrder {
 /** Refuses one that is another account's as if there were none. */
 export function orderOf({ call }: AcmeAsked, account: KnownAccount, id: string): KnownOrder {
   const stored = call.state.get(orderKey(id));
-  const order = stored === undefined ? undefined : acmeOrder.decode(stored);
+  const order = stored === undefined ? undefined : acmeOrderCodec.decode(stored);
   if (order?.accountId !== account.id) throw new AcmeProblem('malformed', 'there is no such order');
   return { id, order, status: orderStatus(call, order) };
 }
@@ -139,7 +139,7 @@ function orderStatus(call: Pick<Call, 'state' | 'now'>, order: AcmeOrder): strin
 
 export function authorizationWith(state: Pick<ReadableState, 'get'>, id: string): AcmeAuthorization | undefined {
   const stored = state.get(authorizationKey(id));
-  return stored === undefined ? undefined : acmeAuthorization.decode(stored);
+  return stored === undefined ? undefined : acmeAuthorizationCodec.decode(stored);
 }
 
 const identifierReply = (identifier: string): object => ({

@@ -2,9 +2,8 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { parseCertificate } from '@lockstep/x509/parse-certificate';
 import { idOf } from '../apply.ts';
-import type { PkiFact } from '../facts.ts';
 import { certificateKey } from '../keys.ts';
-import { certificate as certificateRecord } from '../records.ts';
+import { certificateCodec, type PkiFact } from '../facts.generated.ts';
 import { revocation, revocationFact } from '../revocation/revoke-certificate.ts';
 import { accountOf, type AcmeAnswer, type AcmeAsked, bySomebody } from './acme-request.ts';
 import type { DirectoryInPath } from './directory-path.ts';
@@ -39,7 +38,7 @@ function revoke(asked: AcmeAsked): AcmeAnswer {
       : Buffer.compare(header.jwk.key.export({ type: 'spki', format: 'der' }), spki) === 0;
   if (!isAllowed) throw new AcmeProblem('unauthorized', 'the certificate is not of this account or key');
   const stored = call.state.get(certificateKey(serial));
-  if (stored !== undefined && certificateRecord.decode(stored).revokedAtMs !== undefined)
+  if (stored !== undefined && certificateCodec.decode(stored).revokedAtMs !== undefined)
     throw new AcmeProblem('alreadyRevoked', 'the certificate is revoked already');
   const fact = revocationFact(call.state, serial);
   const { facts = [] } = fact === undefined ? {} : revocation(call, fact);
@@ -54,7 +53,7 @@ function certificateOf(call: Call, der: Buffer): { readonly serial: string; read
   try {
     const { serial, publicKey } = parseCertificate(der, 'certificate');
     const stored = call.state.get(certificateKey(serial));
-    const isOurs = stored !== undefined && Buffer.compare(certificateRecord.decode(stored).certificate, der) === 0;
+    const isOurs = stored !== undefined && Buffer.compare(certificateCodec.decode(stored).certificate, der) === 0;
     return isOurs ? { serial, spki: publicKey.spki } : unknown();
   } catch (cause) {
     if (cause instanceof LockstepError) return unknown();

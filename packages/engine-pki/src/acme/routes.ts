@@ -2,7 +2,7 @@
 import { type Route, routesOf } from '@lockstep/contract/engine';
 import { type FieldSpec, type Fields, textField } from '@lockstep/contract/fields';
 import { issuerInPath, roleInPath } from '../certificates/issue-fields.ts';
-import type { PkiFact } from '../facts.ts';
+import type { PkiFact } from '../facts.generated.ts';
 import { changeAccount, changeKey, listOrders, newAccount } from './accounts.ts';
 import * as config from './acme-config.ts';
 import { byAccount, byAnybody, byKey, jwsFields } from './acme-request.ts';

@@ -4,7 +4,7 @@ import { DerReader } from '@lockstep/x509/der-reader';
 import { parseCertificate } from '@lockstep/x509/parse-certificate';
 import { isoTime } from '../iso-time.ts';
 import { certificateKey } from '../keys.ts';
-import { certificate as certificateRecord } from '../records.ts';
+import { certificateCodec } from '../facts.generated.ts';
 import { issuerOfId } from '../issuers/load-issuer.ts';
 import type { AcmeAnswer } from './acme-request.ts';
 import type { Directory } from './directory.ts';
@@ -18,7 +18,7 @@ export interface RenewalInPath {
 export function readRenewalInfo(call: Call, _directory: Directory, { certificate_id: id }: RenewalInPath): AcmeAnswer {
   const serial = serialOf(id);
   const stored = serial === undefined ? undefined : call.state.get(certificateKey(serial));
-  const known = stored === undefined ? undefined : certificateRecord.decode(stored);
+  const known = stored === undefined ? undefined : certificateCodec.decode(stored);
   const keyId = known === undefined ? undefined : issuerOfId(call.state, known.issuerId)?.certificate.subjectKeyId;
   const isNamed = keyId !== undefined && id.startsWith(`${Buffer.from(keyId).toString('base64url')}.`);
   if (known === undefined || !isNamed) throw new AcmeProblem('malformed', 'there is no such certificate');

@@ -4,10 +4,9 @@ import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, isObject, objectField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { listReply, pageFields, type PageValues, pageOf } from '../certificates/list-page.ts';
-import type { PkiFact } from '../facts.ts';
 import { celRoleKey, celRolePrefix } from '../keys.ts';
 import { celTextMax, celVariablesMax, nameLengthMax } from '../limits.ts';
-import { type CelRole, type CelVariable, celRole } from '../records.ts';
+import { type CelRole, celRoleCodec, type CelVariable, type PkiFact } from '../facts.generated.ts';
 import { checkName } from '../roles/names-in-paths.ts';
 import { byCelFields, issueByCel, signByCel } from './issue-by-cel.ts';
 import { runProgram } from './offload-program.ts';
@@ -45,7 +44,7 @@ async function writeCelRole(call: Call, values: Written): Promise<Decision<PkiFa
 async function patchCelRole(call: Call, values: Written): Promise<Decision<PkiFact>> {
   const before = call.state.get(celRoleKey(values.name));
   if (before === undefined) throw new LockstepError('invalid-input', 'Unable to fetch cel role entry to patch');
-  const decision = await written(call, values.name, { ...celRole.decode(before), ...given(values) });
+  const decision = await written(call, values.name, { ...celRoleCodec.decode(before), ...given(values) });
   return { ...decision, expects: [unchanged(call.state, celRoleKey(values.name))] };
 }
 
@@ -90,7 +89,7 @@ function replyOf(roleName: string, { variables, expression }: CelRole): JsonObje
 function readCelRole({ state }: Call, values: RoleName): Decision<PkiFact> {
   const bytes = state.get(celRoleKey(values.name));
   if (bytes === undefined) throw new LockstepError('not-found', '');
-  return { reply: { data: replyOf(values.name, celRole.decode(bytes)) } };
+  return { reply: { data: replyOf(values.name, celRoleCodec.decode(bytes)) } };
 }
 
 function deleteCelRole({ state }: Call, values: RoleName): Decision<PkiFact> {

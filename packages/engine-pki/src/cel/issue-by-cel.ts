@@ -10,9 +10,8 @@ import { type VerifiedCsr, verifyCsr } from '@lockstep/x509/verify-csr';
 import { type AskedLeaf, decideLeaf, supersededFacts, typeOf } from '../certificates/issue-certificate.ts';
 import { type FormatValues, formatFields, roleInPath, type RoleName } from '../certificates/issue-fields.ts';
 import { checkKey } from '../certificates/sign-csr.ts';
-import type { PkiFact } from '../facts.ts';
 import { celRoleKey } from '../keys.ts';
-import { celRole } from '../records.ts';
+import { celRoleCodec, type PkiFact } from '../facts.generated.ts';
 import { roleProfile } from '../roles/role-profile.ts';
 import { runProgram } from './offload-program.ts';
 import { leafOf, type ValidationOutput } from './validation-output.ts';
@@ -51,7 +50,7 @@ async function decided(call: Call, values: ByCelValues, csr: VerifiedCsr | undef
     nowMs: call.now,
     parsedCsr: csr === undefined ? undefined : csrWords(csr),
   };
-  return (await runProgram(call, celRole.decode(bytes), input)) as ValidationOutput;
+  return (await runProgram(call, celRoleCodec.decode(bytes), input)) as ValidationOutput;
 }
 
 const csrWords = (csr: VerifiedCsr): { readonly [name: string]: unknown } => ({

@@ -3,7 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { AskedLeaf } from '../certificates/issue-certificate.ts';
 import type { TimeValues } from '../certificates/issue-fields.ts';
 import { notBeforeSecondsDefault } from '../limits.ts';
-import { type Role, role as roleRecord } from '../records.ts';
+import { type Role, roleCodec } from '../facts.generated.ts';
 import { purposeNumbers, usageBits } from './messages.ts';
 
 type Texts = readonly string[];
@@ -71,7 +71,7 @@ export function leafOf(output: ValidationOutput): CelLeaf {
 function roleOf(output: ValidationOutput, template: Template): Role {
   const { Subject: subject = {} } = template;
   return {
-    ...roleRecord.initial,
+    ...roleCodec.initial,
     issuer_ref: output.issuer_ref ?? 'default',
     allow_any_name: true,
     allow_wildcard_certificates: true,

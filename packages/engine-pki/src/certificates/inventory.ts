@@ -18,7 +18,7 @@ import {
   tailOf,
 } from '../keys.ts';
 import { inventoryPage, nameLengthMax, uriLengthMax } from '../limits.ts';
-import { type Certificate, certificate as certificateRecord } from '../records.ts';
+import { type Certificate, certificateCodec } from '../facts.generated.ts';
 import { parseTime } from './validity.ts';
 
 export interface SearchValues {
@@ -96,7 +96,7 @@ function seconds(call: Call, field: string, text: string): number {
 
 function recordOf(state: ReadableState, serial: string): Certificate | undefined {
   const stored = state.get(certificateKey(serial));
-  return stored === undefined ? undefined : certificateRecord.decode(stored);
+  return stored === undefined ? undefined : certificateCodec.decode(stored);
 }
 
 const isEverything = ({ name, issuerId, role, before, after }: Search): boolean =>

@@ -15,7 +15,7 @@ import fc from 'fast-check';
 import forge from 'node-forge';
 import * as pkijs from 'pkijs';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { pkiFacts } from '../facts.ts';
+import { pkiFacts } from '../facts.generated.ts';
 import { issueCertificate } from './issue-certificate.ts';
 import { issueFields } from './issue-fields.ts';
 import { certificateKey } from '../keys.ts';

@@ -4,7 +4,7 @@ import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, type Fields, type FieldValues, isObject, parseFields } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { mapYielding } from '@lockstep/contract/work-budget';
-import type { PkiFact } from '../facts.ts';
+import type { PkiFact } from '../facts.generated.ts';
 import { batchMax } from '../limits.ts';
 import { issueCertificate, supersededFacts } from './issue-certificate.ts';
 import { type IssuerInPath, issueFields, roleInPath, type RoleName, signFields } from './issue-fields.ts';

@@ -6,10 +6,9 @@ import { commonNameOf, nameText } from '@lockstep/x509/name-text';
 import { parseCertificate } from '@lockstep/x509/parse-certificate';
 import { pem } from '@lockstep/x509/pem';
 import { colonSerial, parseSerial } from '@lockstep/x509/serials';
-import type { PkiFact } from '../facts.ts';
 import { isoTime } from '../iso-time.ts';
 import { detailedBytesMax, detailedDefault, detailedLookedMax, detailedMax } from '../limits.ts';
-import type { Certificate } from '../records.ts';
+import type { Certificate, PkiFact } from '../facts.generated.ts';
 import { search, searchFields, type SearchValues } from './inventory.ts';
 import { cutWarning, pageFields, type PageValues } from './list-page.ts';
 

@@ -5,7 +5,7 @@ import { type FieldSpec, textField } from '@lockstep/contract/fields';
 import { limitField } from '@lockstep/contract/list-page';
 import type { ReadableState } from '@lockstep/contract/state';
 import { serialTextMax } from '@lockstep/x509/limits';
-import type { PkiFact } from '../facts.ts';
+import type { PkiFact } from '../facts.generated.ts';
 import { listDefault } from '../limits.ts';
 
 export interface PageValues {

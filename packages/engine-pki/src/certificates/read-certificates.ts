@@ -3,11 +3,10 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { ReadableState } from '@lockstep/contract/state';
 import { pem } from '@lockstep/x509/pem';
 import { colonSerial, parseSerial } from '@lockstep/x509/serials';
-import type { PkiFact } from '../facts.ts';
 import { isoTime } from '../iso-time.ts';
 import { certificateKey, certificatePrefix, revocationOf, revokedPrefix } from '../keys.ts';
 import { listReply, type PageValues, pageOf } from './list-page.ts';
-import { type Certificate, certificate as certificateRecord } from '../records.ts';
+import { type Certificate, certificateCodec, type PkiFact } from '../facts.generated.ts';
 
 interface SerialValues {
   readonly serial: string;
@@ -48,7 +47,7 @@ export function pemReply(ders: readonly Uint8Array[]): Reply {
 function storedCertificate(state: ReadableState, text: string): Certificate {
   const stored = state.get(certificateKey(parseSerial('serial', text)));
   if (stored === undefined) throw new LockstepError('not-found', '');
-  return certificateRecord.decode(stored);
+  return certificateCodec.decode(stored);
 }
 
 /** Serials of all stored certificates, in their own order. */

@@ -4,11 +4,10 @@ import { ipText } from '@lockstep/x509/general-names';
 import { rsaBitsMin } from '@lockstep/x509/limits';
 import type { PublicKey } from '@lockstep/x509/public-key';
 import { type VerifiedCsr, verifyCsr } from '@lockstep/x509/verify-csr';
-import type { PkiFact } from '../facts.ts';
 import { decideLeaf } from './issue-certificate.ts';
 import { askedNames, type SignValues } from './issue-fields.ts';
 import type { AskedNames } from '../roles/name-rules.ts';
-import type { Role } from '../records.ts';
+import type { PkiFact, Role } from '../facts.generated.ts';
 import { requireRole } from '../roles/role-profile.ts';
 
 /** Signs a certificate for the key of a request, with the names that the role takes from it or from the fields. */

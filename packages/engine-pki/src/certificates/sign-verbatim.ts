@@ -15,9 +15,8 @@ import { writeCertificate } from '@lockstep/x509/write-certificate';
 import { withCanonicalForm } from '@lockstep/contract/canonical';
 import { refuseSignature } from '../issuers/authority-fields.ts';
 import { locationsFor, requireSigner, signingKeyOf } from '../issuers/load-issuer.ts';
-import type { PkiFact } from '../facts.ts';
 import { notBeforeSecondsDefault } from '../limits.ts';
-import { type Role, role as roleRecord } from '../records.ts';
+import { type PkiFact, type Role, roleCodec } from '../facts.generated.ts';
 import { requireRole, roleProfile } from '../roles/role-profile.ts';
 import { issuedLeaf } from './issue-certificate.ts';
 import {
@@ -119,9 +118,9 @@ export function signVerbatim(call: Call, values: VerbatimValues & Partial<RoleNa
 const constraintsIgnored = 'specified CSR contained a Basic Constraints extension that was ignored during issuance';
 
 function verbatimRole(role: Role | undefined, values: VerbatimValues): Role {
-  const from = role ?? { ...roleRecord.initial, issuer_ref: 'default', not_before_duration: notBeforeSecondsDefault };
+  const from = role ?? { ...roleCodec.initial, issuer_ref: 'default', not_before_duration: notBeforeSecondsDefault };
   return {
-    ...roleRecord.initial,
+    ...roleCodec.initial,
     issuer_ref: from.issuer_ref,
     ttl: from.ttl,
     max_ttl: from.max_ttl,

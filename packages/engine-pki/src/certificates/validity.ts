@@ -5,7 +5,7 @@ import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { isoTime } from '../iso-time.ts';
 import { lastTimeMs } from '../limits.ts';
 import type { ParsedIssuer } from '../issuers/load-issuer.ts';
-import type { Role } from '../records.ts';
+import type { Role } from '../facts.generated.ts';
 import type { TimeValues } from './issue-fields.ts';
 
 export interface Validity {

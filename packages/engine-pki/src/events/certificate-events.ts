@@ -2,10 +2,9 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import type { Happening } from '@lockstep/contract/happening';
 import type { ReadableState } from '@lockstep/contract/state';
 import { colonSerial } from '@lockstep/x509/serials';
-import type { PkiFact } from '../facts.ts';
 import { isoTime } from '../iso-time.ts';
 import { certificateKey } from '../keys.ts';
-import { type Certificate, certificate } from '../records.ts';
+import { type Certificate, certificateCodec, type PkiFact } from '../facts.generated.ts';
 
 /** Adds a `pki/revoke` event for each certificate that the handler revokes, unless it is revoked already. */
 export function reportingRevocations<Asked>(
@@ -37,7 +36,7 @@ export function expiringEvents(state: ReadableState, serial: string): readonly H
 
 function storedCertificate(state: ReadableState, serial: string): Certificate | undefined {
   const stored = state.get(certificateKey(serial));
-  return stored === undefined ? undefined : certificate.decode(stored);
+  return stored === undefined ? undefined : certificateCodec.decode(stored);
 }
 
 function eventOf(

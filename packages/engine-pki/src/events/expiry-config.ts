@@ -2,7 +2,7 @@ import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { durationField, type FieldsOf, listField } from '@lockstep/contract/fields';
-import type { PkiFact } from '../facts.ts';
+import type { PkiFact } from '../facts.generated.ts';
 import { expiryScanKey } from '../keys.ts';
 import { expiryRolesMax, nameLengthMax } from '../limits.ts';
 import { readExpiryScan } from './expiry-record.ts';

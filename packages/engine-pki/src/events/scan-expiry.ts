@@ -4,12 +4,12 @@ import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
 import type { Happening } from '@lockstep/contract/happening';
 import type { ReadableState } from '@lockstep/contract/state';
 import { issuerOfId } from '../issuers/load-issuer.ts';
-import type { PkiFact } from '../facts.ts';
 import { isoTime } from '../iso-time.ts';
 import { endingFrom, expiryScanKey, inventoryOf, inventoryPrefix, issuerPrefix, tailOf } from '../keys.ts';
 import { expiryPassEveryMs, expiryStepEveryMs, expiryStepKeysMax, issuerReminderMs, issuersMax } from '../limits.ts';
 import { expiringEvents } from './certificate-events.ts';
-import { type ExpiryScan, readExpiryScan } from './expiry-record.ts';
+import { readExpiryScan } from './expiry-record.ts';
+import type { ExpiryScan, PkiFact } from '../facts.generated.ts';
 
 /** One bounded step. Its events and the new position are one transaction, so a failover neither repeats nor loses any. */
 export async function scanExpiry({ state, now }: Call): Promise<Decision<PkiFact>> {

@@ -6,10 +6,9 @@ import { chargeWork, filterYielding, mapYielding } from '@lockstep/contract/work
 import { isIssuedBy, isSelfIssued } from '@lockstep/x509/parse-certificate';
 import { publicPartOf } from '@lockstep/x509/import-key';
 import type { PublicKey } from '@lockstep/x509/public-key';
-import type { PkiFact } from '../facts.ts';
 import { authoritiesKey, authorityKeyKey, authorityKeyPrefix, issuerPrefix } from '../keys.ts';
 import { chainLinksMax, issuersMax } from '../limits.ts';
-import { type AuthorityKey, authorityKey, type Issuer } from '../records.ts';
+import { type AuthorityKey, authorityKeyCodec, type Issuer, type PkiFact } from '../facts.generated.ts';
 import { issuerOfId, type ParsedIssuer, parseIssuerRecord } from './load-issuer.ts';
 
 export interface KnownIssuer {
@@ -31,7 +30,7 @@ export interface Authorities {
 }
 
 const parseKey = memoise((bytes): Omit<KnownKey, 'id'> => {
-  const record = authorityKey.decode(bytes);
+  const record = authorityKeyCodec.decode(bytes);
   return { record, publicKey: publicPartOf(record.pkcs8, 'key') };
 });
 

@@ -15,7 +15,7 @@ import { nameCount } from '@lockstep/x509/general-names';
 import { organisationAttributes, subjectName } from '@lockstep/x509/subject';
 import { askedNames } from '../certificates/issue-fields.ts';
 import { issuerNameKey, urlsKey } from '../keys.ts';
-import { role as roleRecord } from '../records.ts';
+import { roleCodec } from '../facts.generated.ts';
 import { type CheckedNames, checkNames, nameRules } from '../roles/name-rules.ts';
 import { checkName } from '../roles/names-in-paths.ts';
 import type { AuthoritySubject, ConstraintValues } from './authority-fields.ts';
@@ -23,7 +23,7 @@ import { constraintsOf } from './authority-fields.ts';
 
 /** An authority may have any name: who may make one is for policies to say. */
 const anyName = nameRules({
-  ...roleRecord.initial,
+  ...roleCodec.initial,
   allow_any_name: true,
   allow_wildcard_certificates: true,
   allow_ip_sans: true,

@@ -11,10 +11,9 @@ import { generateUuid } from '@lockstep/contract/uuid';
 import { idOf } from '../apply.ts';
 import { typeOf } from '../certificates/issue-certificate.ts';
 import type { FormatValues } from '../certificates/issue-fields.ts';
-import type { PkiFact } from '../facts.ts';
 import { authorityKeyKey, authorityKeyPrefix, defaultKeyKey } from '../keys.ts';
 import { issuersMax } from '../limits.ts';
-import { type AuthorityKey, authorityKey } from '../records.ts';
+import { type AuthorityKey, authorityKeyCodec, type PkiFact } from '../facts.generated.ts';
 import { checkName } from '../roles/names-in-paths.ts';
 import type { KeyValues } from './authority-fields.ts';
 import { findIssuer } from './load-issuer.ts';
@@ -80,7 +79,7 @@ export interface FoundKey {
 export async function findKey(state: ReadableState, ref: string): Promise<FoundKey> {
   const id = ref === 'default' ? defaultKeyId(state) : ref;
   const bytes = id === undefined ? undefined : state.get(authorityKeyKey(id));
-  if (id !== undefined && bytes !== undefined) return { id, record: authorityKey.decode(bytes) };
+  if (id !== undefined && bytes !== undefined) return { id, record: authorityKeyCodec.decode(bytes) };
   const named = ref === 'default' ? undefined : (await allKeys(state)).find(({ record }) => record.name === ref);
   if (named !== undefined) return named;
   const reason =
@@ -100,7 +99,7 @@ export async function allKeys(state: ReadableState): Promise<readonly FoundKey[]
     const bytes = state.get(key);
     return bytes === undefined
       ? []
-      : [{ id: key.slice(authorityKeyPrefix.length), record: authorityKey.decode(bytes) }];
+      : [{ id: key.slice(authorityKeyPrefix.length), record: authorityKeyCodec.decode(bytes) }];
   });
 }
 

@@ -1,6 +1,6 @@
 import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
 import type { IssuerInPath } from '../certificates/issue-fields.ts';
-import type { PkiFact } from '../facts.ts';
+import type { PkiFact } from '../facts.generated.ts';
 import { issuerKey } from '../keys.ts';
 import { allAuthorities, issuerFacts } from './all-authorities.ts';
 import { findIssuer } from './load-issuer.ts';

@@ -5,7 +5,7 @@ import { nameCount } from '@lockstep/x509/general-names';
 import { pem } from '@lockstep/x509/pem';
 import { signatureAlgorithm } from '@lockstep/x509/sign-der';
 import { writeCsr } from '@lockstep/x509/write-csr';
-import type { PkiFact } from '../facts.ts';
+import type { PkiFact } from '../facts.generated.ts';
 import { issuersMax } from '../limits.ts';
 import { allAuthorities, refuseMoreThan } from './all-authorities.ts';
 import { authorityNames, urlWarnings, replyWith } from './authority-certificate.ts';

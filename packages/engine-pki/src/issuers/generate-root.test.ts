@@ -3,7 +3,7 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { hasOpenssl, openssl } from '@lockstep/x509/trial-csr.fixture';
 import * as x509 from '@peculiar/x509';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { certificate as certificateRecord } from '../records.ts';
+import { certificateCodec } from '../facts.generated.ts';
 import { certificateKey } from '../keys.ts';
 import { type Raw, type TrialPki, textOf, trialPki, valuesOf } from '../trial-pki.fixture.ts';
 
@@ -190,7 +190,7 @@ describe('a root', () => {
     expect(configured.data?.['default']).toBe(own.root['issuer_id']);
     const serial = textOf(second, 'serial_number').replaceAll(':', '');
     const stored = own.state.readable.get(certificateKey(serial));
-    expect(stored === undefined ? undefined : certificateRecord.decode(stored).issuerId).toBe(second['issuer_id']);
+    expect(stored === undefined ? undefined : certificateCodec.decode(stored).issuerId).toBe(second['issuer_id']);
   });
 
   test('is cut to the longest TTL of the mount, and says so', async () => {

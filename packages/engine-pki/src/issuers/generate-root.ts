@@ -7,10 +7,9 @@ import { signatureAlgorithm } from '@lockstep/x509/sign-der';
 import { writeCertificate } from '@lockstep/x509/write-certificate';
 import { generateUuid } from '@lockstep/contract/uuid';
 import { rootValidity } from '../certificates/validity.ts';
-import type { PkiFact } from '../facts.ts';
 import { defaultIssuerKey, followsLatestKey } from '../keys.ts';
 import { issuersMax } from '../limits.ts';
-import { issuer as issuerRecord, type Issuer } from '../records.ts';
+import { type Issuer, issuerCodec, type PkiFact } from '../facts.generated.ts';
 import { allAuthorities, issuerFacts, refuseMoreThan } from './all-authorities.ts';
 import {
   type AuthorityNames,
@@ -78,7 +77,7 @@ export function defaultFacts(call: Pick<Call, 'state'>, issuerId: string): reado
 }
 
 export function newIssuer(parts: Pick<Issuer, 'name' | 'keyId' | 'certificate'>): Issuer {
-  return { ...issuerRecord.initial, leafNotAfterBehavior: 'err', mayIssue: true, ...parts };
+  return { ...issuerCodec.initial, leafNotAfterBehavior: 'err', mayIssue: true, ...parts };
 }
 
 interface Root {

@@ -10,13 +10,13 @@ import { type SigningKey, signingKey } from '@lockstep/x509/sign-der';
 import { idOf } from '../apply.ts';
 import { authorityKeyKey, clusterKey, defaultIssuerKey, issuerKey, issuerNameKey, urlsKey } from '../keys.ts';
 import {
-  authorityKey,
-  clusterAddress,
+  authorityKeyCodec,
+  clusterAddressCodec,
   type Issuer,
-  issuer as issuerRecord,
-  type KeptUrls,
-  urls as urlsRecord,
-} from '../records.ts';
+  issuerCodec,
+  type StoredUrls,
+  storedUrlsCodec,
+} from '../facts.generated.ts';
 import { shardOf } from '../revocation/revoked-shards.ts';
 import { filledUrls } from '../settings/urls.ts';
 
@@ -45,7 +45,7 @@ export interface FoundIssuer {
   readonly expects: readonly Expect[];
 }
 
-const encoded = (urls: KeptUrls): Buffer => Buffer.concat(locations(urls).map(encode));
+const encoded = (urls: StoredUrls): Buffer => Buffer.concat(locations(urls).map(encode));
 
 export function parseIssuerRecord(record: Issuer): ParsedIssuer {
   const certificate = parseCertificate(record.certificate, 'issuer');
@@ -63,10 +63,10 @@ export function parseIssuerRecord(record: Issuer): ParsedIssuer {
   };
 }
 
-const parseIssuer = memoise((bytes): ParsedIssuer => parseIssuerRecord(issuerRecord.decode(bytes)));
-const parseKey = memoise((bytes): SigningKey => signingKey(authorityKey.decode(bytes)));
-const parseUrls = memoise((bytes): { readonly record: KeptUrls; readonly extensions: Buffer | undefined } => {
-  const record = urlsRecord.decode(bytes);
+const parseIssuer = memoise((bytes): ParsedIssuer => parseIssuerRecord(issuerCodec.decode(bytes)));
+const parseKey = memoise((bytes): SigningKey => signingKey(authorityKeyCodec.decode(bytes)));
+const parseUrls = memoise((bytes): { readonly record: StoredUrls; readonly extensions: Buffer | undefined } => {
+  const record = storedUrlsCodec.decode(bytes);
   return { record, extensions: record.isTemplated ? undefined : encoded(record) };
 });
 const noExtensions = Buffer.alloc(0);
@@ -140,15 +140,15 @@ export function urlsOf(
   state: ReadableState,
   { id, issuer }: Pick<FoundIssuer, 'id' | 'issuer'>,
   shard: number,
-): KeptUrls {
+): StoredUrls {
   const stored = state.get(clusterKey);
-  const cluster = stored === undefined ? clusterAddress.initial : clusterAddress.decode(stored);
+  const cluster = stored === undefined ? clusterAddressCodec.initial : clusterAddressCodec.decode(stored);
   return filledUrls(issuer.record.urls ?? mountUrls(state), { issuerId: id, cluster, shard });
 }
 
-export function mountUrls(state: ReadableState): KeptUrls {
+export function mountUrls(state: ReadableState): StoredUrls {
   const bytes = state.get(urlsKey);
-  return bytes === undefined ? urlsRecord.initial : parseUrls(bytes).record;
+  return bytes === undefined ? storedUrlsCodec.initial : parseUrls(bytes).record;
 }
 
 /** In Vault's words, where a certificate or list is asked for in the envelope. */

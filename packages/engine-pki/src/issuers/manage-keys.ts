@@ -5,7 +5,7 @@ import { type FieldSpec, textField } from '@lockstep/contract/fields';
 import { type PageRequest, slicePage } from '@lockstep/contract/list-page';
 import { publicPartOf } from '@lockstep/x509/import-key';
 import { keyIdentifier } from '@lockstep/x509/public-key';
-import type { PkiFact } from '../facts.ts';
+import type { PkiFact } from '../facts.generated.ts';
 import { authorityKeyKey } from '../keys.ts';
 import { issuersMax, nameLengthMax } from '../limits.ts';
 import { allAuthorities, refuseMoreThan } from './all-authorities.ts';

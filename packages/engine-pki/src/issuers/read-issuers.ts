@@ -4,7 +4,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { listPage, type PageRequest } from '@lockstep/contract/list-page';
 import { writeCertificateBag } from '@lockstep/x509/pkcs12';
 import { colonSerial } from '@lockstep/x509/serials';
-import type { PkiFact } from '../facts.ts';
+import type { PkiFact } from '../facts.generated.ts';
 import { isoTime } from '../iso-time.ts';
 import { idOf } from '../apply.ts';
 import type { IssuerInPath } from '../certificates/issue-fields.ts';

@@ -11,7 +11,7 @@ import { type VerifiedCsr, verifyCsr } from '@lockstep/x509/verify-csr';
 import { writeCertificate } from '@lockstep/x509/write-certificate';
 import type { FormatValues, IssuerInPath } from '../certificates/issue-fields.ts';
 import { signedValidity } from '../certificates/validity.ts';
-import type { PkiFact } from '../facts.ts';
+import type { PkiFact } from '../facts.generated.ts';
 import { certificateKey } from '../keys.ts';
 import {
   authorityExtensions,

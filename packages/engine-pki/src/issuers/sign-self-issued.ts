@@ -11,7 +11,7 @@ import { signatureAlgorithm } from '@lockstep/x509/sign-der';
 import { parseUntrustedPublicKey } from '@lockstep/x509/untrusted-key';
 import { writeCertificate } from '@lockstep/x509/write-certificate';
 import type { IssuerInPath } from '../certificates/issue-fields.ts';
-import type { PkiFact } from '../facts.ts';
+import type { PkiFact } from '../facts.generated.ts';
 import { certificateKey } from '../keys.ts';
 import { locationsFor, requireSigner, signingKeyOf } from './load-issuer.ts';
 

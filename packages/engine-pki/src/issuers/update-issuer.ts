@@ -3,10 +3,9 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, listField, textField } from '@lockstep/contract/fields';
 import { algorithmNamed } from '@lockstep/x509/sign-der';
 import type { IssuerInPath } from '../certificates/issue-fields.ts';
-import type { PkiFact } from '../facts.ts';
 import { issuerKey } from '../keys.ts';
 import { chainLinksMax } from '../limits.ts';
-import { type Issuer, issuer as issuerRecord, urls as urlsRecord } from '../records.ts';
+import { type Issuer, issuerCodec, type PkiFact, storedUrlsCodec } from '../facts.generated.ts';
 import { changedUrls, templatingField, type UrlValues, urlFields } from '../settings/urls.ts';
 import { allAuthorities, chainOf } from './all-authorities.ts';
 import { freeIssuerName } from './authority-certificate.ts';
@@ -42,7 +41,7 @@ export const issuerUpdateFields: { readonly [K in keyof IssuerUpdate]: FieldSpec
 const usages: readonly string[] = ['read-only', 'issuing-certificates', 'crl-signing', 'ocsp-signing'];
 
 type Settings = Omit<Issuer, 'keyId' | 'certificate' | 'chain' | 'revokedAtMs'>;
-const { keyId: _, certificate: __, chain: ___, revokedAtMs: ____, ...nothingSet } = issuerRecord.initial;
+const { keyId: _, certificate: __, chain: ___, revokedAtMs: ____, ...nothingSet } = issuerCodec.initial;
 const defaults: Settings = { ...nothingSet, leafNotAfterBehavior: 'err', mayIssue: true };
 
 /** Sets an issuer's fields; those that the request leaves out go back to their defaults, as in Vault. */
@@ -70,7 +69,7 @@ async function changed(
   const expects: Expect[] = [unchanged(call.state, issuerKey(id))];
   const name = values.issuer_name ?? before.name;
   if (name !== issuer.record.name) expects.push(...freeIssuerName(call.state, name));
-  const urls = changedUrls(before.urls ?? urlsRecord.initial, values, values.enable_aia_url_templating);
+  const urls = changedUrls(before.urls ?? storedUrlsCodec.initial, values, values.enable_aia_url_templating);
   const { isTemplated, ...lists } = urls;
   const isAny = isTemplated || Object.values(lists).some((list) => list.length > 0);
   const settled: Issuer = {

@@ -15,10 +15,9 @@ import {
 } from '@lockstep/x509/ocsp';
 import { crlConfigOf } from '../apply.ts';
 import { findIssuer, issuerOfId, type ParsedIssuer, signingKeyOf } from '../issuers/load-issuer.ts';
-import type { PkiFact } from '../facts.ts';
 import { certificateKey, crlConfigKey, issuerPrefix } from '../keys.ts';
 import { issuersMax } from '../limits.ts';
-import { certificate as certificateRecord } from '../records.ts';
+import { certificateCodec, type PkiFact } from '../facts.generated.ts';
 import { settingsOf } from '../settings/crl-config.ts';
 import { revocationAlgorithm } from './revocation-algorithm.ts';
 
@@ -116,7 +115,7 @@ function statusOf(state: ReadableState, responder: ParsedIssuer, asked: Certific
   if (!isIssuerOf(responder.certificate, asked)) return 'unknown';
   const bytes = state.get(certificateKey(asked.serial));
   if (bytes === undefined) return 'good';
-  const { issuerId, revokedAtMs } = certificateRecord.decode(bytes);
+  const { issuerId, revokedAtMs } = certificateCodec.decode(bytes);
   const issuer = issuerOfId(state, issuerId);
   const isAsked = issuer === undefined || isIssuerOf(issuer.certificate, asked);
   return revokedAtMs !== undefined && isAsked ? { revokedAtMs } : 'good';

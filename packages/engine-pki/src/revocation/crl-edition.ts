@@ -1,7 +1,7 @@
 // Which list is current: a function of the state and the log's time, so that every node makes the same one.
 import { integerOfBytes, type Der } from '@lockstep/x509/der';
 import { crlEpochSeconds } from '../limits.ts';
-import type { CrlConfig } from '../records.ts';
+import type { CrlConfig } from '../facts.generated.ts';
 import { settingsOf } from '../settings/crl-config.ts';
 import type { RevokedEntries } from './revoked-entries.ts';
 

@@ -10,10 +10,10 @@ import { canonicalSerial, colonSerial, parseSerial } from '@lockstep/x509/serial
 import { withCanonicalForm } from '@lockstep/contract/canonical';
 import { crlConfigOf } from '../apply.ts';
 import { issuerOfId } from '../issuers/load-issuer.ts';
-import type { CertificateRevoked, PkiFact } from '../facts.ts';
+import type { CertificateRevoked } from '../facts.ts';
 import { certificateKey, crlConfigKey, issuerPrefix } from '../keys.ts';
 import { issuersMax } from '../limits.ts';
-import { certificate as certificateRecord } from '../records.ts';
+import { certificateCodec, type PkiFact } from '../facts.generated.ts';
 import { settingsOf } from '../settings/crl-config.ts';
 
 export interface RevokeValues {
@@ -58,7 +58,7 @@ export function revocation(call: Call, revoked: CertificateRevoked): Decision<Pk
 export function revocationFact(state: ReadableState, serial: string): CertificateRevoked | undefined {
   const stored = state.get(certificateKey(serial));
   if (stored === undefined) return undefined;
-  const { issuerId, notAfterSeconds } = certificateRecord.decode(stored);
+  const { issuerId, notAfterSeconds } = certificateCodec.decode(stored);
   return { type: 'certificateRevoked', serial, issuerId, notAfterSeconds, certificate: undefined };
 }
 
@@ -84,7 +84,7 @@ async function presented(call: Call, text: string): Promise<CertificateRevoked> 
   const stored = call.state.get(certificateKey(shown.serial));
   const known = revocationFact(call.state, shown.serial);
   if (stored !== undefined && known !== undefined) {
-    if (Buffer.compare(certificateRecord.decode(stored).certificate, der) === 0) return known;
+    if (Buffer.compare(certificateCodec.decode(stored).certificate, der) === 0) return known;
     throw new LockstepError(
       'invalid-input',
       `certificate: another one with serial ${colonSerial(shown.serial)} is stored`,

@@ -5,9 +5,8 @@ import { certificateTextMax } from '@lockstep/x509/limits';
 import { parseCertificate } from '@lockstep/x509/parse-certificate';
 import { extractPublicKey } from '@lockstep/x509/stored-key';
 import { parseUntrustedPrivateKey } from '@lockstep/x509/untrusted-key';
-import type { PkiFact } from '../facts.ts';
 import { certificateKey } from '../keys.ts';
-import { certificate as certificateRecord } from '../records.ts';
+import { certificateCodec, type PkiFact } from '../facts.generated.ts';
 import { revocation, revokedBy, revokeFields, type RevokeValues } from './revoke-certificate.ts';
 
 export interface RevokeWithKeyValues extends RevokeValues {
@@ -26,7 +25,7 @@ export const revokeWithKeyFields: { readonly [K in keyof RevokeWithKeyValues]: F
 export async function revokeWithKey(call: Call, values: RevokeWithKeyValues): Promise<Decision<PkiFact>> {
   const revoked = await revokedBy(call, values);
   const stored = call.state.get(certificateKey(revoked.serial));
-  const der = revoked.certificate ?? (stored === undefined ? undefined : certificateRecord.decode(stored).certificate);
+  const der = revoked.certificate ?? (stored === undefined ? undefined : certificateCodec.decode(stored).certificate);
   if (der === undefined || !isKeyOf(values.private_key, der))
     throw new LockstepError('invalid-input', 'provided private key does not match the certificate to revoke');
   return revocation(call, revoked);

@@ -15,7 +15,7 @@ import { existingIssuer } from '../issuers/read-issuers.ts';
 import { type FoundIssuer, signingKeyOf } from '../issuers/load-issuer.ts';
 import type { IssuerInPath } from '../certificates/issue-fields.ts';
 import { parseTime } from '../certificates/validity.ts';
-import type { PkiFact } from '../facts.ts';
+import type { PkiFact } from '../facts.generated.ts';
 import { crlExpirySecondsDefault, joinedCrlBytesMax, joinedCrlsMax, signedEntriesMax } from '../limits.ts';
 import { revocationAlgorithm } from './revocation-algorithm.ts';
 

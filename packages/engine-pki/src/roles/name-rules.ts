@@ -16,7 +16,7 @@ import { hostnameOf, type ParsedName, parseName } from '@lockstep/x509/hostnames
 import { namesMax } from '@lockstep/x509/limits';
 import { hasControlCharacter } from '@lockstep/x509/subject';
 import { commonNameLengthMax, otherNameLengthMax, uriLengthMax } from '../limits.ts';
-import type { Role } from '../records.ts';
+import type { Role } from '../facts.generated.ts';
 
 /** A role's rules about names, parsed once. */
 export interface NameRules {

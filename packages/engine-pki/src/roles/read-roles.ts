@@ -1,15 +1,14 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { PkiFact } from '../facts.ts';
 import { roleKey, rolePrefix } from '../keys.ts';
 import { listReply, type PageValues, pageOf } from '../certificates/list-page.ts';
-import { role as roleRecord } from '../records.ts';
+import { type PkiFact, roleCodec } from '../facts.generated.ts';
 import { roleReply } from './write-role.ts';
 
 export function readRole(call: Call, { name }: { readonly name: string }): Decision<PkiFact> {
   const bytes = call.state.get(roleKey(name));
   if (bytes === undefined) throw new LockstepError('not-found', '');
-  return { reply: { data: roleReply(roleRecord.decode(bytes)) } };
+  return { reply: { data: roleReply(roleCodec.decode(bytes)) } };
 }
 
 /** Deleting a role that isn't there is no error. Its certificates stay. */

@@ -12,7 +12,7 @@ import {
 } from '@lockstep/contract/fields';
 import { withCanonicalForm } from '@lockstep/contract/canonical';
 import { nameLengthMax, notBeforeSecondsDefault } from '../limits.ts';
-import type { Role } from '../records.ts';
+import type { Role } from '../facts.generated.ts';
 import { canonicalKeyUsage, canonicalName } from '../canonical-forms.ts';
 
 const list = (description: string): FieldSpec<readonly string[]> => listField({ default: [], description });

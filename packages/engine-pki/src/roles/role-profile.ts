@@ -14,7 +14,7 @@ import type { KeyType } from '@lockstep/x509/public-key';
 import { organisationAttributes } from '@lockstep/x509/subject';
 import { roleKey } from '../keys.ts';
 import { type NameRules, nameRules } from './name-rules.ts';
-import { type Role, role as roleRecord } from '../records.ts';
+import { type Role, roleCodec } from '../facts.generated.ts';
 
 export interface RoleProfile {
   readonly role: Role;
@@ -45,7 +45,7 @@ export function roleProfile(role: Role): RoleProfile {
   };
 }
 
-const profileOf = memoise((bytes): RoleProfile => roleProfile(roleRecord.decode(bytes)));
+const profileOf = memoise((bytes): RoleProfile => roleProfile(roleCodec.decode(bytes)));
 
 export interface FoundRole {
   readonly name: string;

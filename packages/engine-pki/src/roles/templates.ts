@@ -2,7 +2,7 @@
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { nobody, parseTemplate, type TemplateIdentity } from '@lockstep/contract/identity-template';
-import type { Role } from '../records.ts';
+import type { Role } from '../facts.generated.ts';
 import { type NameRules, nameRules } from './name-rules.ts';
 import type { RoleProfile } from './role-profile.ts';
 

@@ -4,13 +4,12 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { keySpec } from '@lockstep/x509/generate-key';
 import { rsaBitsMax } from '@lockstep/x509/limits';
 import { signatureBitsAllowed } from '@lockstep/x509/sign-der';
-import type { PkiFact } from '../facts.ts';
 import { findIssuer } from '../issuers/load-issuer.ts';
 import { typeOf } from '../certificates/issue-certificate.ts';
 import { roleKey } from '../keys.ts';
 import { parseOtherName } from './name-rules.ts';
 import { checkName } from './names-in-paths.ts';
-import { type Role, role as roleRecord } from '../records.ts';
+import { type PkiFact, type Role, roleCodec } from '../facts.generated.ts';
 import { refuseUnsupported, roleFields } from './role-fields.ts';
 import { roleProfile } from './role-profile.ts';
 import { checkTemplates } from './templates.ts';
@@ -35,7 +34,7 @@ export function patchRole(call: Call, values: RolePatch): Decision<PkiFact> {
   refuseUnsupported(values);
   const before = call.state.get(roleKey(values.name));
   if (before === undefined) throw new LockstepError('not-found', '');
-  const role = { ...roleRecord.decode(before), ...given(values) };
+  const role = { ...roleCodec.decode(before), ...given(values) };
   return { ...writtenRole(call, values.name, role), expects: [unchanged(call.state, roleKey(values.name))] };
 }
 
@@ -43,7 +42,7 @@ const roleNames = Object.keys(roleFields);
 
 /** The role alone, without the path's name and the unsupported fields. */
 function roleOf(values: RoleValues): Role {
-  return { ...roleRecord.initial, ...given(values) };
+  return { ...roleCodec.initial, ...given(values) };
 }
 
 function given(values: { readonly [name: string]: unknown }): Partial<Role> {

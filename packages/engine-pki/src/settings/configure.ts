@@ -6,10 +6,9 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { idOf } from '../apply.ts';
 import { defaultKeyId, findKey } from '../issuers/authority-key.ts';
 import { mountUrls, requireIssuer } from '../issuers/load-issuer.ts';
-import type { PkiFact } from '../facts.ts';
 import { authorityKeyKey, clusterKey, defaultIssuerKey, followsLatestKey, urlsKey } from '../keys.ts';
 import { nameLengthMax, uriLengthMax } from '../limits.ts';
-import { type ClusterAddress, clusterAddress, type KeptUrls } from '../records.ts';
+import { type ClusterAddress, clusterAddressCodec, type PkiFact, type StoredUrls } from '../facts.generated.ts';
 import { changedUrls, templatingField, type UrlValues, urlFields } from './urls.ts';
 
 export interface IssuersConfig {
@@ -110,7 +109,7 @@ export function writeUrlsConfig(call: Call, values: UrlsConfig): Decision<PkiFac
   };
 }
 
-function urlsReply(urls: KeptUrls): JsonObject {
+function urlsReply(urls: StoredUrls): JsonObject {
   return {
     issuing_certificates: urls.issuingCertificates,
     crl_distribution_points: urls.crlDistributionPoints,
@@ -134,7 +133,7 @@ export const clusterConfigFields: { readonly [K in keyof ClusterConfig]: FieldSp
 
 export function addressOf(call: Pick<Call, 'state'>): ClusterAddress {
   const stored = call.state.get(clusterKey);
-  return stored === undefined ? clusterAddress.initial : clusterAddress.decode(stored);
+  return stored === undefined ? clusterAddressCodec.initial : clusterAddressCodec.decode(stored);
 }
 
 const clusterReply = ({ path, aiaPath }: ClusterAddress): JsonObject => ({ path, aia_path: aiaPath });

@@ -4,7 +4,6 @@ import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, durationField, type FieldSpec } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { crlConfigOf } from '../apply.ts';
-import type { PkiFact } from '../facts.ts';
 import { crlConfigKey } from '../keys.ts';
 import {
   crlEpochSeconds,
@@ -13,7 +12,7 @@ import {
   deltaSecondsDefault,
   ocspExpirySecondsDefault,
 } from '../limits.ts';
-import type { CrlConfig, CrlSettings } from '../records.ts';
+import type { CrlConfig, CrlSettings, PkiFact } from '../facts.generated.ts';
 
 export interface CrlConfigValues {
   readonly expiry: number | undefined;

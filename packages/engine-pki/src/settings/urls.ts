@@ -2,7 +2,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldSpec, listField } from '@lockstep/contract/fields';
 import { uriLengthMax, urlsMax } from '../limits.ts';
-import type { ClusterAddress, KeptUrls } from '../records.ts';
+import type { ClusterAddress, StoredUrls } from '../facts.generated.ts';
 
 export interface UrlValues {
   readonly issuing_certificates: readonly string[] | undefined;
@@ -22,7 +22,7 @@ export const templatingField: FieldSpec<boolean | undefined> = booleanField({
 });
 
 /** What the request names, over what was there. */
-export function changedUrls(before: KeptUrls, values: UrlValues, isTemplated: boolean | undefined): KeptUrls {
+export function changedUrls(before: StoredUrls, values: UrlValues, isTemplated: boolean | undefined): StoredUrls {
   const after = {
     issuingCertificates: values.issuing_certificates ?? before.issuingCertificates,
     crlDistributionPoints: values.crl_distribution_points ?? before.crlDistributionPoints,
@@ -55,7 +55,7 @@ export interface UrlParts {
 }
 
 /** The same URLs with what their templates stand for. Refuses where the mount doesn't know it. */
-export function filledUrls(urls: KeptUrls, { issuerId, cluster, shard }: UrlParts): KeptUrls {
+export function filledUrls(urls: StoredUrls, { issuerId, cluster, shard }: UrlParts): StoredUrls {
   if (!urls.isTemplated) return urls;
   const values: { readonly [name: string]: string } = {
     issuer_id: issuerId,

@@ -4,10 +4,9 @@ import { crlConfigOf } from '../apply.ts';
 import { allAuthorities, issuerFacts } from '../issuers/all-authorities.ts';
 import { findIssuer } from '../issuers/load-issuer.ts';
 import { accountPrefix } from '../acme/keys.ts';
-import type { PkiFact } from '../facts.ts';
 import { certificateKey, crlConfigKey, duePrefix, inventoryPrefix, tailOf } from '../keys.ts';
 import { crlEpochSeconds, tidySkipsMax } from '../limits.ts';
-import { certificate as certificateRecord, type TidyWork } from '../records.ts';
+import { certificateCodec, type PkiFact, type TidyWork } from '../facts.generated.ts';
 import { unusedAccounts } from './unused-accounts.ts';
 
 export interface ExpiredPage {
@@ -40,7 +39,7 @@ export async function nextPage(call: Call, from: string, work: TidyWork): Promis
     for (const key of due) {
       const { serial, notAfterSeconds } = tailOf(key);
       const stored = call.state.get(certificateKey(serial));
-      const isRevoked = stored !== undefined && certificateRecord.decode(stored).revokedAtMs !== undefined;
+      const isRevoked = stored !== undefined && certificateCodec.decode(stored).revokedAtMs !== undefined;
       if (isRevoked && work.revokedCertificates && notAfterSeconds < ends.revoked) revoked.push(serial);
       if (!isRevoked && work.certificates && notAfterSeconds < ends.expired) expired.push(serial);
     }

@@ -4,7 +4,7 @@ import { booleanField, durationField, type FieldSpec, integerField } from '@lock
 import type { JsonObject } from '@lockstep/contract/json';
 import { aliasField } from '@lockstep/contract/canonical';
 import { tidyPageDefault, tidyPageMax } from '../limits.ts';
-import type { TidyWork } from '../records.ts';
+import type { TidyWork } from '../facts.generated.ts';
 
 export interface TidyValues {
   readonly tidy_cert_store: boolean | undefined;

@@ -4,11 +4,17 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, durationField, type FieldSpec } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { ReadableState } from '@lockstep/contract/state';
-import type { PkiFact } from '../facts.ts';
 import { isoTime } from '../iso-time.ts';
 import { autoTidyKey, tidyKey } from '../keys.ts';
 import { tidyIntervalMin } from '../limits.ts';
-import { type AutoTidy, autoTidy, type TidyRun, tidyRun, type TidyWork } from '../records.ts';
+import {
+  type AutoTidy,
+  autoTidyCodec,
+  type PkiFact,
+  type TidyRun,
+  tidyRunCodec,
+  type TidyWork,
+} from '../facts.generated.ts';
 import { expiredIssuers, nextPage } from './expired.ts';
 import { hasWork, operations, type TidyValues, tidyFields, usualWork, workOf, workReply } from './tidy-fields.ts';
 
@@ -28,7 +34,7 @@ export function startTidy(call: Call, values: TidyValues): Decision<PkiFact> {
 }
 
 const begun = (work: TidyWork, startedMs: number): TidyRun => ({
-  ...tidyRun.initial,
+  ...tidyRunCodec.initial,
   state: 'running',
   work,
   startedMs,
@@ -36,14 +42,14 @@ const begun = (work: TidyWork, startedMs: number): TidyRun => ({
 
 function lastRun(state: ReadableState): TidyRun | undefined {
   const stored = state.get(tidyKey);
-  return stored === undefined ? undefined : tidyRun.decode(stored);
+  return stored === undefined ? undefined : tidyRunCodec.decode(stored);
 }
 
 function settingsOf(state: ReadableState): AutoTidy {
   const stored = state.get(autoTidyKey);
   return stored === undefined
     ? { isEnabled: false, intervalSeconds: 12 * 3600, work: usualWork }
-    : autoTidy.decode(stored);
+    : autoTidyCodec.decode(stored);
 }
 
 /** One step of the tidy that runs, or the beginning of one that is due by itself. */

@@ -2,8 +2,7 @@ import { readCounter } from '@lockstep/contract/counter';
 import type { Call } from '@lockstep/contract/engine';
 import { accountPrefix, accountUsedKey, ordersOfAccount } from '../acme/keys.ts';
 import { acmeTtlSecondsMax } from '../acme/limits.ts';
-import { acmeAccount } from '../acme/records.ts';
-import type { TidyWork } from '../records.ts';
+import { acmeAccountCodec, type TidyWork } from '../facts.generated.ts';
 
 /** One page of accounts: those without orders whose last certificate, if they had any, has ended for as long as the tidy says. */
 export async function unusedAccounts(
@@ -19,7 +18,7 @@ export async function unusedAccounts(
     const used = state.get(accountUsedKey(id));
     if (stored === undefined) continue;
     const uselessMs =
-      used === undefined ? acmeAccount.decode(stored).createdMs : readCounter(used) + acmeTtlSecondsMax * 1000;
+      used === undefined ? acmeAccountCodec.decode(stored).createdMs : readCounter(used) + acmeTtlSecondsMax * 1000;
     const isOld = uselessMs + acmeSafetySeconds * 1000 < now;
     if (isOld && (await state.keys({ prefix: ordersOfAccount(id), limit: 1 })).length === 0) accounts.push(id);
   }

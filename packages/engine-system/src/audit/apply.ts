@@ -1,43 +1,39 @@
 import type { WritableState } from '@lockstep/contract/state';
 import { chainsKept } from '../limits.ts';
-import type { AuditFact, ChainHead } from './facts.ts';
+import { devicesKey, headersKey, headsKey, readDevices, readHeaders, readHeads } from './records.ts';
 import {
-  devicesKey,
-  headersKey,
-  headsKey,
-  readDevices,
-  readHeaders,
-  readHeads,
-  storedDevices,
-  storedHeaders,
-  storedHeads,
-} from './records.ts';
+  type AuditFact,
+  type ChainHead,
+  storedDevicesCodec,
+  storedHeadersCodec,
+  storedHeadsCodec,
+} from './facts.generated.ts';
 
 export function apply(state: WritableState, fact: AuditFact): undefined {
   switch (fact.type) {
     case 'deviceEnabled': {
       const others = readDevices(state).filter(({ name }) => name !== fact.name);
-      state.put(devicesKey, storedDevices.encode({ devices: [...others, fact] }));
+      state.put(devicesKey, storedDevicesCodec.encode({ devices: [...others, fact] }));
       return undefined;
     }
     case 'deviceDisabled': {
       const devices = readDevices(state).filter(({ name }) => name !== fact.name);
-      state.put(devicesKey, storedDevices.encode({ devices }));
+      state.put(devicesKey, storedDevicesCodec.encode({ devices }));
       return undefined;
     }
     case 'headsTold': {
       const heads = fact.heads.reduce(withHead, readHeads(state, fact.node));
-      state.put(headsKey(fact.node), storedHeads.encode({ heads: heads.slice(-chainsKept) }));
+      state.put(headsKey(fact.node), storedHeadsCodec.encode({ heads: heads.slice(-chainsKept) }));
       return undefined;
     }
     case 'headerShown': {
       const others = readHeaders(state).filter(({ name }) => name !== fact.name);
-      state.put(headersKey, storedHeaders.encode({ headers: [...others, fact] }));
+      state.put(headersKey, storedHeadersCodec.encode({ headers: [...others, fact] }));
       return undefined;
     }
     case 'headerForgotten': {
       const headers = readHeaders(state).filter(({ name }) => name !== fact.name);
-      state.put(headersKey, storedHeaders.encode({ headers }));
+      state.put(headersKey, storedHeadersCodec.encode({ headers }));
       return undefined;
     }
     default:

@@ -6,7 +6,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { caseInsensitiveField } from '@lockstep/contract/canonical';
 import { shownHeadersMax, toldNodesMax } from '../limits.ts';
 import { apply } from './apply.ts';
-import { type AuditFact, auditFacts } from './facts.ts';
+import { type AuditFact, auditFacts } from './facts.generated.ts';
 import { headersKey, headsPrefix, readHeaders, readHeads } from './records.ts';
 
 const route = routesOf<AuditFact>();

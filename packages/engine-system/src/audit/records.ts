@@ -1,6 +1,12 @@
 import { memoise, type ReadableState } from '@lockstep/contract/state';
-import { type MessageCodec, message, repeatedEmbed } from '@lockstep/contract/wire';
-import { type ChainHead, chainHead, type DeviceRecord, deviceRecord, type ShownHeader, shownHeader } from './facts.ts';
+import {
+  type ChainHead,
+  type DeviceRecord,
+  type ShownHeader,
+  storedDevicesCodec,
+  storedHeadersCodec,
+  storedHeadsCodec,
+} from './facts.generated.ts';
 
 /** All devices are one value, which is looked at with every request and parsed once for each change. */
 export const devicesKey = 'devices';
@@ -13,22 +19,11 @@ export function headsKey(node: number): string {
   return `${headsPrefix}${node}`;
 }
 
-/** As in protos/lockstep/facts/audit/v1/records.proto. */
-export const storedDevices: MessageCodec<{ readonly devices: readonly DeviceRecord[] }> = message({
-  devices: repeatedEmbed(1, deviceRecord),
-});
-export const storedHeaders: MessageCodec<{ readonly headers: readonly ShownHeader[] }> = message({
-  headers: repeatedEmbed(1, shownHeader),
-});
-export const storedHeads: MessageCodec<{ readonly heads: readonly ChainHead[] }> = message({
-  heads: repeatedEmbed(1, chainHead),
-});
-
 type Readable = Pick<ReadableState, 'get'>;
 
 const none: readonly never[] = [];
-const parseDevices = memoise((bytes) => storedDevices.decode(bytes).devices);
-const parseHeaders = memoise((bytes) => storedHeaders.decode(bytes).headers);
+const parseDevices = memoise((bytes) => storedDevicesCodec.decode(bytes).devices);
+const parseHeaders = memoise((bytes) => storedHeadersCodec.decode(bytes).headers);
 
 /** The same array as long as nothing changed. */
 export function readDevices(state: Readable): readonly DeviceRecord[] {
@@ -43,5 +38,5 @@ export function readHeaders(state: Readable): readonly ShownHeader[] {
 
 export function readHeads(state: Readable, node: number): readonly ChainHead[] {
   const stored = state.get(headsKey(node));
-  return stored === undefined ? none : storedHeads.decode(stored).heads;
+  return stored === undefined ? none : storedHeadsCodec.decode(stored).heads;
 }

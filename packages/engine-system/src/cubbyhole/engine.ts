@@ -5,7 +5,7 @@ import { bodyField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { WritableState } from '@lockstep/contract/state';
 import { cubbyholeListMax, cubbyholePathLengthMax } from '../limits.ts';
-import { type CubbyholeFact, cubbyholeFacts } from './facts.ts';
+import { type CubbyholeFact, cubbyholeFacts } from './facts.generated.ts';
 import { cubbyholePrefix } from './keys.ts';
 
 const route = routesOf<CubbyholeFact>();

@@ -1,13 +1,13 @@
 import type { JsonObject } from '@lockstep/contract/json';
 import type { WritableState } from '@lockstep/contract/state';
-import { type ForwardedMount, type ForwardingFact, oldVault } from './facts.ts';
 import { appendToJournal, endJournal, startJournal } from './journal.ts';
-import { forwardedKey, holdEndsKey, isForwarded, oldVaultKey, readForwarded, storedMounts } from './records.ts';
+import { forwardedKey, holdEndsKey, isForwarded, oldVaultKey, readForwarded } from './records.ts';
+import { type ForwardedMount, type ForwardingFact, oldVaultCodec, storedMountsCodec } from './facts.generated.ts';
 
 export function apply(state: WritableState, fact: ForwardingFact): JsonObject | undefined {
   switch (fact.type) {
     case 'oldVaultNamed':
-      state.put(oldVaultKey, oldVault.encode(fact));
+      state.put(oldVaultKey, oldVaultCodec.encode(fact));
       return undefined;
     case 'oldVaultForgotten':
       for (const { path } of readForwarded(state)) {
@@ -45,5 +45,5 @@ function others(state: WritableState, path: string): readonly ForwardedMount[] {
 }
 
 function putMounts(state: WritableState, mounts: readonly ForwardedMount[]): undefined {
-  state.put(forwardedKey, storedMounts.encode({ mounts }));
+  state.put(forwardedKey, storedMountsCodec.encode({ mounts }));
 }

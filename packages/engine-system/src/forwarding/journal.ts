@@ -1,5 +1,5 @@
 import type { ReadableState, WritableState } from '@lockstep/contract/state';
-import { type Journal, storedJournal } from './records.ts';
+import { type StoredJournal, storedJournalCodec } from './facts.generated.ts';
 
 // While a mount is switched, its journal lists the paths that clients wrote at the old Vault through this cluster.
 
@@ -18,9 +18,9 @@ function slotKey(mount: string, position: number): string {
 }
 
 /** Undefined if the mount has no journal. */
-export function readJournal(state: Readable, mount: string): Journal | undefined {
+export function readJournal(state: Readable, mount: string): StoredJournal | undefined {
   const stored = state.get(journalKey(mount));
-  return stored === undefined ? undefined : storedJournal.decode(stored);
+  return stored === undefined ? undefined : storedJournalCodec.decode(stored);
 }
 
 /** The distinct paths after the first `count` writes. Undefined if the ring no longer has all of them. */
@@ -33,14 +33,14 @@ export function writtenAfter(state: Readable, mount: string, count: number): rea
 
 export function startJournal(state: WritableState, mount: string, id: string): undefined {
   endJournal(state, mount);
-  state.put(journalKey(mount), storedJournal.encode({ id, count: 0 }));
+  state.put(journalKey(mount), storedJournalCodec.encode({ id, count: 0 }));
 }
 
 export function appendToJournal(state: WritableState, mount: string, path: string): undefined {
   const journal = readJournal(state, mount);
   if (journal === undefined) return;
   state.put(slotKey(mount, journal.count), new TextEncoder().encode(path));
-  state.put(journalKey(mount), storedJournal.encode({ ...journal, count: journal.count + 1 }));
+  state.put(journalKey(mount), storedJournalCodec.encode({ ...journal, count: journal.count + 1 }));
 }
 
 export function endJournal(state: WritableState, mount: string): undefined {

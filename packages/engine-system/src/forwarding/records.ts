@@ -1,6 +1,5 @@
 import { memoise, type ReadableState } from '@lockstep/contract/state';
-import { type MessageCodec, message, repeatedEmbed, text, uint } from '@lockstep/contract/wire';
-import { type ForwardedMount, forwardedMount, type OldVault, oldVault } from './facts.ts';
+import { type ForwardedMount, type OldVault, oldVaultCodec, storedMountsCodec } from './facts.generated.ts';
 
 /** Both are looked at with every request, and parsed once for each change. */
 export const oldVaultKey = 'old-vault';
@@ -18,23 +17,9 @@ export function heldPathOf(dueKey: string): string | undefined {
 
 type Readable = Pick<ReadableState, 'get'>;
 
-/** As in protos/lockstep/facts/forwarding/v1/records.proto. */
-export const storedMounts: MessageCodec<{ readonly mounts: readonly ForwardedMount[] }> = message({
-  mounts: repeatedEmbed(1, forwardedMount),
-});
-
-/** See journal.ts. */
-export interface Journal {
-  readonly id: string;
-  /** Writes that were noted since it started. */
-  readonly count: number;
-}
-
-export const storedJournal: MessageCodec<Journal> = message({ id: text(1), count: uint(2) });
-
 const none: readonly never[] = [];
-const parseVault = memoise((bytes) => oldVault.decode(bytes));
-const parseMounts = memoise((bytes) => storedMounts.decode(bytes).mounts);
+const parseVault = memoise((bytes) => oldVaultCodec.decode(bytes));
+const parseMounts = memoise((bytes) => storedMountsCodec.decode(bytes).mounts);
 
 /** Undefined where nothing is moved in. */
 export function readOldVault(state: Readable): OldVault | undefined {

@@ -2,7 +2,7 @@ import { counterValue, readCounter } from '@lockstep/contract/counter';
 import type { AppliedAt } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
 import { emptyValue, type WritableState } from '@lockstep/contract/state';
-import { type Lease, type LeaseFact, lease } from './facts.ts';
+import { type Lease, leaseCodec, type LeaseFact } from './facts.generated.ts';
 import { countKey, heldPrefix, leaseKey, totalKey } from './keys.ts';
 
 /** Returns, for a lease that is made, what a repeat of the request needs to take it back. */
@@ -65,9 +65,9 @@ function count(state: WritableState, mount: string, by: number): void {
 
 function read(state: WritableState, id: string): Lease | undefined {
   const stored = state.get(leaseKey(id));
-  return stored === undefined ? undefined : lease.decode(stored);
+  return stored === undefined ? undefined : leaseCodec.decode(stored);
 }
 
 function store(state: WritableState, made: Lease): void {
-  state.put(leaseKey(made.id), lease.encode(made));
+  state.put(leaseKey(made.id), leaseCodec.encode(made));
 }

@@ -1,12 +1,12 @@
 import { readCounter } from '@lockstep/contract/counter';
 import type { ReadableState } from '@lockstep/contract/state';
-import { type Lease, lease } from './facts.ts';
+import { type Lease, leaseCodec } from './facts.generated.ts';
 import { countKey, heldPrefix, leaseKey, leasePrefix, totalKey } from './keys.ts';
 
 /** The lease, also one that is over or being taken back; undefined once it was. */
 export function readLease(state: Pick<ReadableState, 'get'>, id: string): Lease | undefined {
   const stored = state.get(leaseKey(id));
-  return stored === undefined ? undefined : lease.decode(stored);
+  return stored === undefined ? undefined : leaseCodec.decode(stored);
 }
 
 /** Ids that begin with `prefix`, in byte order, after `after`. */

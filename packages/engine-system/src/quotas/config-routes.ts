@@ -1,7 +1,7 @@
 import { type Route, routesOf } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
 import { booleanField, listField } from '@lockstep/contract/fields';
-import type { SystemFact } from '../facts.ts';
+import type { SystemFact } from '../facts.generated.ts';
 import { exemptPathsMax } from '../limits.ts';
 import { readExemptPaths } from './read-quotas.ts';
 

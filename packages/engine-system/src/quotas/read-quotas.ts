@@ -1,15 +1,9 @@
 import { memoise, type ReadableState } from '@lockstep/contract/state';
-import { type MessageCodec, message, repeatedEmbed } from '@lockstep/contract/wire';
-import { type Quota, quota, quotaSettings } from '../facts.ts';
+import { type Quota, quotaSettingsCodec, storedQuotasCodec } from '../facts.generated.ts';
 import { quotaSettingsKey, quotasKey } from '../keys.ts';
 import { mountPathLengthMax } from '../limits.ts';
 
-/** All quotas are one value, which is read with every request and parsed once for each change. */
-export const storedQuotas: MessageCodec<{ readonly quotas: readonly Quota[] }> = message({
-  quotas: repeatedEmbed(1, quota),
-});
-
-const parse = memoise((bytes) => storedQuotas.decode(bytes));
+const parse = memoise((bytes) => storedQuotasCodec.decode(bytes));
 
 export function readQuotas(state: Pick<ReadableState, 'get'>): readonly Quota[] {
   const stored = state.get(quotasKey);
@@ -27,7 +21,7 @@ export const usuallyExempt: readonly string[] = [
   'sys/unseal',
 ];
 
-const parseSettings = memoise((bytes) => quotaSettings.decode(bytes));
+const parseSettings = memoise((bytes) => quotaSettingsCodec.decode(bytes));
 
 export function readExemptPaths(state: Pick<ReadableState, 'get'>): readonly string[] {
   const stored = state.get(quotaSettingsKey);

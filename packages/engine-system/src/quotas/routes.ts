@@ -2,7 +2,7 @@ import { type Call, type Route, routesOf, unchanged } from '@lockstep/contract/e
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, durationField, type FieldSpec, integerField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import type { Quota, SystemFact } from '../facts.ts';
+import type { Quota, SystemFact } from '../facts.generated.ts';
 import { quotasKey } from '../keys.ts';
 import { mountPathLengthMax, quotasMax } from '../limits.ts';
 import { classOf, mountRecordAt, readMountTable } from '../mount-table.ts';

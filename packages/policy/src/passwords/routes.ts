@@ -6,7 +6,7 @@ import { textField } from '@lockstep/contract/fields';
 import { policyName } from '@lockstep/contract/policy-name';
 import type { ReadableState } from '@lockstep/contract/state';
 import { caseInsensitiveField } from '@lockstep/contract/canonical';
-import type { PolicyFact } from '../facts.ts';
+import type { PolicyFact } from '../facts.generated.ts';
 import { passwordPolicyKey, passwordPolicyPrefix } from '../keys.ts';
 import { listPageKeys, policyBytesMax } from '../limits.ts';
 import { readPasswordPolicy } from './password-policy.ts';

@@ -2,7 +2,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { Secret } from '@lockstep/contract/secret';
 import { formatUuid } from '@lockstep/contract/uuid';
 import type { Random } from '../random.ts';
-import type { GuardedRootKey } from '../seal-configuration.ts';
+import type { GuardedRootKey } from '@lockstep/contract/log.generated';
 import { combineShares } from './split-key.ts';
 import { parseShare, type Share } from './share.ts';
 

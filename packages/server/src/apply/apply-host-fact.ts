@@ -1,7 +1,7 @@
 import { MountId } from '@lockstep/contract/ids';
 import { mountOf } from '@lockstep/engine-system/mount-table';
 import { disabledKey } from '@lockstep/engine-system/keys';
-import { dueDeferred, type HostFact } from './host-facts.ts';
+import { dueDeferredCodec, type HostFact } from './facts.generated.ts';
 import { outsideCallsKey } from './outside-calls.ts';
 import { deferredKey, setWake, wakesAt } from '@lockstep/storage/wakes';
 import { forgetOutcome } from './idempotency.ts';
@@ -36,7 +36,7 @@ export function applyHostFact(writer: EntryWriter, fact: HostFact): undefined {
       // What isn't due any more was done, or taken back, by another.
       if (wakesAt(host, fact) === undefined) return undefined;
       setWake(host, fact, fact.atMs);
-      host.put(deferredKey(fact), dueDeferred.encode(fact));
+      host.put(deferredKey(fact), dueDeferredCodec.encode(fact));
       return undefined;
     }
     case 'happened':

@@ -6,7 +6,7 @@ import { UnknownFact } from '@lockstep/contract/wire';
 import { readFactVersion } from '@lockstep/engine-system/fact-version';
 import { applyHostFact } from './apply-host-fact.ts';
 import { holds } from './expectations.ts';
-import { type Happened, hostFacts } from './host-facts.ts';
+import { type EventRecord, hostFacts } from './facts.generated.ts';
 import { rememberOutcome } from './idempotency.ts';
 import { settled } from './kept-events.ts';
 import { hostMount, rootMounts } from '@lockstep/storage/mounts';
@@ -18,7 +18,7 @@ export type FactResult = JsonObject | undefined;
 
 /** What became of one transaction, the same on every node. */
 export type TransactionResult =
-  | { readonly kind: 'applied'; readonly results: readonly FactResult[]; readonly events?: readonly Happened[] }
+  | { readonly kind: 'applied'; readonly results: readonly FactResult[]; readonly events?: readonly EventRecord[] }
   /** Nothing happened: this no longer held. */
   | {
       readonly kind: 'conflict';
@@ -63,7 +63,7 @@ export function applyTransaction(
   if (broken !== undefined) return { kind: 'conflict', expect: broken };
   writer.begin();
   const results: FactResult[] = [];
-  const events: Happened[] = [];
+  const events: EventRecord[] = [];
   for (const record of transaction.facts) {
     requireKnownVersion(record.factVersion, record.mount);
     const engine = record.mount === hostMount ? hostsOwn(writer, { results, events }) : engineOf(writer, record.mount);
@@ -103,7 +103,7 @@ export function requireKnownVersion(factVersion: number, mount: MountId): void {
 /** The host's facts reach more than one mount's state. */
 function hostsOwn(
   writer: EntryWriter,
-  so: { readonly results: readonly FactResult[]; readonly events: Happened[] },
+  so: { readonly results: readonly FactResult[]; readonly events: EventRecord[] },
 ): Pick<Engine, 'apply'> {
   return {
     apply: (_state, bytes) => {

@@ -1,6 +1,6 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { LogIndex, Term } from '@lockstep/contract/ids';
-import { bytes, embed, type MessageCodec, message, repeatedUint, text, uint } from '@lockstep/contract/wire';
+import { controlEntryCodec, type Recovery, type Restore } from '@lockstep/contract/log.generated';
 import {
   decodeSealConfiguration,
   encodeSealConfiguration,
@@ -20,58 +20,11 @@ export interface ControlEntry {
   readonly recovery?: Recovery | undefined;
 }
 
-/** How a cluster went on whose quorum was lost for good, as the node found it on its own disk. */
-export interface Recovery {
-  readonly epoch: number;
-  readonly node: number;
-  /** By that machine's clock. */
-  readonly atMs: number;
-  readonly command: string;
-  readonly by: string;
-  readonly program: string;
-  /** Where its log ended. */
-  readonly lastIndex: number;
-  readonly lastTerm: number;
-  readonly commit: number;
-  readonly leftBehind: readonly number[];
-}
-
-/** The state is replaced, at this entry's place, by that of a saved snapshot. */
-export interface Restore {
-  /** The file, by its hash in hexadecimal. */
-  readonly savedId: string;
-  /** The log's time is no earlier from there on. */
-  readonly timeMs: number;
-  /** Added to an index to get the version of a value written at it. */
-  readonly versionOffset: number;
-}
-
-const restoreWire: MessageCodec<Restore> = message({ savedId: text(1), timeMs: uint(2), versionOffset: uint(3) });
-export const recoveryWire: MessageCodec<Recovery> = message({
-  epoch: uint(1),
-  node: uint(2),
-  atMs: uint(3),
-  command: text(4),
-  by: text(5),
-  program: text(6),
-  lastIndex: uint(7),
-  lastTerm: uint(8),
-  commit: uint(9),
-  leftBehind: repeatedUint(10),
-});
-/** As in protos/lockstep/log/v1/log.proto. */
-export const controlEntryWire: MessageCodec<{
-  readonly seal: Uint8Array;
-  readonly founding: Uint8Array;
-  readonly restore: Restore | undefined;
-  readonly recovery: Recovery | undefined;
-}> = message({ seal: bytes(1), founding: bytes(2), restore: embed(3, restoreWire), recovery: embed(4, recoveryWire) });
-
 /** The founding transactions are sealed before their place in the log is known; nothing else is sealed for place 0. */
 export const foundingPlace: { readonly index: LogIndex; readonly term: Term } = { index: LogIndex(0), term: Term(0) };
 
 export function encodeControlEntry({ seal, founding, restore, recovery }: ControlEntry): Buffer {
-  return controlEntryWire.encode({
+  return controlEntryCodec.encode({
     seal: seal === undefined ? new Uint8Array(0) : encodeSealConfiguration(seal),
     founding,
     restore,
@@ -81,7 +34,7 @@ export function encodeControlEntry({ seal, founding, restore, recovery }: Contro
 
 /** Refuses with `invalid-input` what is no control entry. */
 export function decodeControlEntry(input: Uint8Array): ControlEntry {
-  const { seal, founding, restore, recovery } = controlEntryWire.decode(input);
+  const { seal, founding, restore, recovery } = controlEntryCodec.decode(input);
   if (restore !== undefined && !/^[0-9a-f]{64}$/.test(restore.savedId))
     throw new LockstepError('invalid-input', 'control entry: saved_id must be a hash in hexadecimal');
   const isKept = seal.length === 0 && (restore !== undefined || recovery !== undefined);

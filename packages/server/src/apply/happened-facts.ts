@@ -1,6 +1,6 @@
 import type { MountView } from '@lockstep/contract/engine';
 import type { Happening } from '@lockstep/contract/happening';
-import { hostFacts, type NamedText } from './host-facts.ts';
+import { hostFacts, type NamedText } from './facts.generated.ts';
 import type { FactRecord } from './transaction.ts';
 import { hostMount } from '@lockstep/storage/mounts';
 

@@ -2,25 +2,11 @@ import { createHmac } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { TimeMs } from '@lockstep/contract/ids';
 import type { ReadableState } from '@lockstep/contract/state';
-import { bool, type MessageCodec, message, optionalText, text, uint } from '@lockstep/contract/wire';
 import type { FactResult } from './apply-transaction.ts';
 import { idempotencyKeyLengthMax, rememberedMs } from '../limits.ts';
 import { hostMount } from '@lockstep/storage/mounts';
 import type { EntryWriter } from '@lockstep/storage/state-db';
-import type { Remembered } from './transaction.ts';
-
-/** As in protos/lockstep/log/v1/state.proto. */
-export const rememberedOutcomeWire: MessageCodec<{
-  readonly atMs: number;
-  readonly results: string;
-  readonly reply: string | undefined;
-  readonly isFromResult: boolean;
-}> = message({
-  atMs: uint(1),
-  results: text(2),
-  reply: optionalText(3),
-  isFromResult: bool(4),
-});
+import { type Remembered, rememberedOutcomeCodec } from '@lockstep/contract/log.generated';
 
 /** What an earlier request with the same key, token, path and body came to. */
 export interface RememberedOutcome {
@@ -67,7 +53,7 @@ export function recallOutcome(
 ): { readonly version: number; readonly outcome: RememberedOutcome | undefined } {
   const bytes = state.get(key);
   if (bytes === undefined) return { version: 0, outcome: undefined };
-  const stored = rememberedOutcomeWire.decode(bytes);
+  const stored = rememberedOutcomeCodec.decode(bytes);
   const version = state.version(key);
   if (stored.atMs + rememberedMs <= now) return { version, outcome: undefined };
   const results: FactResult[] = JSON.parse(stored.results).map((result: FactResult | null) => result ?? undefined);
@@ -82,7 +68,7 @@ export function rememberOutcome(
   timeMs: TimeMs,
 ): boolean {
   if (writer.version(hostMount, remembered.key) !== remembered.supersedesVersion) return false;
-  const value = rememberedOutcomeWire.encode({
+  const value = rememberedOutcomeCodec.encode({
     atMs: timeMs,
     results: JSON.stringify(results.map((result) => result ?? null)),
     reply: remembered.reply,
@@ -114,7 +100,7 @@ export function forgetOutcome(writer: EntryWriter, key: string): void {
   host.delete(key);
   const outcome = key.slice(dueHeadLength);
   const stored = host.get(outcome);
-  if (stored !== undefined && rememberedOutcomeWire.decode(stored).atMs + rememberedMs <= timeOfDue(key))
+  if (stored !== undefined && rememberedOutcomeCodec.decode(stored).atMs + rememberedMs <= timeOfDue(key))
     host.delete(outcome);
 }
 

@@ -1,9 +1,9 @@
 import { MemoryState } from '@lockstep/contract/memory-state';
 import { expect, test } from 'vitest';
-import type { Happened } from './host-facts.ts';
+import type { EventRecord } from './facts.generated.ts';
 import { blockAfter, type EventPosition, keepEvents, readBlocks } from './kept-events.ts';
 
-const happened = (path: string): Happened => ({
+const happened = (path: string): EventRecord => ({
   type: 'kv-v2/data-write',
   mountPath: 'secret/',
   accessor: 'kv_1',

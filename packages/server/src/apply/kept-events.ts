@@ -1,30 +1,14 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import { memoise, type ReadableState, type WritableState } from '@lockstep/contract/state';
-import { type MessageCodec, message, repeatedEmbed, uint } from '@lockstep/contract/wire';
-import { event, type Happened } from './host-facts.ts';
+import {
+  type EventBlock,
+  eventBlockCodec,
+  type EventBlocks,
+  eventBlocksCodec,
+  type EventRecord,
+} from './facts.generated.ts';
 import { keptBytesMax } from '../limits.ts';
-
-/** The events of one log entry, in their order. */
-export interface EventBlock {
-  readonly index: number;
-  readonly timeMs: number;
-  readonly events: readonly Happened[];
-}
-
-/** Which blocks are kept: from number `first` to the one before `next`. */
-export interface EventBlocks {
-  readonly first: number;
-  readonly next: number;
-  readonly bytes: number;
-  /** The last event that is kept no more: its entry, and how many that entry had. */
-  readonly droppedIndex: number;
-  readonly droppedCount: number;
-  /** Blocks before this one came with a restored snapshot. Their indexes may be another cluster's, so they are never served. */
-  readonly own: number;
-  /** The time of the restore that `own` refers to, or 0. */
-  readonly restoredMs: number;
-}
 
 /** The last restore from a snapshot. Zeros if there was none. */
 export interface LastRestore {
@@ -38,27 +22,11 @@ export interface EventPosition {
   readonly count: number;
 }
 
-export const eventBlock: MessageCodec<EventBlock> = message({
-  index: uint(1),
-  timeMs: uint(2),
-  events: repeatedEmbed(3, event),
-});
-
-export const eventBlocks: MessageCodec<EventBlocks> = message({
-  first: uint(1),
-  next: uint(2),
-  bytes: uint(3),
-  droppedIndex: uint(4),
-  droppedCount: uint(5),
-  own: uint(6),
-  restoredMs: uint(7),
-});
-
 const blocksKey = 'blocks';
 const blockKey = (number: number): string => `block/${String(number).padStart(15, '0')}`;
 const noBlocks: EventBlocks = { first: 0, next: 0, bytes: 0, droppedIndex: 0, droppedCount: 0, own: 0, restoredMs: 0 };
-const parseBlocks = memoise((bytes) => eventBlocks.decode(bytes));
-const parseBlock = memoise((bytes) => eventBlock.decode(bytes));
+const parseBlocks = memoise((bytes) => eventBlocksCodec.decode(bytes));
+const parseBlock = memoise((bytes) => eventBlockCodec.decode(bytes));
 
 type PointState = Pick<ReadableState, 'get'>;
 
@@ -71,7 +39,7 @@ export function keepEvents(
 ): void {
   if (entry.events.length === 0) return;
   const before = readBlocks(state, restore);
-  const bytes = eventBlock.encode(entry);
+  const bytes = eventBlockCodec.encode(entry);
   state.put(blockKey(before.next), bytes);
   let kept: EventBlocks = {
     ...before,
@@ -79,7 +47,7 @@ export function keepEvents(
     bytes: before.bytes + bytes.length,
   };
   while (kept.bytes > bytesMax && kept.first < before.next) kept = dropFirst(state, kept);
-  state.put(blocksKey, eventBlocks.encode(kept));
+  state.put(blocksKey, eventBlocksCodec.encode(kept));
 }
 
 function dropFirst(state: Pick<WritableState, 'get' | 'delete'>, kept: EventBlocks): EventBlocks {
@@ -89,12 +57,12 @@ function dropFirst(state: Pick<WritableState, 'get' | 'delete'>, kept: EventBloc
   state.delete(key);
   const rest = { ...kept, first: kept.first + 1, bytes: kept.bytes - stored.length };
   if (kept.first < kept.own) return rest;
-  const { index, events } = eventBlock.decode(stored);
+  const { index, events } = eventBlockCodec.decode(stored);
   return { ...rest, droppedIndex: index, droppedCount: events.length };
 }
 
 /** What apply alone knew takes its place among the rest. */
-export function settled(happened: Happened, result: JsonObject | undefined): Happened {
+export function settled(happened: EventRecord, result: JsonObject | undefined): EventRecord {
   if (happened.fromResult.length === 0) return happened;
   const told = happened.fromResult.map(({ name, text }) => {
     const value = result?.[text];

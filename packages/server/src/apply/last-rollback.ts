@@ -1,6 +1,6 @@
 import { noRollback, type Rollback } from '@lockstep/contract/rollback';
 import { memoise, type ReadableState, type WritableState } from '@lockstep/contract/state';
-import { type MessageCodec, message, uint } from '@lockstep/contract/wire';
+import { lastRecoveryCodec } from '@lockstep/contract/log.generated';
 
 interface LastRestore {
   readonly index: number;
@@ -8,25 +8,10 @@ interface LastRestore {
   readonly versionOffset: number;
 }
 
-interface LastRecovery {
-  readonly index: number;
-  readonly timeMs: number;
-  /** The restore that preceded the recovery, or zeros. */
-  readonly restoredIndex: number;
-  readonly restoredMs: number;
-}
-
 const lastRecoveryKey = 'last-recovery';
 const noRestore: LastRestore = { index: 0, timeMs: 0, versionOffset: 0 };
 
-/** As in protos/lockstep/log/v1/state.proto. */
-export const lastRecoveryWire: MessageCodec<LastRecovery> = message({
-  index: uint(1),
-  timeMs: uint(2),
-  restoredIndex: uint(3),
-  restoredMs: uint(4),
-});
-const parseLastRecovery = memoise((bytes) => lastRecoveryWire.decode(bytes));
+const parseLastRecovery = memoise((bytes) => lastRecoveryCodec.decode(bytes));
 
 /** Returns the later of the last restore and the last recovery. `host` is the state of the host mount. */
 export function readRollback(host: Pick<ReadableState, 'get'>, restored: LastRestore = noRestore): Rollback {
@@ -44,5 +29,5 @@ export function writeLastRecovery(
   { index, timeMs }: Pick<Rollback, 'index' | 'timeMs'>,
   { index: restoredIndex, timeMs: restoredMs }: LastRestore = noRestore,
 ): void {
-  host.put(lastRecoveryKey, lastRecoveryWire.encode({ index, timeMs, restoredIndex, restoredMs }));
+  host.put(lastRecoveryKey, lastRecoveryCodec.encode({ index, timeMs, restoredIndex, restoredMs }));
 }

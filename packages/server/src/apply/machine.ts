@@ -9,7 +9,7 @@ import { applyTransaction, requireKnownVersion, type TransactionResult } from '.
 import { decodeControlEntry, foundingPlace, sealInForce, type PendingRestore } from './control-entry.ts';
 import { keepEvents } from './kept-events.ts';
 import { sealedBeforeRestoreMax } from '../limits.ts';
-import type { Happened } from './host-facts.ts';
+import type { EventRecord } from './facts.generated.ts';
 import { writeLastRecovery } from './last-rollback.ts';
 import { hostMount, rootMounts } from '@lockstep/storage/mounts';
 import type { PendingWrites } from './pending-writes.ts';
@@ -218,7 +218,7 @@ export class Machine implements StateMachine {
   #applyEntry(entry: CommittedEntry): void {
     const body = this.#open(entry);
     const results: TransactionResult[] = [];
-    let events: readonly Happened[] = [];
+    let events: readonly EventRecord[] = [];
     const { index: restoredIndex = 0, timeMs: restoredMs = 0 } = this.#state.restored ?? {};
     this.#state.applyEntry(entry.index, (writer) => {
       if (entry.type === 'control') this.#applyRecovery(writer, entry);

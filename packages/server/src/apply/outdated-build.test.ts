@@ -1,8 +1,9 @@
 import { newestFactVersion } from '@lockstep/contract/fact-version';
 import { LogIndex, MountId, TimeMs } from '@lockstep/contract/ids';
 import { raiseFactVersion } from '@lockstep/engine-system/fact-version';
-import { plainMount, systemFacts } from '@lockstep/engine-system/facts';
-import { policyFacts } from '@lockstep/policy/facts';
+import { plainMount } from '@lockstep/engine-system/facts';
+import { policyFacts } from '@lockstep/policy/facts.generated';
+import { systemFacts } from '@lockstep/engine-system/facts.generated';
 import { expect, test } from 'vitest';
 import { startFailure } from '../node/start-failure.ts';
 import { exitOutdated } from '../node/exit-codes.ts';

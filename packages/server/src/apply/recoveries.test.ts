@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { decodeControlEntry, encodeControlEntry, type Recovery } from './control-entry.ts';
+import { decodeControlEntry, encodeControlEntry } from './control-entry.ts';
+import type { Recovery } from '@lockstep/contract/log.generated';
 import { keepRecovery, recoveriesReply } from './recoveries.ts';
 import { recoveriesKept } from '../limits.ts';
 

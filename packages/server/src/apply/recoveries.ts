@@ -1,20 +1,14 @@
 import type { Json } from '@lockstep/contract/json';
 import type { WritableState } from '@lockstep/contract/state';
-import { type MessageCodec, message, repeatedEmbed } from '@lockstep/contract/wire';
 import { recoveriesKey } from '@lockstep/engine-system/keys';
-import { type Recovery, recoveryWire } from './control-entry.ts';
+import { recoveriesCodec, type Recovery } from '@lockstep/contract/log.generated';
 import { recoveriesKept } from '../limits.ts';
-
-/** As in protos/lockstep/log/v1/state.proto. */
-export const recoveriesWire: MessageCodec<{ readonly recoveries: readonly Recovery[] }> = message({
-  recoveries: repeatedEmbed(1, recoveryWire),
-});
 
 /** Apply's part, in the system's mount. The log may be compacted; that a cluster went on by force stays known. */
 export function keepRecovery(state: WritableState, recovery: Recovery | undefined): void {
   if (recovery === undefined) return;
   const recoveries = [...recoveriesIn(state), recovery].slice(-recoveriesKept);
-  state.put(recoveriesKey, recoveriesWire.encode({ recoveries }));
+  state.put(recoveriesKey, recoveriesCodec.encode({ recoveries }));
 }
 
 /** As `sys/cluster/members` tells them, the latest last. */
@@ -35,5 +29,5 @@ export function recoveriesReply(state: Pick<WritableState, 'get'>): Json[] {
 
 function recoveriesIn(state: Pick<WritableState, 'get'>): readonly Recovery[] {
   const stored = state.get(recoveriesKey);
-  return stored === undefined ? [] : recoveriesWire.decode(stored).recoveries;
+  return stored === undefined ? [] : recoveriesCodec.decode(stored).recoveries;
 }

@@ -1,16 +1,6 @@
 import type { Expect } from '@lockstep/contract/engine';
 import type { MountId } from '@lockstep/contract/ids';
-import {
-  bool,
-  bytes,
-  embed,
-  type MessageCodec,
-  message,
-  optionalText,
-  repeatedEmbed,
-  text,
-  uint,
-} from '@lockstep/contract/wire';
+import { type Expect as ExpectWire, type Remembered, transactionCodec } from '@lockstep/contract/log.generated';
 
 import { OutdatedBuild } from './outdated-build.ts';
 
@@ -27,16 +17,6 @@ export interface FactRecord {
   readonly fact: Uint8Array;
 }
 
-/** Remembers the outcome under an idempotency key. */
-export interface Remembered {
-  readonly key: string;
-  /** JSON of the reply; undefined where it held a secret, or is the first fact's result. */
-  readonly reply: string | undefined;
-  readonly isFromResult: boolean;
-  /** The version of the remembered record that this request supersedes; 0 for the first. */
-  readonly supersedesVersion: number;
-}
-
 /** All that one request changes: applied as a whole, or not at all. */
 export interface Transaction {
   readonly expects: readonly HostExpect[];
@@ -46,43 +26,7 @@ export interface Transaction {
   readonly restoredIndex: number;
 }
 
-interface ExpectWire {
-  readonly kind: number;
-  readonly mount: string;
-  readonly key: string;
-  readonly number: number;
-}
-
-interface FactWire {
-  readonly mount: string;
-  readonly factVersion: number;
-  readonly fact: Uint8Array;
-}
-
-interface TransactionWire {
-  readonly expects: readonly ExpectWire[];
-  readonly facts: readonly FactWire[];
-  readonly remembered: Remembered | undefined;
-  readonly restoredIndex: number;
-}
-
 const kinds = ['unchanged', 'absent', 'below', 'token-alive', 'before'] as const;
-
-const expectWire: MessageCodec<ExpectWire> = message({ kind: uint(1), mount: text(2), key: text(3), number: uint(4) });
-const factWire: MessageCodec<FactWire> = message({ mount: text(1), factVersion: uint(2), fact: bytes(3) });
-const rememberedWire: MessageCodec<Remembered> = message({
-  key: text(1),
-  reply: optionalText(2),
-  supersedesVersion: uint(3),
-  isFromResult: bool(4),
-});
-/** The tables of protos/lockstep/log/v1/log.proto. */
-export const transactionWire: MessageCodec<TransactionWire> = message({
-  expects: repeatedEmbed(1, expectWire),
-  facts: repeatedEmbed(2, factWire),
-  remembered: embed(3, rememberedWire),
-  restoredIndex: uint(4),
-});
 
 function toWire(expect: HostExpect): ExpectWire {
   const kind = kinds.indexOf(expect.kind) + 1;
@@ -125,7 +69,7 @@ function fromWire(wire: ExpectWire): HostExpect {
 }
 
 export function encodeTransaction(transaction: Transaction): Buffer {
-  return transactionWire.encode({
+  return transactionCodec.encode({
     expects: transaction.expects.map(toWire),
     facts: transaction.facts,
     remembered: transaction.remembered,
@@ -134,7 +78,7 @@ export function encodeTransaction(transaction: Transaction): Buffer {
 }
 
 export function decodeTransaction(input: Uint8Array): Transaction {
-  const wire = transactionWire.decode(input);
+  const wire = transactionCodec.decode(input);
   return {
     expects: wire.expects.map(fromWire),
     facts: wire.facts.map((fact) => ({ mount: fact.mount as MountId, factVersion: fact.factVersion, fact: fact.fact })),

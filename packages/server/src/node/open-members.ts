@@ -2,7 +2,7 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import type { SecureContext } from 'node:tls';
 import { pooledRandom } from '@lockstep/seal/random';
 import { readAuthority } from '@lockstep/engine-system/cluster-state';
-import type { ClusterAuthority } from '@lockstep/engine-system/facts';
+import type { ClusterAuthority } from '@lockstep/engine-system/facts.generated';
 import type { NodeConfig } from './config.ts';
 import { faultFields } from '../telemetry/log.ts';
 import { rootMounts } from '@lockstep/storage/mounts';

@@ -4,7 +4,7 @@ import type { Consensus } from '@lockstep/core/port';
 import { auditEngine } from '@lockstep/engine-system/audit/engine';
 import { cubbyhole } from '@lockstep/engine-system/cubbyhole/engine';
 import { systemEngineOf } from '@lockstep/engine-system/engine';
-import { systemFacts } from '@lockstep/engine-system/facts';
+import { systemFacts } from '@lockstep/engine-system/facts.generated';
 import { toolsEngine } from '@lockstep/engine-transit/tools-engine';
 import { policyEngine } from '@lockstep/policy/engine';
 import { hostMount } from '@lockstep/storage/mounts';

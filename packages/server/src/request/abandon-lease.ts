@@ -1,6 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
 import { LockstepError } from '@lockstep/contract/errors';
-import { type Lease, type LeaseFact, leaseFacts } from '@lockstep/engine-system/leases/facts';
+import { type Lease, type LeaseFact, leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { leaseKey } from '@lockstep/engine-system/leases/keys';
 import { readLease } from '@lockstep/engine-system/leases/read-leases';
 import type { HostExpect } from '../apply/transaction.ts';

@@ -14,7 +14,7 @@ import { isListing } from '@lockstep/contract/operation';
 import type { Reply } from '@lockstep/contract/engine';
 import { errorTable, LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
-import type { ShownHeader } from '@lockstep/engine-system/audit/facts';
+import type { ShownHeader } from '@lockstep/engine-system/audit/facts.generated';
 import type { DoorReply, DoorRequest, RefusedRequest } from './door.ts';
 import type { SealKeeper } from '../apply/seal-keeper.ts';
 import { type Denial, Denials } from './denials.ts';

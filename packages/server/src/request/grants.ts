@@ -1,7 +1,5 @@
 import { heldKey, usesKey } from '@lockstep/auth/token/keys';
 import { isTokenAlive } from '@lockstep/auth/token/lookup';
-import { tokenFacts } from '@lockstep/auth/token/facts';
-import { identityFacts } from '@lockstep/auth/identity/facts';
 import { logInEntity } from '@lockstep/auth/identity/log-in-entity';
 import { previewFacts } from '@lockstep/auth/identity/preview-facts';
 import { isBatch } from '@lockstep/auth/token/batch-token';
@@ -16,7 +14,9 @@ import { rememberReads } from '@lockstep/contract/state';
 import { grantTtl } from '@lockstep/contract/ttl';
 import { countKey, totalKey } from '@lockstep/engine-system/leases/keys';
 import { readQuotas } from '@lockstep/engine-system/quotas/read-quotas';
-import { type Lease, leaseFacts } from '@lockstep/engine-system/leases/facts';
+import { type Lease, leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
+import { identityFacts } from '@lockstep/auth/identity/facts.generated';
+import { tokenFacts } from '@lockstep/auth/token/facts.generated';
 import type { FactRecord, HostExpect } from '../apply/transaction.ts';
 import { outsideCallsRefused } from '../apply/outside-calls.ts';
 import type { DoorRequest } from './door.ts';

@@ -11,7 +11,7 @@ import { passwordPolicy } from '@lockstep/policy/passwords/routes';
 import type { RefusedReason } from '@lockstep/core/peers/peers';
 import type { Consensus } from '@lockstep/core/port';
 import { readFactVersion } from '@lockstep/engine-system/fact-version';
-import type { Lease } from '@lockstep/engine-system/leases/facts';
+import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
 import { holds } from '../apply/expectations.ts';
 import type { FactResult } from '../apply/apply-transaction.ts';
 import { readRollback } from '../apply/last-rollback.ts';

@@ -1,6 +1,5 @@
-import type { Quota } from '@lockstep/engine-system/facts';
 import { quotasKey } from '@lockstep/engine-system/keys';
-import { storedQuotas } from '@lockstep/engine-system/quotas/read-quotas';
+import { type Quota, storedQuotasCodec } from '@lockstep/engine-system/facts.generated';
 import { expect, test } from 'vitest';
 import { RateLimits } from './rate-limits.ts';
 
@@ -17,7 +16,7 @@ const quota: Quota = {
 
 /** Whether each of these requests is let in, at its second and from its address. */
 function letIn(change: Partial<Quota>, requests: readonly (readonly [second: number, from: string, role?: string])[]) {
-  const stored = storedQuotas.encode({ quotas: [{ ...quota, ...change }] });
+  const stored = storedQuotasCodec.encode({ quotas: [{ ...quota, ...change }] });
   let nowMs = 0;
   const limits = new RateLimits(() => nowMs);
   const state = { get: (key: string) => (key === quotasKey ? stored : undefined) };

@@ -1,4 +1,4 @@
-import { identityFacts } from '@lockstep/auth/identity/facts';
+import { identityFacts } from '@lockstep/auth/identity/facts.generated';
 import { groupChanges } from '@lockstep/auth/identity/log-in-entity';
 import { requireCurrentPolicies } from '@lockstep/auth/token/issue-login';
 import type { Token } from '@lockstep/auth/token/lookup';

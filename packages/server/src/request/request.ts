@@ -3,7 +3,6 @@ import { readSalt } from '@lockstep/auth/token/token-id';
 import type { Decision, Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { withWorkBudget } from '@lockstep/contract/work-budget';
-import type { Lease } from '@lockstep/engine-system/leases/facts';
 import { type Admitted, admit } from './admit.ts';
 import type { FactResult } from '../apply/apply-transaction.ts';
 import type { DoorReply, DoorRequest } from './door.ts';
@@ -18,7 +17,9 @@ import { takeFromQuotas } from './asked-role.ts';
 import { runEffects } from './run-effects.ts';
 import { tell } from './tell.ts';
 import { chargeFailure, type RequestProgress } from './token-uses.ts';
-import { encodeTransaction, type FactRecord, type HostExpect, type Remembered } from '../apply/transaction.ts';
+import { encodeTransaction, type FactRecord, type HostExpect } from '../apply/transaction.ts';
+import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
+import type { Remembered } from '@lockstep/contract/log.generated';
 import type { RequestTrace } from '../telemetry/tracing/request-trace.ts';
 import { deadlineOf } from '../apply/wait.ts';
 

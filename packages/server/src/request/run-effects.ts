@@ -1,7 +1,7 @@
 import type { Call, Decision, Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { TimeMs } from '@lockstep/contract/ids';
-import type { Lease } from '@lockstep/engine-system/leases/facts';
+import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
 import { effectStepsMax } from '../limits.ts';
 import { happenedFacts } from '../apply/happened-facts.ts';
 import type { Host } from './host.ts';

@@ -1,7 +1,7 @@
 import type { Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
-import type { Lease } from '@lockstep/engine-system/leases/facts';
+import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
 import { readLease } from '@lockstep/engine-system/leases/read-leases';
 import type { DoorRequest } from './door.ts';
 import { promptAnswerMs } from '../limits.ts';

@@ -1,7 +1,8 @@
 import { createReadStream } from 'node:fs';
 import { decodeSealConfiguration, sharesOf } from '@lockstep/seal/seal-configuration';
 import { unarchived } from './archive.ts';
-import { SavedFileParser, type SavedSnapshot } from './saved-file.ts';
+import { SavedFileParser } from './saved-file.ts';
+import type { SavedSnapshot } from '@lockstep/contract/log.generated';
 
 /** What a saved snapshot's file tells without a key. */
 export interface InspectedSnapshot extends SavedSnapshot {

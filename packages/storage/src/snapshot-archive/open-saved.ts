@@ -3,7 +3,8 @@ import { type FileHandle, open, rename, rm } from 'node:fs/promises';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { RecordSealer } from '@lockstep/seal/record-sealer';
 import { type SnapshotHeader, SnapshotReader } from '../snapshot-file.ts';
-import { chunkPlace, SavedFileParser, type SavedSnapshot } from './saved-file.ts';
+import { chunkPlace, SavedFileParser } from './saved-file.ts';
+import type { SavedSnapshot } from '@lockstep/contract/log.generated';
 
 /**
  * Writes the snapshot that a saved file holds into `target`, where nothing is before all of it was checked: the file's hash, each

@@ -3,7 +3,8 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { recordOverheadBytes } from '@lockstep/seal/aead';
 import { savedChunkBytes, savedHeadBytesMax } from './limits.ts';
-import { chunkPlace, savedFileBytes, SavedFileParser, savedHead, type SavedSnapshot, sha256 } from './saved-file.ts';
+import { chunkPlace, savedFileBytes, SavedFileParser, savedHead, sha256 } from './saved-file.ts';
+import type { SavedSnapshot } from '@lockstep/contract/log.generated';
 
 const saved = (bytes: number): SavedSnapshot => ({
   clusterId: 'c1',

@@ -1,6 +1,7 @@
 import { createHash, type Hash, timingSafeEqual } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
-import { bytes, type MessageCodec, message, text, uint, WireError } from '@lockstep/contract/wire';
+import { WireError } from '@lockstep/contract/wire';
+import { type SavedSnapshot, savedSnapshotCodec } from '@lockstep/contract/log.generated';
 import { recordOverheadBytes } from '@lockstep/seal/aead';
 import { savedChunkBytes, savedHeadBytesMax } from './limits.ts';
 
@@ -18,41 +19,8 @@ const headStartBytes = 9;
 const hashBytes = 32;
 const trailerBytes: number = 4 + hashBytes;
 
-/** What a file says of itself, readable without a key. As in the proto. */
-export interface SavedSnapshot {
-  readonly clusterId: string;
-  readonly snapshotId: string;
-  readonly index: number;
-  readonly term: number;
-  readonly logTimeMs: number;
-  readonly savedMs: number;
-  readonly bytes: number;
-  readonly records: number;
-  readonly factVersion: number;
-  readonly program: string;
-  readonly node: string;
-  readonly seal: Uint8Array;
-  readonly versionOffset: number;
-}
-
-export const savedSnapshotWire: MessageCodec<SavedSnapshot> = message({
-  clusterId: text(1),
-  snapshotId: text(2),
-  index: uint(3),
-  term: uint(4),
-  logTimeMs: uint(5),
-  savedMs: uint(6),
-  bytes: uint(7),
-  records: uint(8),
-  factVersion: uint(9),
-  program: text(10),
-  node: text(11),
-  seal: bytes(12),
-  versionOffset: uint(13),
-});
-
 export function savedHead(saved: SavedSnapshot): Buffer {
-  const body = savedSnapshotWire.encode(saved);
+  const body = savedSnapshotCodec.encode(saved);
   const head = Buffer.alloc(headStartBytes + body.length);
   head.set(magic);
   head[4] = format;
@@ -248,7 +216,7 @@ export class SavedFileParser {
 function savedOf(body: Buffer): SavedSnapshot {
   try {
     // A copy: the seal's bytes are kept.
-    return savedSnapshotWire.decode(Buffer.from(body));
+    return savedSnapshotCodec.decode(Buffer.from(body));
   } catch (cause) {
     if (!(cause instanceof WireError)) throw cause;
     throw new LockstepError('invalid-input', 'the file has a malformed header', { cause });

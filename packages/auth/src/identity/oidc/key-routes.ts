@@ -2,10 +2,9 @@ import { type Call, type Decision, type Route, routesOf } from '@lockstep/contra
 import { LockstepError } from '@lockstep/contract/errors';
 import { durationField, type FieldSpec, listField, textField } from '@lockstep/contract/fields';
 import { roleNameField } from '../../roles/role-name.ts';
-import type { IdentityFact } from '../facts.ts';
 import { oidcKeyPrefix } from '../keys.ts';
 import { clientIdsMax, oidcNamesMax } from '../limits.ts';
-import type { OidcKey } from './records.ts';
+import type { IdentityFact, OidcKey } from '../facts.generated.ts';
 import { rolesOfKey } from './role-routes.ts';
 import { defaultKey, findKey, newKey, rotated, withVersions } from './signing-keys.ts';
 

@@ -3,15 +3,14 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { durationField, textField } from '@lockstep/contract/fields';
 import { memoise } from '@lockstep/contract/state';
 import { roleNameField } from '../../roles/role-name.ts';
-import type { IdentityFact } from '../facts.ts';
 import { oidcRoleKey, oidcRolePrefix } from '../keys.ts';
 import { nameLengthMax, oidcNamesMax } from '../limits.ts';
 import { requireTemplate } from './claims.ts';
-import { type OidcRole, oidcRole } from './records.ts';
+import { type IdentityFact, type OidcRole, oidcRoleCodec } from '../facts.generated.ts';
 import { findKey, withVersions } from './signing-keys.ts';
 
 const route = routesOf<IdentityFact>();
-const decode = memoise((bytes) => oidcRole.decode(bytes));
+const decode = memoise((bytes) => oidcRoleCodec.decode(bytes));
 const daySeconds = 86_400;
 
 export function findRole(

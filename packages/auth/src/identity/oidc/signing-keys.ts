@@ -2,10 +2,9 @@ import { type Call, type Decision, type Expect, observe } from '@lockstep/contra
 import { LockstepError } from '@lockstep/contract/errors';
 import { memoise } from '@lockstep/contract/state';
 import { generateUuid } from '@lockstep/contract/uuid';
-import type { IdentityFact } from '../facts.ts';
 import { oidcKeyKey, oidcKeyPrefix } from '../keys.ts';
 import { keyVersionsMax, oidcNamesMax } from '../limits.ts';
-import { type OidcKey, oidcKey, type OidcKeyVersion } from './records.ts';
+import { type IdentityFact, type OidcKey, oidcKeyCodec, type OidcKeyVersion } from '../facts.generated.ts';
 
 const worker = new URL('./make-key.ts', import.meta.url);
 const daySeconds = 86_400;
@@ -24,7 +23,7 @@ const usual: OidcKey = {
 /** A key that is made without saying more. */
 export const newKey: OidcKey = { ...usual, allowedClientIds: [] };
 
-const decode = memoise((bytes) => oidcKey.decode(bytes));
+const decode = memoise((bytes) => oidcKeyCodec.decode(bytes));
 
 export function findKey(
   call: Pick<Call, 'state'>,

@@ -6,13 +6,12 @@ import { loadStoredPrivateKey } from '@lockstep/x509/stored-key';
 import { parseUntrustedPublicKey } from '@lockstep/x509/untrusted-key';
 import { errors, jwtVerify, SignJWT } from 'jose';
 import { roleNameField } from '../../roles/role-name.ts';
-import type { IdentityFact } from '../facts.ts';
 import { oidcConfigKey } from '../keys.ts';
 import { jwksSeconds, nameLengthMax, signedTokenLengthMax } from '../limits.ts';
 import { readEntity } from '../read-identity.ts';
 import { claimsOf } from './claims.ts';
 import { signatureAlgorithms } from './key-routes.ts';
-import { oidcConfig } from './records.ts';
+import { type IdentityFact, oidcConfigCodec } from '../facts.generated.ts';
 import { findRole } from './role-routes.ts';
 import { findKey, isLive, publishedVersions } from './signing-keys.ts';
 
@@ -20,7 +19,7 @@ const route = routesOf<IdentityFact>();
 
 function configuredIssuer(call: Pick<Call, 'state'>): string {
   const { value } = observe(call.state, oidcConfigKey);
-  return value === undefined ? '' : oidcConfig.decode(value).issuer;
+  return value === undefined ? '' : oidcConfigCodec.decode(value).issuer;
 }
 
 /** `iss` of all tokens, below which the public documents are. */

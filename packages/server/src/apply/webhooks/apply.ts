@@ -1,7 +1,7 @@
 import type { AppliedAt } from '@lockstep/contract/engine';
 import { assert } from '@lockstep/contract/errors';
 import type { WritableState } from '@lockstep/contract/state';
-import { progress, type WebhookFact, webhook, webhookNames } from './facts.ts';
+import { progressCodec, webhookCodec, type WebhookFact, webhookNamesCodec } from './facts.generated.ts';
 import { namesKey, progressKey, readNames, readProgress, webhookKey } from './records.ts';
 
 export function applyWebhook(state: WritableState, fact: WebhookFact, at: AppliedAt): undefined {
@@ -13,19 +13,19 @@ export function applyWebhook(state: WritableState, fact: WebhookFact, at: Applie
       const isNew = !names.includes(name);
       // A new webhook starts at this entry. A changed one keeps its position and retries at once.
       const change = isNew ? { index: at.index, restoredMs: fact.restoredMs } : { attempts: 0, retryAtMs: 0 };
-      state.put(progressKey(name), progress.encode({ ...readProgress(state, name), ...change }));
-      state.put(webhookKey(name), webhook.encode(fact.webhook));
-      if (isNew) state.put(namesKey, webhookNames.encode({ names: [...names, name] }));
+      state.put(progressKey(name), progressCodec.encode({ ...readProgress(state, name), ...change }));
+      state.put(webhookKey(name), webhookCodec.encode(fact.webhook));
+      if (isNew) state.put(namesKey, webhookNamesCodec.encode({ names: [...names, name] }));
       return undefined;
     }
     case 'webhookDeleted':
       state.delete(webhookKey(fact.name));
       state.delete(progressKey(fact.name));
-      state.put(namesKey, webhookNames.encode({ names: readNames(state).filter((name) => name !== fact.name) }));
+      state.put(namesKey, webhookNamesCodec.encode({ names: readNames(state).filter((name) => name !== fact.name) }));
       return undefined;
     case 'webhookAdvanced':
       assert(fact.progress !== undefined, 'a webhook that advanced has its progress');
-      state.put(progressKey(fact.name), progress.encode(fact.progress));
+      state.put(progressKey(fact.name), progressCodec.encode(fact.progress));
       return undefined;
     default:
       return fact satisfies never;

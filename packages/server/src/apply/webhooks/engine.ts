@@ -1,6 +1,6 @@
 import { defineEngine, type Engine, type EngineSpec } from '@lockstep/contract/engine';
 import { applyWebhook } from './apply.ts';
-import { type WebhookFact, webhookFacts } from './facts.ts';
+import { type WebhookFact, webhookFacts } from './facts.generated.ts';
 
 /** The webhook engine without its routes, which features/events adds. */
 export const webhookSpec: Omit<EngineSpec<WebhookFact>, 'class'> = {

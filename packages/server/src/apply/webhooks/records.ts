@@ -1,5 +1,5 @@
 import { emptyValue, type ReadableState } from '@lockstep/contract/state';
-import { type Progress, progress, type Webhook, webhook, webhookNames } from './facts.ts';
+import { type Progress, progressCodec, type Webhook, webhookCodec, webhookNamesCodec } from './facts.generated.ts';
 
 type PointState = Pick<ReadableState, 'get'>;
 
@@ -10,15 +10,15 @@ export const webhookKey = (name: string): string => `webhook/${name}`;
 export const progressKey = (name: string): string => `progress/${name}`;
 
 export function readNames(state: PointState): readonly string[] {
-  return webhookNames.decode(state.get(namesKey) ?? emptyValue).names;
+  return webhookNamesCodec.decode(state.get(namesKey) ?? emptyValue).names;
 }
 
 export function readWebhook(state: PointState, name: string): Webhook | undefined {
   const stored = state.get(webhookKey(name));
-  return stored === undefined ? undefined : webhook.decode(stored);
+  return stored === undefined ? undefined : webhookCodec.decode(stored);
 }
 
 /** All zeros for a webhook that doesn't exist. */
 export function readProgress(state: PointState, name: string): Progress {
-  return progress.decode(state.get(progressKey(name)) ?? emptyValue);
+  return progressCodec.decode(state.get(progressKey(name)) ?? emptyValue);
 }

@@ -3,7 +3,7 @@ import { type Call, defineEngine, type Engine, type Route, routesOf, unchanged }
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, mapField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { type AuditFact, auditFacts, type DeviceRecord } from '@lockstep/engine-system/audit/facts';
+import { type AuditFact, auditFacts, type DeviceRecord } from '@lockstep/engine-system/audit/facts.generated';
 import { devicesKey, readDevices } from '@lockstep/engine-system/audit/records';
 import { descriptionLengthMax, devicesMax } from '@lockstep/engine-system/limits';
 import type { AuditDeviceConfig } from './audit-config.ts';

@@ -1,5 +1,5 @@
 import { MountId } from '@lockstep/contract/ids';
-import { auditFacts } from '@lockstep/engine-system/audit/facts';
+import { auditFacts } from '@lockstep/engine-system/audit/facts.generated';
 import { expect, test } from 'vitest';
 import { decodeTransaction } from '../../apply/transaction.ts';
 import { rootMounts } from '@lockstep/storage/mounts';

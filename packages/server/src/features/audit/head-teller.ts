@@ -1,4 +1,4 @@
-import { auditFacts, type ChainHead } from '@lockstep/engine-system/audit/facts';
+import { auditFacts, type ChainHead } from '@lockstep/engine-system/audit/facts.generated';
 import { encodeTransaction } from '../../apply/transaction.ts';
 import { auditHeadsMs, requestDeadlineMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';

@@ -3,7 +3,7 @@ import { type AuditDevice, Devices } from '@lockstep/audit/devices';
 import type { LineForm } from '@lockstep/audit/line-form';
 import { type LineType, Trail, type TrailHead } from '@lockstep/audit/trail';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { DeviceRecord } from '@lockstep/engine-system/audit/facts';
+import type { DeviceRecord } from '@lockstep/engine-system/audit/facts.generated';
 import { deviceOpenMs, deviceRetryMs } from '../../limits.ts';
 import { faultFields, type Log } from '../../telemetry/log.ts';
 import { SinkFailureLog } from './sink-failure-log.ts';

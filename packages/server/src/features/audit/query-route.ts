@@ -4,7 +4,7 @@ import { type Call, type Route, routesOf } from '@lockstep/contract/engine';
 import { parseDuration } from '@lockstep/contract/duration';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldValues, integerField, textField } from '@lockstep/contract/fields';
-import type { AuditFact } from '@lockstep/engine-system/audit/facts';
+import type { AuditFact } from '@lockstep/engine-system/audit/facts.generated';
 import { readDevices } from '@lockstep/engine-system/audit/records';
 import { auditPageDefault, auditPageMax } from '../../limits.ts';
 import type { AuditDeviceConfig } from './audit-config.ts';

@@ -1,12 +1,12 @@
-import { tokenFacts } from '@lockstep/auth/token/facts';
 import type { Engine } from '@lockstep/contract/engine';
 import { MountId } from '@lockstep/contract/ids';
 import { childPrefix, endedPrefix, loginPrefix } from '@lockstep/auth/token/keys';
-import { cubbyholeFacts } from '@lockstep/engine-system/cubbyhole/facts';
 import { cubbyholePrefix } from '@lockstep/engine-system/cubbyhole/keys';
-import { type MountRecord, type SystemFact, systemFacts } from '@lockstep/engine-system/facts';
 import { leftPrefix } from '@lockstep/engine-system/keys';
-import { leaseFacts } from '@lockstep/engine-system/leases/facts';
+import { tokenFacts } from '@lockstep/auth/token/facts.generated';
+import { type MountRecord, type SystemFact, systemFacts } from '@lockstep/engine-system/facts.generated';
+import { cubbyholeFacts } from '@lockstep/engine-system/cubbyhole/facts.generated';
+import { leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { countLeases, leaseIds, leasesOfToken, readLease } from '@lockstep/engine-system/leases/read-leases';
 import { type FoundMount, leftMountOf, mountOf, readMountTable } from '@lockstep/engine-system/mount-table';
 import * as engines from '../../engines.ts';

@@ -1,8 +1,7 @@
-import { tokenFacts } from '@lockstep/auth/token/facts';
 import { loginPrefix } from '@lockstep/auth/token/keys';
 import { tokenAt } from '@lockstep/auth/token/lookup';
-import type { MountRecord, SystemFact } from '@lockstep/engine-system/facts';
-import { systemFacts } from '@lockstep/engine-system/facts';
+import { type MountRecord, type SystemFact, systemFacts } from '@lockstep/engine-system/facts.generated';
+import { tokenFacts } from '@lockstep/auth/token/facts.generated';
 import { leasePrefix } from '@lockstep/engine-system/leases/keys';
 import { leaseIds, readLease } from '@lockstep/engine-system/leases/read-leases';
 import { readMountTable } from '@lockstep/engine-system/mount-table';

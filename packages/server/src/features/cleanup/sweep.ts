@@ -2,7 +2,7 @@ import { deadTokens, type EndedTokens, expiredTokens } from '@lockstep/auth/toke
 import { MountId } from '@lockstep/contract/ids';
 import { disabledPrefix } from '@lockstep/engine-system/keys';
 import type { Host } from '../../request/host.ts';
-import { type HostFact, hostFacts } from '../../apply/host-facts.ts';
+import { type HostFact, hostFacts } from '../../apply/facts.generated.ts';
 import { overdueOutcomes } from '../../apply/idempotency.ts';
 import { disabledMountsMax, sweepKeysMax, sweepWalkMax } from '../../limits.ts';
 import { hostMount } from '@lockstep/storage/mounts';

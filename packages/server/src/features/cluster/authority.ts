@@ -1,5 +1,5 @@
 import type { Call } from '@lockstep/contract/engine';
-import type { ClusterAuthority } from '@lockstep/engine-system/facts';
+import type { ClusterAuthority } from '@lockstep/engine-system/facts.generated';
 import { type Der, encode, explicit, integer, integerOfBytes, sequence, time } from '@lockstep/x509/der';
 import {
   authorityConstraints,

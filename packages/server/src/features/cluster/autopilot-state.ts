@@ -5,7 +5,7 @@ import { clusterHealth, type MemberCondition, type MembersCondition } from '@loc
 import { healthOf, type MembersView } from '@lockstep/core/members/members-view';
 import type { AutopilotOutcome, Consensus } from '@lockstep/core/port';
 import { memberOf } from '@lockstep/core/raft/roster';
-import type { AutopilotSettings } from '@lockstep/engine-system/facts';
+import type { AutopilotSettings } from '@lockstep/engine-system/facts.generated';
 import { refusedByLeader } from './member-errors.ts';
 
 /** What the leader's autopilot knows. Throws `no-leader` when none answers. */

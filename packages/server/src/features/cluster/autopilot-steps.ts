@@ -4,7 +4,7 @@ import type { AutopilotRules } from '@lockstep/core/autopilot/rules';
 import type { NodeId } from '@lockstep/contract/ids';
 import type { ReadableState } from '@lockstep/contract/state';
 import { readAutopilot, readIntent } from '@lockstep/engine-system/cluster-state';
-import type { AutopilotSettings } from '@lockstep/engine-system/facts';
+import type { AutopilotSettings } from '@lockstep/engine-system/facts.generated';
 import type { AuditedRequestLines } from '../../request/audited-requests.ts';
 import type { Host } from '../../request/host.ts';
 import { requestDeadlineMs } from '../../limits.ts';

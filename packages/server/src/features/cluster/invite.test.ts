@@ -1,4 +1,4 @@
-import type { StoredInvite } from '@lockstep/engine-system/stored-invites';
+import type { StoredInvite } from '@lockstep/engine-system/facts.generated';
 import { expect, test } from 'vitest';
 import { invitesToForget } from './invite.ts';
 import { invitesKept } from './limits.ts';

@@ -9,9 +9,13 @@ import { pinOf } from '@lockstep/core/peers/peer-pin';
 import { memberOf } from '@lockstep/core/raft/roster';
 import { membersOf } from '@lockstep/core/raft/membership';
 import { readAuthority } from '@lockstep/engine-system/cluster-state';
-import type { ClusterAuthority, SystemFact } from '@lockstep/engine-system/facts';
 import { authorityKey, inviteKey, invitePrefix } from '@lockstep/engine-system/keys';
-import { storedInvite, type StoredInvite } from '@lockstep/engine-system/stored-invites';
+import {
+  type ClusterAuthority,
+  type StoredInvite,
+  storedInviteCodec,
+  type SystemFact,
+} from '@lockstep/engine-system/facts.generated';
 import { encodeJoinToken, joinKey } from './join-token.ts';
 import { invitesKept, invitesMax, joinAddressesMax, joinSecretBytes } from './limits.ts';
 import { planReply } from './member-replies.ts';
@@ -115,7 +119,7 @@ export async function readInvites(call: Call): Promise<readonly StoredInvite[]> 
   const keys = await call.state.keys({ prefix: invitePrefix, limit: 2 * invitesKept });
   return keys.flatMap((key) => {
     const stored = call.state.get(key);
-    return stored === undefined ? [] : [storedInvite.decode(stored)];
+    return stored === undefined ? [] : [storedInviteCodec.decode(stored)];
   });
 }
 

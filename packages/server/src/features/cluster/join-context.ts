@@ -1,6 +1,6 @@
 import { createSecureContext, type SecureContext } from 'node:tls';
 import type { Call } from '@lockstep/contract/engine';
-import type { ClusterAuthority } from '@lockstep/engine-system/facts';
+import type { ClusterAuthority } from '@lockstep/engine-system/facts.generated';
 import { pem } from '@lockstep/x509/pem';
 import { issueNodeCertificate, newNodeKey } from './authority.ts';
 

@@ -2,7 +2,7 @@ import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type Route, routesOf } from '@lockstep/contract/engine';
 import { booleanField, durationField, type FieldSpec, integerField, textField } from '@lockstep/contract/fields';
 import { readInvite } from '@lockstep/engine-system/cluster-state';
-import type { ClusterAuthority, SystemFact } from '@lockstep/engine-system/facts';
+import type { ClusterAuthority, SystemFact } from '@lockstep/engine-system/facts.generated';
 import { admitNewcomer, type AdmitParts } from './admit-newcomer.ts';
 import { askMembers } from './ask-leader.ts';
 import { makeAuthority } from './authority.ts';

@@ -10,7 +10,7 @@ import { defaultTimings } from '@lockstep/core/clocks/timings';
 import type { ReadableState } from '@lockstep/contract/state';
 import { readAutopilot, readIntent } from '@lockstep/engine-system/cluster-state';
 import { readFactVersion } from '@lockstep/engine-system/fact-version';
-import { systemFacts, type SystemFact } from '@lockstep/engine-system/facts';
+import { type SystemFact, systemFacts } from '@lockstep/engine-system/facts.generated';
 import { askMembers } from './ask-leader.ts';
 import { askAutopilot, autopilotReply } from './autopilot-state.ts';
 import { type ChangeParts, changeMember, transferLeadership } from './change-members.ts';

@@ -7,7 +7,7 @@ import type { NodeStatus } from '@lockstep/core/port';
 import { membersOf } from '@lockstep/core/raft/membership';
 import { memberOf } from '@lockstep/core/raft/roster';
 import { readFactVersion } from '@lockstep/engine-system/fact-version';
-import type { SystemFact } from '@lockstep/engine-system/facts';
+import type { SystemFact } from '@lockstep/engine-system/facts.generated';
 import { factVersionKey } from '@lockstep/engine-system/keys';
 
 /** How far an upgrade has come: what the cluster goes by, and what each member's build speaks. */

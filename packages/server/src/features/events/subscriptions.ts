@@ -3,7 +3,7 @@ import { lineageOf, type Token } from '@lockstep/auth/token/lookup';
 import { LockstepError } from '@lockstep/contract/errors';
 import { matchesGlob } from '@lockstep/contract/glob';
 import { yieldIfDue } from '@lockstep/contract/work-budget';
-import type { Happened } from '../../apply/host-facts.ts';
+import type { EventRecord } from '../../apply/facts.generated.ts';
 import type { DoorRequest } from '../../request/door.ts';
 import type { Host } from '../../request/host.ts';
 import type { EventNews } from '../../apply/event-news.ts';
@@ -149,7 +149,7 @@ interface Listening {
   readonly signal: AbortSignal;
 }
 
-export function isWanted({ types, below }: Wanted, happened: Happened): boolean {
+export function isWanted({ types, below }: Wanted, happened: EventRecord): boolean {
   if (!matchesGlob(types, happened.type)) return false;
   if (below === '') return true;
   return [`${happened.mountPath}${happened.path}`, dataPathOf(happened)].some(

@@ -1,6 +1,6 @@
 import type { JsonObject } from '@lockstep/contract/json';
-import type { Happened } from '../../apply/host-facts.ts';
-import type { EventBlock, EventPosition } from '../../apply/kept-events.ts';
+import type { EventPosition } from '../../apply/kept-events.ts';
+import type { EventBlock, EventRecord } from '../../apply/facts.generated.ts';
 import type { ToldEvent } from '../../request/subscription.ts';
 
 export const spelledPosition = ({ index, count }: EventPosition): string => `${index}-${count}`;
@@ -11,11 +11,16 @@ export function parsePosition(text: string): EventPosition | undefined {
   return found === null ? undefined : { index: Number(found[1]), count: Number(found[2]) };
 }
 
-export const dataPathOf = ({ mountPath, path, dataPath }: Happened): string =>
+export const dataPathOf = ({ mountPath, path, dataPath }: EventRecord): string =>
   `${mountPath}${dataPath === '' ? path : dataPath}`;
 
 /** The event that is the `count`th of its entry. */
-export function toldEvent(happened: Happened, { index, timeMs }: EventBlock, count: number, source: string): ToldEvent {
+export function toldEvent(
+  happened: EventRecord,
+  { index, timeMs }: EventBlock,
+  count: number,
+  source: string,
+): ToldEvent {
   const { type, mountPath, accessor, path, metadata } = happened;
   return {
     id: spelledPosition({ index, count }),

@@ -1,5 +1,5 @@
 import type { OutsideRequest } from '@lockstep/contract/outside-request';
-import type { OldVault } from '@lockstep/engine-system/forwarding/facts';
+import type { OldVault } from '@lockstep/engine-system/forwarding/facts.generated';
 import { outsideFetch } from '../../request/outside-fetch.ts';
 import { forwardedAnswerBytesMax } from './limits.ts';
 

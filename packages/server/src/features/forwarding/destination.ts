@@ -1,6 +1,6 @@
 import { tokenOfAccessor } from '@lockstep/auth/token/lookup';
 import { Secret } from '@lockstep/contract/secret';
-import type { ForwardedMount, OldVault } from '@lockstep/engine-system/forwarding/facts';
+import type { ForwardedMount, OldVault } from '@lockstep/engine-system/forwarding/facts.generated';
 import { readForwarded, readOldVault } from '@lockstep/engine-system/forwarding/records';
 import { readLease } from '@lockstep/engine-system/leases/read-leases';
 import type { TimeMs } from '@lockstep/contract/ids';

@@ -12,7 +12,11 @@ import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { booleanField, durationField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { ReadableState } from '@lockstep/contract/state';
-import { type ForwardingFact, forwardingFacts, type OldVault } from '@lockstep/engine-system/forwarding/facts';
+import {
+  type ForwardingFact,
+  forwardingFacts,
+  type OldVault,
+} from '@lockstep/engine-system/forwarding/facts.generated';
 import { journalKey } from '@lockstep/engine-system/forwarding/journal';
 import {
   forwardedKey,

@@ -3,9 +3,13 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { textField } from '@lockstep/contract/fields';
 import type { ReadableState } from '@lockstep/contract/state';
-import { type ForwardingFact, forwardingFacts } from '@lockstep/engine-system/forwarding/facts';
 import { readJournal, writtenAfter } from '@lockstep/engine-system/forwarding/journal';
-import { forwardedKey, isForwarded, type Journal } from '@lockstep/engine-system/forwarding/records';
+import { forwardedKey, isForwarded } from '@lockstep/engine-system/forwarding/records';
+import {
+  type ForwardingFact,
+  forwardingFacts,
+  type StoredJournal,
+} from '@lockstep/engine-system/forwarding/facts.generated';
 import { requestDeadlineMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
 
@@ -97,6 +101,6 @@ function readAfter(
   return { cursor: cursorOf(journal), paths };
 }
 
-function cursorOf({ id, count }: Journal): string {
+function cursorOf({ id, count }: StoredJournal): string {
   return `${id}-${count}`;
 }

@@ -6,7 +6,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import type { TimeMs } from '@lockstep/contract/ids';
 import type { Secret } from '@lockstep/contract/secret';
-import type { OldVault } from '@lockstep/engine-system/forwarding/facts';
+import type { OldVault } from '@lockstep/engine-system/forwarding/facts.generated';
 import { askVault } from './ask-vault.ts';
 import {
   familiarMs,

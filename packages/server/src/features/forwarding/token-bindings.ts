@@ -2,7 +2,7 @@ import { hash } from 'node:crypto';
 import { isWithin } from '@lockstep/contract/cidr';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Secret } from '@lockstep/contract/secret';
-import type { OldVault } from '@lockstep/engine-system/forwarding/facts';
+import type { OldVault } from '@lockstep/engine-system/forwarding/facts.generated';
 import type { DoorRequest } from '../../request/door.ts';
 import { askVault } from './ask-vault.ts';
 import { bindingCacheMs, tokensRememberedMax } from './limits.ts';

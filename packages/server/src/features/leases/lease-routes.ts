@@ -9,7 +9,7 @@ import {
 } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, durationField, integerField, textField } from '@lockstep/contract/fields';
-import { type LeaseFact, leaseFacts } from '@lockstep/engine-system/leases/facts';
+import { type LeaseFact, leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { aliasField } from '@lockstep/contract/canonical';
 import type { Host } from '../../request/host.ts';
 import { leasesAtOnceMax } from '../../limits.ts';

@@ -2,7 +2,7 @@ import { forgivenFacts, lockedUsers } from '@lockstep/auth/lockout/locked-users'
 import { type Call, type Route, routesOf } from '@lockstep/contract/engine';
 import { textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import type { LeaseFact } from '@lockstep/engine-system/leases/facts';
+import type { LeaseFact } from '@lockstep/engine-system/leases/facts.generated';
 import { lockoutKinds } from '@lockstep/engine-system/mount-lockout';
 import { type FoundMount, mountOf, readMountTable } from '@lockstep/engine-system/mount-table';
 import { caseInsensitiveField } from '@lockstep/contract/canonical';

@@ -1,7 +1,7 @@
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
-import type { Lease } from '@lockstep/engine-system/leases/facts';
+import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
 import { leaseIds, readLease } from '@lockstep/engine-system/leases/read-leases';
 import type { Host } from '../../request/host.ts';
 import { tokenLeaseNames, tokenOfLease } from './token-leases.ts';

@@ -3,7 +3,7 @@ import type { Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { TimeMs } from '@lockstep/contract/ids';
 import { grantTtl } from '@lockstep/contract/ttl';
-import { leaseFacts } from '@lockstep/engine-system/leases/facts';
+import { leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { leaseKey } from '@lockstep/engine-system/leases/keys';
 import { outsideCallsRefused } from '../../apply/outside-calls.ts';
 import { requestDeadlineMs } from '../../limits.ts';

@@ -1,10 +1,10 @@
 import { type Route, routesOf } from '@lockstep/contract/engine';
 import { booleanField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import type { LeaseFact } from '@lockstep/engine-system/leases/facts';
 import { leasePrefix } from '@lockstep/engine-system/leases/keys';
 import { countLeases } from '@lockstep/engine-system/leases/read-leases';
-import { dueDeferred, hostFacts } from '../../apply/host-facts.ts';
+import type { LeaseFact } from '@lockstep/engine-system/leases/facts.generated';
+import { dueDeferredCodec, hostFacts } from '../../apply/facts.generated.ts';
 import { deferredPrefix, dueKeys } from '@lockstep/storage/wakes';
 import { leasesAtOnceMax, requestDeadlineMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
@@ -78,7 +78,7 @@ async function stuck(host: Host): Promise<JsonObject & { readonly lease_count: n
   const leases = keys.flatMap((key) => {
     const stored = state.get(key);
     if (stored === undefined) return [];
-    const { key: leaseKey, cause, attempts, atMs, firstMs } = dueDeferred.decode(stored);
+    const { key: leaseKey, cause, attempts, atMs, firstMs } = dueDeferredCodec.decode(stored);
     return [
       {
         lease_id: leaseKey.slice(leasePrefix.length),

@@ -1,6 +1,6 @@
 import type { Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { type LeaseFact, leaseFacts } from '@lockstep/engine-system/leases/facts';
+import { type LeaseFact, leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { heldPrefix } from '@lockstep/engine-system/leases/keys';
 import { leaseIds, readLease } from '@lockstep/engine-system/leases/read-leases';
 import { outsideCallsRefused } from '../../apply/outside-calls.ts';

@@ -1,6 +1,6 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { TimeMs } from '@lockstep/contract/ids';
-import { type Lease, leaseFacts } from '@lockstep/engine-system/leases/facts';
+import { type Lease, leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import type { FactRecord } from '../../apply/transaction.ts';
 import { happenedFacts } from '../../apply/happened-facts.ts';
 import { leftMountStaysMs } from '../../limits.ts';

@@ -1,4 +1,4 @@
-import { tokenFacts } from '@lockstep/auth/token/facts';
+import { tokenFacts } from '@lockstep/auth/token/facts.generated';
 import { loginPrefix, tokenPrefix } from '@lockstep/auth/token/keys';
 import { lookupToken, type Token } from '@lockstep/auth/token/lookup';
 import { LockstepError } from '@lockstep/contract/errors';

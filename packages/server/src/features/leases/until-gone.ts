@@ -1,7 +1,7 @@
 import { setTimeout } from 'node:timers/promises';
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { MountRecord } from '@lockstep/engine-system/facts';
+import type { MountRecord } from '@lockstep/engine-system/facts.generated';
 import { countLeases } from '@lockstep/engine-system/leases/read-leases';
 import { mountOf } from '@lockstep/engine-system/mount-table';
 import { outsideCallsRefused } from '../../apply/outside-calls.ts';

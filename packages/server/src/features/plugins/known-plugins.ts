@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import type { PluginFile } from '@lockstep/contract/plugin-file';
 import type { ReadableState } from '@lockstep/contract/state';
-import type { RegisteredPlugin } from '@lockstep/engine-system/facts';
+import type { RegisteredPlugin } from '@lockstep/engine-system/facts.generated';
 import { type CatalogedPlugin, readPlugins } from '@lockstep/engine-system/plugin-catalog';
 
 export interface PluginSettings {

@@ -13,7 +13,7 @@ import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldValues, listField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { builtInNames, checkPlugin } from '@lockstep/engine-database/databases';
-import { type RegisteredPlugin, type SystemFact, systemFacts } from '@lockstep/engine-system/facts';
+import { type RegisteredPlugin, type SystemFact, systemFacts } from '@lockstep/engine-system/facts.generated';
 import { pluginsKey } from '@lockstep/engine-system/keys';
 import { pluginSettingLengthMax, pluginSettingsMax, pluginsMax } from '@lockstep/engine-system/limits';
 import { readPlugins } from '@lockstep/engine-system/plugin-catalog';

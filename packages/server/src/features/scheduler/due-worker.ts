@@ -1,7 +1,6 @@
 import type { ScheduledJob } from '@lockstep/contract/scheduled-job';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { TimeMs } from '@lockstep/contract/ids';
-import { leaseFacts } from '@lockstep/engine-system/leases/facts';
 import { leasePrefix } from '@lockstep/engine-system/leases/keys';
 import { readLease } from '@lockstep/engine-system/leases/read-leases';
 import { takeBack } from '../leases/take-back.ts';
@@ -23,7 +22,8 @@ import { settleEffects } from '../../request/run-effects.ts';
 import { happenedFacts } from '../../apply/happened-facts.ts';
 import { stuckLeaseFacts } from '../events/stuck-lease.ts';
 import { FairQueue } from './fair-queue.ts';
-import { dueDeferred, type HostFact, hostFacts } from '../../apply/host-facts.ts';
+import { leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
+import { dueDeferredCodec, type HostFact, hostFacts } from '../../apply/facts.generated.ts';
 import type { FactRecord, HostExpect } from '../../apply/transaction.ts';
 import { type DueKey, deferredKey, dueKeys } from '@lockstep/storage/wakes';
 
@@ -202,7 +202,7 @@ export class DueWorker {
 
   async #defer({ mount, key }: DueKey, now: TimeMs, error: unknown): Promise<void> {
     const stored = this.#host.state(hostMount).get(deferredKey({ mount, key }));
-    const before = stored === undefined ? undefined : dueDeferred.decode(stored);
+    const before = stored === undefined ? undefined : dueDeferredCodec.decode(stored);
     const attempts = (before?.attempts ?? 0) + 1;
     const waitMs = Math.min(dueRetryMsMax, 1_000 * 2 ** Math.min(attempts - 1, 20));
     const cause = (error instanceof LockstepError ? error.message : 'internal error: see the log').slice(

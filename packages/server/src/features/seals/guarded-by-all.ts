@@ -2,7 +2,8 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { Secret } from '@lockstep/contract/secret';
 import type { Random } from '@lockstep/seal/random';
 import { guardRootKey } from '@lockstep/seal/root-key';
-import { type GuardedRootKey, type SealConfiguration, shamirKind } from '@lockstep/seal/seal-configuration';
+import { type SealConfiguration, shamirKind } from '@lockstep/seal/seal-configuration';
+import type { GuardedRootKey } from '@lockstep/contract/log.generated';
 import { ceremonySealMs } from '../../limits.ts';
 import type { SealKeeper } from '../../apply/seal-keeper.ts';
 

@@ -2,7 +2,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Secret } from '@lockstep/contract/secret';
 import { freshKey } from '@lockstep/seal/keyring';
-import type { ShareBackup } from '@lockstep/engine-system/facts';
+import type { ShareBackup } from '@lockstep/engine-system/facts.generated';
 import { type PgpKey, requireKeyForEach, showShares } from '@lockstep/seal/pgp-keys';
 import type { Random } from '@lockstep/seal/random';
 import { type RootKeyGuard, splitRootKey } from '@lockstep/seal/root-key';

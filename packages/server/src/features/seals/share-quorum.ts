@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import type { Random } from '@lockstep/seal/random';
 import { unwrapWithKey } from '@lockstep/seal/root-key';
-import type { GuardedRootKey } from '@lockstep/seal/seal-configuration';
+import type { GuardedRootKey } from '@lockstep/contract/log.generated';
 import { ShareCollection } from '@lockstep/seal/shamir/share-collection';
 
 /** Collects the shares by which operators prove together that they may, for one purpose. */

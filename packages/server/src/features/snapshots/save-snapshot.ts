@@ -14,14 +14,8 @@ import {
   takeDeadlineMs,
   takeRetryMs,
 } from '@lockstep/storage/snapshot-archive/limits';
-import {
-  chunkPlace,
-  chunksOf,
-  savedFileBytes,
-  savedHead,
-  type SavedSnapshot,
-  sha256,
-} from '@lockstep/storage/snapshot-archive/saved-file';
+import { chunkPlace, chunksOf, savedFileBytes, savedHead, sha256 } from '@lockstep/storage/snapshot-archive/saved-file';
+import type { SavedSnapshot } from '@lockstep/contract/log.generated';
 
 export interface SavingParts {
   readonly state: StateDb;

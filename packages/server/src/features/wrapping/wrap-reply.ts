@@ -1,10 +1,11 @@
-import { tokenFacts, plainToken } from '@lockstep/auth/token/facts';
+import { plainToken } from '@lockstep/auth/token/facts';
 import { drawAccessor, drawToken } from '@lockstep/auth/token/draw-token';
 import { readSalt, tokenId } from '@lockstep/auth/token/token-id';
 import { parseDuration } from '@lockstep/contract/duration';
 import type { Reply } from '@lockstep/contract/engine';
 import type { TimeMs } from '@lockstep/contract/ids';
-import { cubbyholeFacts } from '@lockstep/engine-system/cubbyhole/facts';
+import { tokenFacts } from '@lockstep/auth/token/facts.generated';
+import { cubbyholeFacts } from '@lockstep/engine-system/cubbyhole/facts.generated';
 import { wrappedPath } from '@lockstep/engine-system/cubbyhole/keys';
 import { defaultTtlSeconds } from '@lockstep/engine-system/limits';
 import { responseWrappingPolicyName } from '@lockstep/policy/built-in';

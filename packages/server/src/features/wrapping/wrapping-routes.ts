@@ -1,5 +1,5 @@
 import type { Token } from '@lockstep/auth/token/lookup';
-import { type TokenFact, tokenFacts } from '@lockstep/auth/token/facts';
+import { type TokenFact, tokenFacts } from '@lockstep/auth/token/facts.generated';
 import { tokenKey } from '@lockstep/auth/token/keys';
 import { tokenLengthMax } from '@lockstep/auth/token/limits';
 import {

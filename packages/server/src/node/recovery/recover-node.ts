@@ -5,7 +5,8 @@ import { forceLevelLog, type ForcePlan } from '@lockstep/core/log/force-level-lo
 import type { LogIdentity } from '@lockstep/core/log/log-records';
 import { markerName } from '@lockstep/core/log/marker';
 import { type MemberConfig, type NodeConfig, readStart } from '../config.ts';
-import { encodeControlEntry, type Recovery } from '../../apply/control-entry.ts';
+import { encodeControlEntry } from '../../apply/control-entry.ts';
+import type { Recovery } from '@lockstep/contract/log.generated';
 import { DataDirectory } from '../../disk/data-directory.ts';
 import { freeBytesOf } from '../../disk/node-disk.ts';
 import { readQuarantine } from '../../disk/quarantine-file.ts';

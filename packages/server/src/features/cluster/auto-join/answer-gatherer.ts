@@ -5,7 +5,7 @@ import { membersOf } from '@lockstep/core/raft/membership';
 import { memberOf } from '@lockstep/core/raft/roster';
 import { pinOf } from '@lockstep/core/peers/peer-pin';
 import { readAuthority, readInvite } from '@lockstep/engine-system/cluster-state';
-import type { SystemFact } from '@lockstep/engine-system/facts';
+import type { SystemFact } from '@lockstep/engine-system/facts.generated';
 import type { FailedJoins } from '../failed-joins.ts';
 import { type InviteParts, invitesWithRoom, recordInvite } from '../invite.ts';
 import { joinKey } from '../join-token.ts';

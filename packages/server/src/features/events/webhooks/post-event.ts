@@ -2,7 +2,7 @@ import { createHmac } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import { outsideFetch } from '../../../request/outside-fetch.ts';
 import { cloudEvent } from '../told-event.ts';
-import type { Webhook } from '../../../apply/webhooks/facts.ts';
+import type { Webhook } from '../../../apply/webhooks/facts.generated.ts';
 import { responseBytesMax } from './limits.ts';
 import type { ToldEvent } from '../../../request/subscription.ts';
 

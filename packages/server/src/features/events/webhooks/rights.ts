@@ -2,7 +2,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { Acl } from '@lockstep/policy/acl';
 import { grantsOf } from '../../../request/gate.ts';
 import type { Host } from '../../../request/host.ts';
-import type { Webhook } from '../../../apply/webhooks/facts.ts';
+import type { Webhook } from '../../../apply/webhooks/facts.generated.ts';
 
 /** The current ACL of the client that wrote the webhook. Undefined if that client could not open the same subscription now. */
 export function webhookAcl(host: Host, webhook: Webhook): Acl | undefined {

@@ -2,7 +2,7 @@ import { defineEngine, type Engine, type Route, routesOf } from '@lockstep/contr
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Host } from '../../../request/host.ts';
 import { spelledPosition } from '../told-event.ts';
-import type { Progress, Webhook, WebhookFact } from '../../../apply/webhooks/facts.ts';
+import type { Progress, Webhook, WebhookFact } from '../../../apply/webhooks/facts.generated.ts';
 import { readNames, readProgress, readWebhook } from '../../../apply/webhooks/records.ts';
 import { webhookAcl } from './rights.ts';
 import { webhookFields, writeWebhook } from './write-webhook.ts';

@@ -6,7 +6,7 @@ import { Secret } from '@lockstep/contract/secret';
 import { checkTlsCertificates } from '@lockstep/x509/untrusted-key';
 import type { Host } from '../../../request/host.ts';
 import { pathLengthMax, typesLengthMax } from '../limits.ts';
-import type { Webhook, WebhookFact } from '../../../apply/webhooks/facts.ts';
+import type { Webhook, WebhookFact } from '../../../apply/webhooks/facts.generated.ts';
 import * as limits from './limits.ts';
 import { namesKey, readNames, readWebhook, webhookKey } from '../../../apply/webhooks/records.ts';
 import { webhookAcl } from './rights.ts';

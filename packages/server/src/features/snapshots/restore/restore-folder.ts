@@ -2,7 +2,8 @@ import { createReadStream, statSync } from 'node:fs';
 import { mkdir, open, readdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { LockstepError } from '@lockstep/contract/errors';
-import { SavedFileParser, type SavedSnapshot } from '@lockstep/storage/snapshot-archive/saved-file';
+import { SavedFileParser } from '@lockstep/storage/snapshot-archive/saved-file';
+import type { SavedSnapshot } from '@lockstep/contract/log.generated';
 import { syncPath } from '@lockstep/storage/state-directory';
 import { restoreReserveBytes, savedBytesMax, spaceCheckBytes } from './limits.ts';
 

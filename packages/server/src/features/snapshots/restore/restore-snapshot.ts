@@ -13,7 +13,7 @@ import { encodeControlEntry } from '../../../apply/control-entry.ts';
 import { rootMounts } from '@lockstep/storage/mounts';
 import type { PendingWrites } from '../../../apply/pending-writes.ts';
 import { openSaved } from '@lockstep/storage/snapshot-archive/open-saved';
-import type { SavedSnapshot } from '@lockstep/storage/snapshot-archive/saved-file';
+import type { SavedSnapshot } from '@lockstep/contract/log.generated';
 import type { SealKeeper } from '../../../apply/seal-keeper.ts';
 import type { StateDb } from '@lockstep/storage/state-db';
 import { requestDeadlineMs } from '../../../limits.ts';
