@@ -57,7 +57,11 @@ test.each([
   ['it imports another file', "import './other.ts';", /a plugin is one file/],
   ['it exports nothing', '', /exports no `plugin`/],
   ['it reads a file', "import { readFileSync } from 'node:fs'; readFileSync('/etc/hostname');", /restricted/],
-  ['a password is in its error', 'export const plugin = { verify: (c) => { throw new Error(c.password); } };', /^\*+$/],
+  [
+    'a password is in its error',
+    'export const plugin = { verify: (c) => { throw new Error(c.password); } };',
+    /^\[secret\]$/,
+  ],
 ])('%s: refused', async (_name, source, why) => {
   const odd = written(source);
   const password = Secret.fromText('the-password');
