@@ -23,6 +23,9 @@ catalog:
   '@aws-sdk/client-s3': 3.1183.0
   '@azure/identity': 4.14.1
   '@azure/keyvault-keys': 4.11.0
+  google-auth-library: 11.4.1
+  undici: 8.14.1
+  ipaddr.js: 2.5.0
   openpgp: 6.3.2
   shamir-secret-sharing: 0.0.4
   '@noble/curves': 2.5.1
