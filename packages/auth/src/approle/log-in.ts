@@ -1,4 +1,4 @@
-import { isWithin } from '@lockstep/contract/cidr';
+import { isWithin } from '@lockstep/net/cidr';
 import type { Call, Decision, Held, LoginGrant } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { restoredTerms } from '@lockstep/contract/token-terms';

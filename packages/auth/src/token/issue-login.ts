@@ -1,5 +1,5 @@
 import type { AuthReply, Call, Expect, LoginGrant, MountView } from '@lockstep/contract/engine';
-import { isWithin, ownNetwork } from '@lockstep/contract/cidr';
+import { isWithin, ownNetwork } from '@lockstep/net/cidr';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { ReadableState } from '@lockstep/contract/state';
 import type { TokenKind } from '@lockstep/contract/token-terms';

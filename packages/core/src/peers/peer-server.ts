@@ -2,7 +2,7 @@ import { createServer, type Server as TlsServer, type TLSSocket } from 'node:tls
 import { Metadata, Server, ServerCredentials, type ServerWritableStream, status } from '@grpc/grpc-js';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { NodeId } from '@lockstep/contract/ids';
-import { BoundedConnections, networkOf, remoteOf } from './bounded-connections.ts';
+import { BoundedConnections, networkOf, remoteOf } from '@lockstep/net/bounded-connections';
 import { contained } from './contained.ts';
 import { containStreams } from './contained-streams.ts';
 import {

@@ -1,7 +1,7 @@
 import type { Server, Socket } from 'node:net';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Secret } from '@lockstep/contract/secret';
-import { BoundedConnections, networkOf, remoteOf } from '@lockstep/core/peers/bounded-connections';
+import { BoundedConnections, networkOf, remoteOf } from '@lockstep/net/bounded-connections';
 import { guardEntrance } from '@lockstep/core/peers/entrance';
 import { Newcomers } from '@lockstep/core/peers/newcomers';
 import { heldBytesMax, strangerHeldBytesMax } from './limits.ts';

@@ -2,7 +2,7 @@ import { isBatch, openBatchToken } from '@lockstep/auth/token/batch-token';
 import { authenticate, lineageOf, mayBeUsedUp, type Token } from '@lockstep/auth/token/lookup';
 import { effectiveGroupsMax } from '@lockstep/auth/identity/limits';
 import { type Identity, identityOf } from '@lockstep/auth/identity/read-identity';
-import { isWithin } from '@lockstep/contract/cidr';
+import { isWithin } from '@lockstep/net/cidr';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { MountId, TimeMs } from '@lockstep/contract/ids';
 import type { Secret } from '@lockstep/contract/secret';

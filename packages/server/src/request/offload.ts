@@ -1,6 +1,6 @@
 import { Worker } from 'node:worker_threads';
 import { LockstepError } from '@lockstep/contract/errors';
-import { networkOf } from '@lockstep/core/peers/bounded-connections';
+import { networkOf } from '@lockstep/net/bounded-connections';
 import { offloadQueueMax, offloadWorkersMax, slowOffloadQueueMax, strangersOffloadQueueMax } from '../limits.ts';
 import { FairQueue } from './fair-queue.ts';
 import { callerGone, type Stranger } from './strangers-turns.ts';

@@ -1,6 +1,6 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { ReadableState } from '@lockstep/contract/state';
-import { networkOf } from '@lockstep/core/peers/bounded-connections';
+import { networkOf } from '@lockstep/net/bounded-connections';
 import type { Quota } from '@lockstep/engine-system/facts.generated';
 import { quotaFor, readExemptPaths } from '@lockstep/engine-system/quotas/read-quotas';
 import { countedAddressesMax } from '../limits.ts';

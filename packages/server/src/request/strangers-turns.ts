@@ -1,4 +1,4 @@
-import { networkOf } from '@lockstep/core/peers/bounded-connections';
+import { networkOf } from '@lockstep/net/bounded-connections';
 import { LockstepError } from '@lockstep/contract/errors';
 import { strangersTurnMs } from '../limits.ts';
 import { FairQueue } from './fair-queue.ts';

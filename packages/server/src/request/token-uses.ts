@@ -1,5 +1,5 @@
 import type { Token } from '@lockstep/auth/token/lookup';
-import { isWithin } from '@lockstep/contract/cidr';
+import { isWithin } from '@lockstep/net/cidr';
 import { errorTable, LockstepError } from '@lockstep/contract/errors';
 import type { TimeMs } from '@lockstep/contract/ids';
 import { encodeTransaction, type HostExpect } from '../apply/transaction.ts';

@@ -1,5 +1,5 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { networkOf } from '@lockstep/core/peers/bounded-connections';
+import { networkOf } from '@lockstep/net/bounded-connections';
 import { FairQueue } from '../../request/fair-queue.ts';
 import { callerGone } from '../../request/strangers-turns.ts';
 

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { isWithin } from '@lockstep/contract/cidr';
+import { isWithin } from '@lockstep/net/cidr';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Secret } from '@lockstep/contract/secret';
 import type { OldVault } from '@lockstep/engine-system/forwarding/facts.generated';

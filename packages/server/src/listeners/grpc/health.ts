@@ -5,7 +5,7 @@ import {
   status,
   type UntypedServiceImplementation,
 } from '@grpc/grpc-js';
-import { networkOf } from '@lockstep/core/peers/bounded-connections';
+import { networkOf } from '@lockstep/net/bounded-connections';
 import { healthWatchesMax, healthWatchMs } from '../limits.ts';
 import type { Message } from './grpc-request.ts';
 

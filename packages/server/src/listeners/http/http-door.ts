@@ -7,7 +7,7 @@ import type { SecureContext } from 'node:tls';
 import { isReading } from '@lockstep/contract/operation';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Secret } from '@lockstep/contract/secret';
-import { remoteOf } from '@lockstep/core/peers/bounded-connections';
+import { remoteOf } from '@lockstep/net/bounded-connections';
 import { contained } from '@lockstep/core/peers/contained';
 import type { DoorReply, Handle, OnRefused } from '../../request/door.ts';
 import {

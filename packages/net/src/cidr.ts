@@ -1,6 +1,6 @@
 import { BlockList, isIP } from 'node:net';
-import { fieldError } from './errors.ts';
-import { chargeWork } from './work-budget.ts';
+import { fieldError } from '@lockstep/contract/errors';
+import { chargeWork } from '@lockstep/contract/work-budget';
 
 /** `10.0.0.0/8`, or an address alone as its own network. Refuses what is neither, naming the field. */
 export function requireCidr(field: string, given: string): string {
