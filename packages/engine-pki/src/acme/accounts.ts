@@ -30,7 +30,7 @@ export async function newAccount(asked: AcmeAsked): Promise<AcmeAnswer> {
     status: 'valid',
     createdMs: call.now,
     directory: directory.path,
-    binding: bindingOf(asked, jwk),
+    binding: await bindingOf(asked, jwk),
   };
   const isAnonymous = account.binding === '';
   const id = isAnonymous ? generateAnonymousAccountId(call, directory.config) : generateUuid(call.random);
@@ -86,7 +86,7 @@ function contactsOf(raw: unknown): readonly string[] | undefined {
 }
 
 /** The id of the binding that the request proves, or an empty text where none is needed and none was given. */
-function bindingOf({ call, directory, header, payload = {} }: AcmeAsked, jwk: AcmeKey): string {
+async function bindingOf({ call, directory, header, payload = {} }: AcmeAsked, jwk: AcmeKey): Promise<string> {
   const binding = payload['externalAccountBinding'];
   if (binding === undefined) {
     if (directory.config.eabPolicy === 'not-required') return '';
@@ -104,7 +104,7 @@ function bindingOf({ call, directory, header, payload = {} }: AcmeAsked, jwk: Ac
   const stored = call.state.get(bindingKey(kid));
   const known = stored === undefined ? undefined : acmeBindingCodec.decode(stored);
   if (alg !== 'HS256' || url !== header.url) return refused('must be signed by HS256 for the same URL');
-  if (known === undefined || known.directory !== directory.path || !isBoundBy(jws, known.key))
+  if (known === undefined || known.directory !== directory.path || !(await isBoundBy(jws, known.key)))
     return refused('is not known, was used, or is not signed by its key');
   if (predatesRollback(call, bindingKey(kid))) return refused('predates a restore or recovery: request a new one');
   if (keyOf(payloadOf(jws)).json !== jwk.json) return refused("must be of the account's own key");
@@ -132,10 +132,10 @@ export async function listOrders({ call, directory }: AcmeAsked, { id }: KnownAc
 }
 
 /** Another key for the account (RFC 8555 §7.3.5): signed by the old one outside, by the new one inside. */
-export function changeKey(
+export async function changeKey(
   { call, directory, header, payload = {} }: AcmeAsked,
   { id, account }: KnownAccount,
-): AcmeAnswer {
+): Promise<AcmeAnswer> {
   const malformed = (detail: string): never => {
     throw new AcmeProblem('malformed', `the change of keys ${detail}`);
   };
@@ -145,7 +145,7 @@ export function changeKey(
   const jws = { protected: head, payload: inner, signature };
   const { jwk, url, alg } = headerOf(jws);
   if (jwk === undefined || url !== header.url) return malformed('must have the new jwk, and the same url');
-  checkSignature(jws, { alg }, jwk);
+  await checkSignature(jws, { alg }, jwk);
   const said = payloadOf(jws) ?? {};
   if (said['account'] !== accountUrl(directory, id) || keyOf(said['oldKey']).json !== account.jwk)
     return malformed('must name this account and its old key');

@@ -57,7 +57,7 @@ export function bySomebody<V extends Values>(
   return async (call, values) =>
     await answered(call, values, async (directory) => {
       const asked = openRequest(call, directory, { values, path });
-      checkSignature(values, asked.header, signerOf(asked));
+      await checkSignature(values, asked.header, signerOf(asked));
       return await handle(asked, values);
     });
 }
@@ -83,7 +83,7 @@ export function byAccount<V extends JwsValues>(
     await answered(call, values, async (directory) => {
       const asked = openRequest(call, directory, { values, path: typeof path === 'string' ? path : path(values) });
       const account = accountOf(asked);
-      checkSignature(values, asked.header, storedKey(account.account.jwk));
+      await checkSignature(values, asked.header, storedKey(account.account.jwk));
       return await handle(asked, account, values);
     });
 }

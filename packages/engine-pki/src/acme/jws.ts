@@ -1,9 +1,10 @@
 // ACME's requests: flattened JWS (RFC 7515 §7.2.2) in the narrow form that RFC 8555 §6.2 allows.
-import { createHash, createHmac, type KeyObject, timingSafeEqual, verify } from 'node:crypto';
+import { createHash, type KeyObject } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import { rsaBitsMax, rsaBitsMin } from '@lockstep/x509/limits';
 import { parseUntrustedPublicKey } from '@lockstep/x509/untrusted-key';
+import { errors, flattenedVerify } from 'jose';
 import { AcmeProblem } from './problem.ts';
 
 export interface JwsValues {
@@ -48,21 +49,29 @@ export function headerOf({ protected: encoded }: Pick<JwsValues, 'protected'>): 
 }
 
 /** Refuses a signature that isn't by this key over these very texts. */
-export function checkSignature(values: JwsValues, { alg }: Pick<JwsHeader, 'alg'>, { key, algorithms }: AcmeKey): void {
+export async function checkSignature(
+  values: JwsValues,
+  { alg }: Pick<JwsHeader, 'alg'>,
+  { key, algorithms }: AcmeKey,
+): Promise<void> {
   if (!algorithms.includes(alg))
     throw new AcmeProblem('badSignatureAlgorithm', `alg must be one of ${algorithms.join(', ')} for this key`);
-  const signed = Buffer.from(`${values.protected}.${values.payload}`);
-  const signature = bytesOf('signature', values.signature);
-  const isRight = verify(hashes[alg] ?? null, signed, { key, dsaEncoding: 'ieee-p1363' }, signature);
+  const isRight = await verifyJws(values, key, alg);
   if (!isRight) malformed('the signature is not by the key that the request names');
 }
 
-const hashes: { readonly [alg: string]: string } = {
-  ES256: 'sha256',
-  ES384: 'sha384',
-  ES512: 'sha512',
-  RS256: 'sha256',
-};
+async function verifyJws(values: JwsValues, key: KeyObject | Uint8Array, algorithm: string): Promise<boolean> {
+  // RFC 8555 forbids base64 padding (section 6.1) and an unprotected header (section 6.2), which jose accepts.
+  bytesOf('signature', values.signature);
+  const jws = { protected: values.protected, payload: values.payload, signature: values.signature };
+  try {
+    await flattenedVerify(jws, key, { algorithms: [algorithm] });
+    return true;
+  } catch (error) {
+    if (error instanceof errors.JOSEError) return false;
+    throw error;
+  }
+}
 
 /** Undefined for POST-as-GET, whose payload is empty (RFC 8555 §6.3). */
 export function payloadOf({ payload }: Pick<JwsValues, 'payload'>): Json | undefined {
@@ -124,8 +133,6 @@ export const storedKey = (json: string): AcmeKey => keyOf(JSON.parse(json));
 export const thumbprintOf = (json: string): string => createHash('sha256').update(json).digest('base64url');
 
 /** Is this binding (RFC 8555 §7.3.4) of the account's key and by the key that was given out? */
-export function isBoundBy(values: JwsValues, key: Uint8Array): boolean {
-  const wanted = createHmac('sha256', key).update(`${values.protected}.${values.payload}`).digest();
-  const given = bytesOf('signature', values.signature);
-  return given.length === wanted.length && timingSafeEqual(given, wanted);
+export async function isBoundBy(values: JwsValues, key: Uint8Array): Promise<boolean> {
+  return await verifyJws(values, key, 'HS256');
 }
