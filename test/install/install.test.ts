@@ -107,7 +107,7 @@ describe.each([
     const foreign = found.filter((name) => !name.startsWith('@lockstep/'));
     const lock = readFileSync(join(root, 'pnpm-lock.yaml'), 'utf8').replaceAll("'", '');
     expect(foreign.filter((name) => !lock.includes(`  ${name}:`))).toEqual([]);
-    expect(foreign.filter((name) => /^@(aws-sdk|azure|google-cloud)\//.test(name))).toEqual([]);
+    expect(foreign.filter((name) => /^@(aws-sdk|azure|google-cloud)\/|^google-auth-library/.test(name))).toEqual([]);
     await annotate(`${foreign.length} third-party packages`);
   });
 

@@ -1,9 +1,11 @@
-import { createSign } from 'node:crypto';
+import assert from 'node:assert';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import { Secret } from '@lockstep/contract/secret';
+import type * as GoogleAuth from 'google-auth-library';
 import { askJson, textIn } from '../ask-json.ts';
 import { tokenReserveMs } from '../limits.ts';
+import { optionalPackage } from '../optional-package.ts';
 
 /** Who asks at Google: a service account with a key of its own, or the account that the machine or pod runs under. */
 export type GcpAccount =
@@ -43,39 +45,46 @@ export class GcpTokens {
   async token(signal: AbortSignal): Promise<Secret> {
     const nowMs = this.#wallMs();
     if (this.#kept !== undefined && nowMs < this.#kept.untilMs) return this.#kept.token;
-    const answer = await this.#draw(nowMs, signal);
+    const answer = await this.#draw(signal);
     const token = Secret.fromText(textIn(answer, 'access_token', this.#name));
     const seconds = Number(answer['expires_in']);
     this.#kept = { token, untilMs: nowMs + (Number.isFinite(seconds) ? seconds * 1000 : 0) - tokenReserveMs };
     return token;
   }
 
-  async #draw(nowMs: number, signal: AbortSignal): Promise<{ readonly [name: string]: unknown }> {
+  async #draw(signal: AbortSignal): Promise<{ readonly [name: string]: unknown }> {
     const account = this.#account;
     const name = this.#name;
     if (account.kind === 'machine') {
       const url = `http://${account.metadataHost}/computeMetadata/v1/instance/service-accounts/default/token`;
       return await askJson({ name, url, method: 'GET', headers: { 'Metadata-Flavor': 'Google' }, signal });
     }
-    const body = new URLSearchParams({
-      grant_type: 'urn:ietf:params:oauth:grant-type:jwt-bearer',
-      assertion: assertion(account, Math.floor(nowMs / 1000)),
+    const { GoogleToken } = await loadGoogleAuth();
+    const token = new GoogleToken({
+      email: account.email,
+      key: account.privateKeyPem.revealText(),
+      scope: 'https://www.googleapis.com/auth/cloudkms',
+      // The library ignores the key file's token_uri.
+      additionalClaims: { aud: account.tokenUri },
+      transporter: createTransporter(name, account.tokenUri, signal),
     });
-    return await askJson({ name, url: account.tokenUri, method: 'POST', headers: {}, body: body.toString(), signal });
+    return { ...(await token.getToken()) };
   }
 }
 
-/** RFC 7523: a JWT by which the account proves that it has its key. */
-function assertion(account: GcpAccount & { readonly kind: 'key' }, nowSeconds: number): string {
-  const { email, tokenUri, privateKeyPem } = account;
-  const encoded = (part: object): string => Buffer.from(JSON.stringify(part)).toString('base64url');
-  const claims = {
-    iss: email,
-    aud: tokenUri,
-    scope: 'https://www.googleapis.com/auth/cloudkms',
-    iat: nowSeconds,
-    exp: nowSeconds + 3600,
+/** Loads the optional package that exchanges a service account key for an access token (RFC 7523). */
+export function loadGoogleAuth(): Promise<typeof GoogleAuth> {
+  return optionalPackage('google-auth-library', () => import('google-auth-library'));
+}
+
+/** Gives the library's token request the deadline, size limit and error redaction of the seal's other requests. */
+function createTransporter(name: string, url: string, signal: AbortSignal): GoogleAuth.Transporter {
+  return {
+    request: async <T>({ data: form }: GoogleAuth.gaxios.GaxiosOptions) => {
+      assert(form instanceof URLSearchParams);
+      const data = await askJson({ name, url, method: 'POST', headers: {}, body: form.toString(), signal });
+      // oxlint-disable-next-line typescript/no-unsafe-type-assertion, typescript/consistent-type-assertions -- the library reads only `data`
+      return { data } as GoogleAuth.gaxios.GaxiosResponse<T>;
+    },
   };
-  const signed = `${encoded({ alg: 'RS256', typ: 'JWT' })}.${encoded(claims)}`;
-  return `${signed}.${createSign('RSA-SHA256').update(signed).sign(privateKeyPem.revealText(), 'base64url')}`;
 }

@@ -1,7 +1,7 @@
 import { envelopeSeal } from '../envelope-seal.ts';
 import { defineSeal, type SealKind } from '../seal-kind.ts';
 import { gcpKms, type GcpKmsSettings } from './gcp-kms.ts';
-import { readGcpCredentials } from './gcp-tokens.ts';
+import { loadGoogleAuth, readGcpCredentials } from './gcp-tokens.ts';
 
 export const gcpckms: SealKind = defineSeal<GcpKmsSettings>({
   type: 'gcpckms',
@@ -32,5 +32,9 @@ export const gcpckms: SealKind = defineSeal<GcpKmsSettings>({
       endpoint: entry.setting('endpoint') ?? 'https://cloudkms.googleapis.com',
     };
   },
-  open: (settings, { random, wallMs }) => envelopeSeal(gcpKms(settings, { wallMs }), random),
+  open: async (settings, { random, wallMs }) => {
+    // Report a missing package now, not at the first unseal.
+    if (settings.account.kind === 'key') await loadGoogleAuth();
+    return envelopeSeal(gcpKms(settings, { wallMs }), random);
+  },
 });
