@@ -16,22 +16,25 @@ export const layers: { readonly [member: string]: readonly string[] } = {
   protos: [],
   contract: [],
 
+  // Outbound HTTP, connection limits and IP addresses.
+  net: ['contract/cidr', 'contract/work-budget'],
+
   // Consensus knows nothing of secrets.
-  core: ['contract/ids', 'contract/errors'],
+  core: ['contract/ids', 'contract/errors', 'net/bounded-connections'],
 
   // Certificates as bytes, for whoever writes or reads them.
-  x509: ['contract'],
+  x509: ['contract', 'net/ip-address'],
 
   // Extensions know the contract and their own facts, never each other.
   policy: ['contract', 'protos'],
-  auth: ['contract', 'protos', 'x509'],
-  seal: ['contract', 'protos', 'x509/untrusted-key'],
-  audit: ['contract', 'protos', 'x509/untrusted-key'],
+  auth: ['contract', 'net', 'protos', 'x509'],
+  seal: ['contract', 'net', 'protos', 'x509/untrusted-key'],
+  audit: ['contract', 'net', 'protos', 'x509/untrusted-key'],
   'engine-system': ['contract', 'protos'],
   'engine-kv': ['contract', 'protos'],
   'engine-pki': ['contract', 'protos', 'x509'],
   'engine-transit': ['contract', 'protos', 'x509'],
-  'engine-ssh': ['contract', 'protos', 'x509'],
+  'engine-ssh': ['contract', 'net', 'protos', 'x509'],
   'engine-totp': ['contract', 'protos'],
   'engine-database': ['contract', 'protos', 'database-plugin', 'x509'],
   // What a database is to us, for those that others write too.
@@ -43,9 +46,22 @@ export const layers: { readonly [member: string]: readonly string[] } = {
   storage: ['contract', 'core', 'seal'],
 
   // A node is where all of them meet.
-  server: ['contract', 'console', 'core', 'policy', 'auth', 'seal', 'storage', 'audit', ...engines, 'x509', 'protos'],
+  server: [
+    'contract',
+    'console',
+    'core',
+    'net',
+    'policy',
+    'auth',
+    'seal',
+    'storage',
+    'audit',
+    ...engines,
+    'x509',
+    'protos',
+  ],
 
-  'dev-cluster': ['contract', 'engine-pki', 'seal', 'server'],
+  'dev-cluster': ['contract', 'engine-pki', 'net', 'seal', 'server'],
 
   // Outside of a node there are only the protos. The command line starts nodes as well, and tests policies and reads audit files without one.
   client: ['protos'],

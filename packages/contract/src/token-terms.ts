@@ -7,7 +7,7 @@ import {
   listField,
   textField,
 } from './fields.ts';
-import { requireCidr } from '@lockstep/net/cidr';
+import { requireCidr } from './cidr.ts';
 import { fieldError } from './errors.ts';
 import type { JsonObject } from './json.ts';
 import { policyName } from './policy-name.ts';

@@ -1,7 +1,8 @@
 import { readFileSync } from 'node:fs';
-import { type Agent, request as httpRequest } from 'node:http';
-import { request as httpsRequest } from 'node:https';
 import { isObject } from '@lockstep/contract/fields';
+import { HttpClient, sendRequest } from '@lockstep/net/http-client';
+
+export { HttpClient };
 
 /** One call to a development node's HTTP door, for setting the cluster up. */
 export interface AdminCall {
@@ -17,7 +18,7 @@ export interface AdminCall {
   /** Instead of `answerWithinMs`. */
   readonly withinMs?: number;
   /** Keeps connections for the next call; without one each call has its own. */
-  readonly agent?: Agent;
+  readonly agent?: HttpClient;
 }
 
 export interface AdminAnswer {
@@ -30,39 +31,28 @@ export interface AdminAnswer {
 
 /** A node on this machine that has not answered by then is not there yet, or hangs. */
 const answerWithinMs = 10_000;
+const responseBytesMax = 256 * 1024 * 1024;
 
 /** Rejects when the node can't be reached; any HTTP status is an answer. */
-export function adminCall(call: AdminCall): Promise<AdminAnswer> {
+export async function adminCall(call: AdminCall): Promise<AdminAnswer> {
   const { withinMs = answerWithinMs } = call;
   const url = new URL(`/v1/${call.path}`, call.address);
-  const send = url.protocol === 'https:' ? httpsRequest : httpRequest;
   const headers = { ...call.headers, ...(call.token === undefined ? {} : { 'X-Vault-Token': call.token }) };
-  return new Promise((resolve, reject) => {
-    const sent = send(
-      url,
-      {
-        method: call.method,
-        headers,
-        ca: url.protocol === 'https:' ? readFileSync(call.caFile) : undefined,
-        timeout: withinMs,
-        agent: call.agent ?? false,
-        localAddress: call.localAddress,
-      },
-      (response) => {
-        const chunks: Buffer[] = [];
-        response.on('data', (chunk: Buffer) => chunks.push(chunk));
-        response.on('error', reject);
-        response.on('end', () => {
-          const text = Buffer.concat(chunks).toString();
-          const isJson = response.headers['content-type']?.startsWith('application/json') === true;
-          resolve({ status: response.statusCode ?? 0, text, body: isJson ? parsed(text) : {} });
-        });
-      },
-    );
-    sent.on('timeout', () => sent.destroy(new Error(`${call.address} did not answer in ${withinMs} ms`)));
-    sent.on('error', reject);
-    sent.end(call.body === undefined ? undefined : JSON.stringify(call.body));
+  const request = {
+    method: call.method,
+    headers,
+    body: call.body === undefined ? undefined : JSON.stringify(call.body),
+    ca: url.protocol === 'https:' ? readFileSync(call.caFile, 'utf8') : undefined,
+    localAddress: call.localAddress,
+    signal: AbortSignal.timeout(Math.ceil(withinMs)),
+    responseBytesMax,
+  };
+  const response = await (call.agent?.request(url, request) ?? sendRequest(url, request)).catch((error: unknown) => {
+    throw request.signal.aborted ? new Error(`${call.address} did not answer in ${withinMs} ms`) : error;
   });
+  const text = response.body.toString();
+  const isJson = String(response.headers['content-type']).startsWith('application/json');
+  return { status: response.status, text, body: isJson ? parsed(text) : {} };
 }
 
 function parsed(text: string): { readonly [name: string]: unknown } {

@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import { parseAsIpv6 } from './ip-address.ts';
 
 /**
  * Connections of one kind, at most so many. One more closes another: of the group that has the most, the one that has been silent for
@@ -84,13 +85,6 @@ export function remoteOf(socket: Socket): string {
 /** Whose connection it is, for bounds: an IPv4 address, or the 64 bits of an IPv6 address that one customer gets. */
 export function networkOf({ remoteAddress: address = '' }: Pick<Socket, 'remoteAddress'>): string {
   if (address.startsWith('::ffff:') && address.includes('.')) return address.slice('::ffff:'.length);
-  return address.includes(':') ? networkOfIpv6(address) : address;
-}
-
-function networkOfIpv6(address: string): string {
-  const [head = '', tail] = address.split('%', 1)[0]?.split('::') ?? [];
-  const first = head === '' ? [] : head.split(':');
-  const last = tail === undefined || tail === '' ? [] : tail.split(':');
-  const zeros = tail === undefined ? 0 : 8 - first.length - last.length;
-  return [...first, ...Array.from({ length: zeros }, () => '0'), ...last].slice(0, 4).join(':');
+  const groups = address.includes(':') ? parseAsIpv6(address)?.parts.slice(0, 4) : undefined;
+  return groups?.map((group) => group.toString(16)).join(':') ?? address;
 }

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
-import { isSubnet, isWithin, requireCidr } from './cidr.ts';
+import { requireCidr } from '@lockstep/contract/cidr';
+import { isSubnet, isWithin } from './cidr.ts';
 
 it.each([
   [['10.0.0.0/8'], '10.1.2.3', true],

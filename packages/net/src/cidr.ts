@@ -1,31 +1,20 @@
-import { BlockList, isIP } from 'node:net';
-import { fieldError } from '@lockstep/contract/errors';
+import assert from 'node:assert';
+import { isIP } from 'node:net';
 import { chargeWork } from '@lockstep/contract/work-budget';
-
-/** `10.0.0.0/8`, or an address alone as its own network. Refuses what is neither, naming the field. */
-export function requireCidr(field: string, given: string): string {
-  const [address = '', bits, ...more] = given.split('/');
-  const version = isIP(address);
-  const most = version === 6 ? 128 : 32;
-  const isSound =
-    version !== 0 && more.length === 0 && (bits === undefined || (/^\d{1,3}$/.test(bits) && Number(bits) <= most));
-  if (!isSound) throw fieldError(field, `has "${given}", which is no address or network such as 10.0.0.0/8`);
-  return given;
-}
+import { parseAsIpv6 } from './ip-address.ts';
 
 /** Whether an address lies in one of the networks. IPv4 written as IPv6 (`::ffff:10.0.0.1`) is IPv4. */
 export function isWithin(cidrs: readonly string[], address: string): boolean {
-  const plain = plainAddress(address);
-  const version = isIP(plain);
-  if (version === 0) return false;
+  const parsed = parseAsIpv6(address);
+  if (parsed === undefined) return false;
   chargeWork('matching CIDR blocks', 12_000 * (cidrs.length + 1));
-  const networks = new BlockList();
-  for (const cidr of cidrs) {
+  return cidrs.some((cidr) => {
     const [network = '', bits] = cidr.split('/');
-    const family = isIP(network) === 6 ? 'ipv6' : 'ipv4';
-    networks.addSubnet(network, bitsOf(network, bits), family);
-  }
-  return networks.check(plain, version === 6 ? 'ipv6' : 'ipv4');
+    const base = parseAsIpv6(network);
+    const prefixBits = bitsOf(network, bits) + (isIP(network) === 4 ? 96 : 0);
+    assert(base !== undefined && prefixBits >= 0 && prefixBits <= 128, 'CIDR blocks must be validated before matching');
+    return parsed.match(base, prefixBits);
+  });
 }
 
 /** The network that has this address alone. */

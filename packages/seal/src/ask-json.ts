@@ -1,7 +1,6 @@
-import { type IncomingMessage, request as requestPlain } from 'node:http';
-import { request as requestTls } from 'node:https';
 import { redact } from '@lockstep/contract/redact';
 import { SealError } from '@lockstep/contract/seal';
+import { sendRequest } from '@lockstep/net/http-client';
 import { answerBytesMax } from './limits.ts';
 import { faultOfStatus, kmsError } from './kms-error.ts';
 
@@ -60,24 +59,13 @@ async function send(question: Question): Promise<{ readonly status: number; read
   const isForm = typeof body === 'string';
   const content = body === undefined ? undefined : isForm ? body : JSON.stringify(body);
   const type = isForm ? 'application/x-www-form-urlencoded' : 'application/json';
-  const request = url.startsWith('https:') ? requestTls : requestPlain;
-  const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    const all = content === undefined ? headers : { 'Content-Type': type, ...headers };
-    const sent = request(
-      url,
-      { method, headers: all, signal, agent: false, ...(ca === undefined ? {} : { ca }) },
-      resolve,
-    );
-    sent.on('error', reject);
-    sent.end(content);
+  const response = await sendRequest(new URL(url), {
+    method,
+    headers: content === undefined ? headers : { 'Content-Type': type, ...headers },
+    body: content,
+    ca,
+    signal,
+    responseBytesMax: answerBytesMax,
   });
-  const chunks: Buffer[] = [];
-  let bytes = 0;
-  for await (const chunk of response) {
-    const data = Buffer.from(chunk);
-    bytes += data.length;
-    if (bytes > answerBytesMax) throw new Error(`the answer is longer than ${answerBytesMax} bytes`);
-    chunks.push(data);
-  }
-  return { status: response.statusCode ?? 0, text: Buffer.concat(chunks).toString() };
+  return { status: response.status, text: response.body.toString() };
 }

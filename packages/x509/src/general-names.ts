@@ -1,5 +1,5 @@
 // Subject alternative names (RFC 5280 §4.2.1.6).
-import { isIPv4, isIPv6 } from 'node:net';
+import { parseIp } from '@lockstep/net/ip-address';
 import { type Der, explicit, implicit, sequence, utf8String, wrap } from './der.ts';
 
 export interface OtherName {
@@ -41,9 +41,8 @@ export const uriName = (uri: string): Der => wrap(0x86, [ascii(uri)]);
 
 /** The bytes of an address, four where it is IPv4 or maps one; undefined where it is none, or has a zone. */
 export function ipBytes(text: string): Uint8Array | undefined {
-  if (isIPv4(text)) return Uint8Array.from(text.split('.').map(Number));
-  if (!isIPv6(text) || text.includes('%')) return undefined;
-  return shortestIp(ipv6Bytes(text));
+  const address = parseIp(text);
+  return address === undefined ? undefined : Uint8Array.from(address.toByteArray());
 }
 
 /** An IPv4 address that came mapped into IPv6 (RFC 4291 §2.5.5.2) as its four bytes, so that rules for IPv4 hold for it. */
@@ -54,23 +53,6 @@ export function shortestIp(bytes: Uint8Array): Uint8Array {
     bytes[10] === 0xff &&
     bytes[11] === 0xff;
   return mapsIpv4 ? bytes.subarray(12) : bytes;
-}
-
-/** `text` is an IPv6 address by node:net's judgement; the URL parser writes it without a dotted part. */
-function ipv6Bytes(text: string): Uint8Array {
-  const [head = '', tail] = new URL(`http://[${text}]/`).hostname.slice(1, -1).split('::');
-  const groups = (part: string): number[] => (part === '' ? [] : part.split(':').flatMap(groupBytes));
-  const front = groups(head);
-  const back = groups(tail ?? '');
-  const bytes = new Uint8Array(16);
-  bytes.set(front, 0);
-  bytes.set(back, 16 - back.length);
-  return bytes;
-}
-
-function groupBytes(group: string): readonly number[] {
-  const value = Number.parseInt(group, 16);
-  return [value >> 8, value & 0xff];
 }
 
 /** Addresses with one prefix. */

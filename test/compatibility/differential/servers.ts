@@ -1,4 +1,4 @@
-import { Agent } from 'node:http';
+import { HttpClient } from '@lockstep/dev-cluster/admin-call';
 import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
 import { openOldVault } from '../../support/old-vault.fixture.ts';
@@ -35,7 +35,7 @@ export async function withServers<T>(
     );
     cleanups.push(async () => await cluster.stop());
     const issuer = await startIssuer(Date.now());
-    const agent = new Agent({ keepAlive: true, timeout: idleTimeoutMs });
+    const agent = new HttpClient();
     cleanups.push(issuer.close, () => agent.destroy());
     return await use({
       lockstep: { address: (await cluster.waitForLeader()).http, rootToken: cluster.rootToken, agent },
@@ -46,6 +46,3 @@ export async function withServers<T>(
     for (const cleanup of cleanups.toReversed()) await cleanup();
   }
 }
-
-/** The client closes an idle connection well before either server does, so that a request never races with the close. */
-const idleTimeoutMs = 2_000;

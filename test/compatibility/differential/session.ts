@@ -1,12 +1,11 @@
-import type { Agent } from 'node:http';
 import { isObject } from '@lockstep/contract/fields';
-import { type AdminAnswer, adminCall } from '@lockstep/dev-cluster/admin-call';
+import { type AdminAnswer, adminCall, type HttpClient } from '@lockstep/dev-cluster/admin-call';
 import type { ApiRequest } from './scenario.ts';
 
 export interface Server {
   readonly address: string;
   readonly rootToken: string;
-  readonly agent: Agent;
+  readonly agent: HttpClient;
 }
 
 /** Long enough that only a hung server exceeds it. */

@@ -3,11 +3,10 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
-import { globalAgent } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { adminCall } from '@lockstep/dev-cluster/admin-call';
+import { adminCall, HttpClient } from '@lockstep/dev-cluster/admin-call';
 import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
 import { type OldVault, openOldVault } from '../../support/old-vault.fixture.ts';
@@ -61,7 +60,14 @@ async function fill({ call }: OldVault): Promise<void> {
 /** Independent of the importer's own check. Nothing is forwarded yet, so the cluster answers from its own state. */
 async function compare(old: OldVault, cluster: DevCluster): Promise<void> {
   const { http: address } = await cluster.waitForLeader();
-  const read = { address, caFile: '', method: 'GET', token: cluster.rootToken, agent: globalAgent, withinMs: 60_000 };
+  const read = {
+    address,
+    caFile: '',
+    method: 'GET',
+    token: cluster.rootToken,
+    agent: new HttpClient(),
+    withinMs: 60_000,
+  };
   const same = async (path: string, ...fields: readonly string[]): Promise<void> => {
     const [theirs, { body: ours }] = await Promise.all([old.call('GET', path), adminCall({ ...read, path })]);
     for (const names of fields.map((field) => ['data', ...field.split('.')]))

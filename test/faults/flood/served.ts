@@ -1,5 +1,4 @@
-import { Agent } from 'node:https';
-import { adminCall } from '@lockstep/dev-cluster/admin-call';
+import { adminCall, HttpClient } from '@lockstep/dev-cluster/admin-call';
 import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
 
 /** One client's answers. */
@@ -34,7 +33,7 @@ async function goOnAsking(
   over: AbortSignal,
 ): Promise<Served> {
   const served: Served = { ...who, answered: 0, refused: 0, longestMs: 0, reasons: [] };
-  const agent = who.habit === 'keeps its connection' ? { agent: new Agent({ keepAlive: true, maxSockets: 1 }) } : {};
+  const agent = who.habit === 'keeps its connection' ? { agent: new HttpClient() } : {};
   for (let turn = 0; !over.aborted; turn += 1) {
     const startedMs = performance.now();
     const why = await whyNotServed(cluster, who, { turn, ...agent });
@@ -53,7 +52,7 @@ async function goOnAsking(
 async function whyNotServed(
   cluster: DevCluster,
   { node, habit }: Pick<Served, 'node' | 'habit'>,
-  { turn, ...agent }: { readonly turn: number; readonly agent?: Agent },
+  { turn, ...agent }: { readonly turn: number; readonly agent?: HttpClient },
 ): Promise<string | undefined> {
   const { files, rootToken: token } = cluster;
   const path = `secret/data/${node.name}-${clientHabits.indexOf(habit)}`;

@@ -1,7 +1,6 @@
 import { readFileSync } from 'node:fs';
-import { Agent } from 'node:http';
 import { isObject } from '@lockstep/contract/fields';
-import { type AdminAnswer, adminCall } from '@lockstep/dev-cluster/admin-call';
+import { type AdminAnswer, adminCall, HttpClient } from '@lockstep/dev-cluster/admin-call';
 import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 import { Draw } from './draw.ts';
@@ -55,7 +54,7 @@ class MeasuringClient implements Client {
   longest = { stallMs: 0, path: '' };
   readonly #node: DevNode;
   readonly #rootToken: string;
-  readonly #agent = new Agent({ keepAlive: true });
+  readonly #agent = new HttpClient();
   #logOffset = 0;
 
   constructor(node: DevNode, rootToken: string) {

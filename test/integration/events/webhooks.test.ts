@@ -102,8 +102,8 @@ test('bad receivers fail within bounds and delay no other webhook', async () => 
     ['in time', (response) => response.write('never ends'), { timeout: 1 }],
     ['no answer', (response) => response.writeHead(101, { connection: 'upgrade', upgrade: 'a' }).end()],
     ['invalid HTTP status', (response) => response.writeHead(999).end()],
-    ['HPE_', (response) => response.socket?.end('HTTP/1.1 200 OK\r\na: \0\r\n\r\n')],
-    ['HPE_HEADER_OVERFLOW', (response) => response.writeHead(200, { a: 'a'.repeat(100_000) }).end()],
+    ['malformed HTTP', (response) => response.socket?.end('HTTP/1.1 200 OK\r\na: \0\r\n\r\n')],
+    ['HEADERS_OVERFLOW', (response) => response.writeHead(200, { a: 'a'.repeat(100_000) }).end()],
     ['SELF_SIGNED', (response) => response.end(), { ca_cert: '' }],
   ];
   await write(`${hooks}/hanging`, { ...opened.use(await openReceiver(() => undefined)).fields, timeout: 60 });

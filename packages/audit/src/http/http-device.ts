@@ -1,7 +1,6 @@
-import { Agent as HttpAgent, type OutgoingHttpHeaders, request as httpRequest } from 'node:http';
-import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
 import { fieldError } from '@lockstep/contract/errors';
 import { isObject, textField } from '@lockstep/contract/fields';
+import { HttpClient, type HttpHeaders } from '@lockstep/net/http-client';
 import { checkTlsCertificates } from '@lockstep/x509/untrusted-key';
 import { httpLinesAtOnce } from '../limits.ts';
 import { QueuedSink } from '../queued-sink.ts';
@@ -42,7 +41,7 @@ function addressOf({ hostname, port, protocol }: URL): string {
   return `${hostname}:${port === '' ? (protocol === 'https:' ? 443 : 80) : port}`;
 }
 
-function headersOf(json: string): OutgoingHttpHeaders {
+function headersOf(json: string): HttpHeaders {
   const refuse = (): never => {
     throw fieldError('headers', 'must be JSON such as {"X-Name": ["value"]}');
   };
@@ -68,30 +67,20 @@ function isHeaderValue(value: unknown): boolean {
 
 function posting(
   url: URL,
-  of: { readonly headers: OutgoingHttpHeaders; readonly ca: string; readonly timeoutMs: number },
+  of: { readonly headers: HttpHeaders; readonly ca: string; readonly timeoutMs: number },
 ): { readonly send: (line: string) => Promise<void>; readonly drop: () => void } {
-  const isSecure = url.protocol === 'https:';
-  const options = { keepAlive: true, maxSockets: httpLinesAtOnce };
-  const agent = isSecure
-    ? new HttpsAgent({ ...options, ...(of.ca === '' ? {} : { ca: checkTlsCertificates(of.ca, 'ca_cert') }) })
-    : new HttpAgent(options);
-  const ask = isSecure ? httpsRequest : httpRequest;
-  const send = (line: string): Promise<void> =>
-    new Promise((resolve, reject) => {
-      const signal = AbortSignal.timeout(of.timeoutMs);
-      const headers = { 'content-type': 'application/json', 'content-length': Buffer.byteLength(line), ...of.headers };
-      const request = ask(url, { method: 'POST', agent, signal, headers });
-      request.on('error', (error) => reject(signal.aborted ? new Error('no answer in time') : error));
-      // Whoever answers that he changes the protocol gets no error: his connection is closed.
-      request.on('close', () => reject(new Error('no answer')));
-      request.on('response', (answer) => {
-        const { statusCode = 0 } = answer;
-        answer.on('error', () => undefined).resume();
-        // A redirect would have the line go to somebody else.
-        if (statusCode >= 200 && statusCode < 300) resolve();
-        else reject(new Error(`it answers ${statusCode}`));
+  const ca = url.protocol === 'https:' && of.ca !== '' ? checkTlsCertificates(of.ca, 'ca_cert') : undefined;
+  const headers = { 'content-type': 'application/json', ...of.headers };
+  const client = new HttpClient();
+  const send = async (line: string): Promise<void> => {
+    const signal = AbortSignal.timeout(of.timeoutMs);
+    const { status: statusCode } = await client
+      .request(url, { method: 'POST', headers, body: line, ca, signal, responseBytesMax: 'headers-only' })
+      .catch((error: unknown) => {
+        throw signal.aborted ? new Error('no answer in time') : error;
       });
-      request.end(line);
-    });
-  return { send, drop: () => agent.destroy() };
+    // A redirect would have the line go to somebody else.
+    if (statusCode >= 300) throw new Error(`it answers ${statusCode}`);
+  };
+  return { send, drop: () => client.destroy() };
 }

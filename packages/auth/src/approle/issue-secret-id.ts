@@ -1,4 +1,5 @@
-import { isSubnet, requireCidr } from '@lockstep/net/cidr';
+import { requireCidr } from '@lockstep/contract/cidr';
+import { isSubnet } from '@lockstep/net/cidr';
 import { type Call, type Decision, type Expect, observe } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import type { AppRole, AppRoleFact, IssuedSecretId } from './facts.generated.ts';

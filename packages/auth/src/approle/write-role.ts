@@ -1,5 +1,5 @@
 import type { Call, Decision, Expect } from '@lockstep/contract/engine';
-import { requireCidr } from '@lockstep/net/cidr';
+import { requireCidr } from '@lockstep/contract/cidr';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { changedTerms, restoredTerms, type TokenTerms } from '@lockstep/contract/token-terms';
 import { oldNamesUsed, underNewNames } from '../roles/old-terms.ts';

@@ -1,5 +1,6 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
-import { isSubnet, ownNetwork, requireCidr } from '@lockstep/net/cidr';
+import { requireCidr } from '@lockstep/contract/cidr';
+import { isSubnet, ownNetwork } from '@lockstep/net/cidr';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { matchesGlob } from '@lockstep/contract/glob';
 import { restoredTerms } from '@lockstep/contract/token-terms';

@@ -1,8 +1,8 @@
-import { request } from 'node:http';
 import { connect, type TLSSocket } from 'node:tls';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import { presentedPin } from '@lockstep/core/peers/peer-pin';
+import { sendRequest } from '@lockstep/net/http-client';
 import { isIssuedBy, parseCertificate } from '@lockstep/x509/parse-certificate';
 import { hostOf } from './hosts.ts';
 import { joinServerName } from './join-context.ts';
@@ -100,43 +100,25 @@ async function post(
   { address, path }: { readonly address: string; readonly path: string },
   text: string,
 ): Promise<PinnedAnswer> {
-  return await new Promise((resolve, reject) => {
-    const fail = (why: string): void => reject(unavailable(address, why));
-    const sent = request({
-      method: 'POST',
-      path: `/v1/${path}`,
-      headers: {
-        Host: new URL(address).host,
-        'Content-Type': 'application/json',
-        'Content-Length': Buffer.byteLength(text),
-      },
-      createConnection: () => socket,
-      // For the whole response: a server that sends it byte by byte never trips the idle timeout.
-      signal: AbortSignal.timeout(2 * joinAnswerMs),
-    });
-    sent.setTimeout(joinAnswerMs, () => sent.destroy(new Error('it does not answer')));
-    sent.on('error', (error) => fail(error.message));
-    sent.on('response', (response) => {
-      const chunks: Buffer[] = [];
-      let bytes = 0;
-      response.on('data', (chunk: Buffer) => {
-        bytes += chunk.length;
-        if (bytes > joinAnswerBytesMax) sent.destroy(new Error('its answer is too long'));
-        else chunks.push(chunk);
-      });
-      response.on('error', (error) => fail(error.message));
-      response.on('end', () => {
-        try {
-          const body: unknown = JSON.parse(Buffer.concat(chunks).toString());
-          resolve({ status: response.statusCode ?? 0, body: isObject(body) ? body : {} });
-        } catch (error) {
-          if (!(error instanceof SyntaxError)) throw error;
-          fail(`it returned status ${response.statusCode ?? 0} with a body that is not JSON`);
-        }
-      });
-    });
-    sent.end(text);
+  // Runs before the listener in pinnedSocket, which closes the socket without a reason.
+  socket.prependOnceListener('timeout', () => socket.destroy(new Error('it does not answer')));
+  const response = await sendRequest(new URL(`/v1/${path}`, address), {
+    method: 'POST',
+    headers: { 'Content-Type': 'application/json' },
+    body: text,
+    socket,
+    // For the whole response: a server that sends it byte by byte never trips the idle timeout.
+    signal: AbortSignal.timeout(2 * joinAnswerMs),
+    responseBytesMax: joinAnswerBytesMax,
+  }).catch((error: unknown) => {
+    throw unavailable(address, error instanceof Error ? error.message : String(error));
   });
+  try {
+    const body: unknown = JSON.parse(response.body.toString());
+    return { status: response.status, body: isObject(body) ? body : {} };
+  } catch {
+    throw unavailable(address, `it returned status ${response.status} with a body that is not JSON`);
+  }
 }
 
 function unavailable(address: string, why: string): LockstepError {

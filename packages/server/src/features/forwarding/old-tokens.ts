@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { Token } from '@lockstep/auth/token/lookup';
 import { plainToken } from '@lockstep/auth/token/facts';
-import { requireCidr } from '@lockstep/net/cidr';
+import { requireCidr } from '@lockstep/contract/cidr';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import type { TimeMs } from '@lockstep/contract/ids';

@@ -1,0 +1,187 @@
+import { createRequire } from 'node:module';
+import type { Socket } from 'node:net';
+import type { Client, Dispatcher } from 'undici';
+
+/**
+ * An HTTP/1.1 client that keeps connections alive. Every request has a deadline and a response size limit. The client
+ * never follows a redirect, uses a proxy, retries or decompresses.
+ *
+ * Each request has a connection to itself, because undici's own pools cannot abort a request that is still connecting.
+ */
+export class HttpClient {
+  readonly #active = new Set<Connection>();
+  /** Least recently used first. */
+  readonly #idle: Connection[] = [];
+
+  /**
+   * Sends a request. Credentials in the URL are sent as Basic authentication (RFC 7617).
+   *
+   * @returns The response, whatever its status.
+   * @throws {ResponseTooLargeError} If the body exceeds `responseBytesMax`.
+   * @throws The signal's reason, or the error of the connection or the parser. The server may have received the request.
+   */
+  async request(url: URL, request: HttpRequest): Promise<HttpResponse> {
+    request.signal.throwIfAborted();
+    const connection = this.#acquire(url, request);
+    const abort = (): void => connection.destroy();
+    request.signal.addEventListener('abort', abort);
+    this.#active.add(connection);
+    try {
+      return await dispatch(connection, url, request);
+    } catch (error) {
+      request.signal.throwIfAborted();
+      throw error;
+    } finally {
+      request.signal.removeEventListener('abort', abort);
+      this.#active.delete(connection);
+      if (connection.isReusable && !connection.client.destroyed) this.#idle.push(connection);
+      else connection.destroy();
+      if (this.#idle.length > idleConnectionsMax) this.#idle.shift()?.destroy();
+    }
+  }
+
+  /** Closes all connections, which fails the requests on them. Later requests open new connections. */
+  destroy(): void {
+    for (const connection of [...this.#active, ...this.#idle.splice(0)]) connection.destroy();
+  }
+
+  #acquire({ origin }: URL, { ca, localAddress, socket }: HttpRequest): Connection {
+    const key = JSON.stringify([origin, localAddress, ca]);
+    const idle = socket === undefined ? this.#takeIdle((each) => each.key === key) : undefined;
+    if (idle !== undefined) return idle;
+    const closed = new AbortController();
+    const UndiciClient = loadClient();
+    const client = new UndiciClient(origin, {
+      allowH2: false,
+      // The request's signal is the only deadline.
+      connectTimeout: 0,
+      headersTimeout: 0,
+      bodyTimeout: 0,
+      keepAliveMaxTimeout: idleMsMax,
+      ...(localAddress === undefined ? {} : { localAddress }),
+      connect:
+        socket === undefined
+          ? { ca, signal: closed.signal }
+          : (_, done) =>
+              queueMicrotask(() =>
+                socket.destroyed ? done(new Error('connection closed'), null) : done(null, socket),
+              ),
+    });
+    client.on('disconnect', () => this.#takeIdle((each) => each.client === client)?.destroy());
+    const destroy = (): void => {
+      client.destroy(() => undefined);
+      closed.abort();
+    };
+    return { key, client, destroy, isReusable: false };
+  }
+
+  #takeIdle(matches: (connection: Connection) => boolean): Connection | undefined {
+    const index = this.#idle.findLastIndex(matches);
+    return index < 0 ? undefined : this.#idle.splice(index, 1)[0];
+  }
+}
+
+/** Sends one request on a connection of its own. See {@link HttpClient.request}. */
+export async function sendRequest(url: URL, request: HttpRequest): Promise<HttpResponse> {
+  const client = new HttpClient();
+  try {
+    return await client.request(url, { ...request, headers: { connection: 'close', ...request.headers } });
+  } finally {
+    client.destroy();
+  }
+}
+
+export type HttpHeaders = { readonly [name: string]: string | string[] | undefined };
+
+export interface HttpRequest {
+  readonly method: string;
+  /** Of two names that differ only in case, the later one is sent. */
+  readonly headers?: HttpHeaders;
+  readonly body?: string | Uint8Array | undefined;
+  /** Deadline for the whole exchange, from name resolution to the last byte of the response. */
+  readonly signal: AbortSignal;
+  /** Size limit of the response body. With `headers-only`, the body is neither awaited nor returned. */
+  readonly responseBytesMax: number | 'headers-only';
+  /** PEM certificates that replace the default trust anchors. */
+  readonly ca?: string | undefined;
+  /** Source address of the connection. */
+  readonly localAddress?: string | undefined;
+  /** A connection that the caller has opened and authenticated. No other is opened, and this one is never reused. */
+  readonly socket?: Socket;
+}
+
+export interface HttpResponse {
+  readonly status: number;
+  /** Names are in lower case. */
+  readonly headers: HttpHeaders;
+  readonly body: Buffer;
+}
+
+export class ResponseTooLargeError extends Error {}
+
+const idleConnectionsMax = 256;
+const idleMsMax = 4_000;
+
+interface Connection {
+  /** Requests share a connection only if they have the same origin, source address and trust anchors. */
+  readonly key: string;
+  readonly client: Client;
+  readonly destroy: () => void;
+  isReusable: boolean;
+}
+
+/**
+ * Loads undici's `Client` on first use. The package's main module would block the event loop three times as long, and
+ * would install its own dispatcher for the global `fetch`.
+ */
+function loadClient(): typeof Client {
+  return requireClient('undici/lib/dispatcher/client.js');
+}
+
+const requireClient: (specifier: string) => typeof Client = createRequire(import.meta.url);
+
+function dispatch(connection: Connection, url: URL, request: HttpRequest): Promise<HttpResponse> {
+  const { method, body = null, responseBytesMax } = request;
+  connection.isReusable = false;
+  return new Promise((resolve, reject) => {
+    let head: Omit<HttpResponse, 'body'> | undefined;
+    const chunks: Buffer[] = [];
+    let bytes = 0;
+    const finish = (): void =>
+      head === undefined ? reject(new Error('invalid HTTP status')) : resolve({ ...head, body: Buffer.concat(chunks) });
+    const handler: Dispatcher.DispatchHandler = {
+      onRequestStart: () => undefined,
+      onResponseStart: (_, status, headers) => {
+        if (status < 200) return;
+        head = { status, headers };
+        if (responseBytesMax === 'headers-only') finish();
+      },
+      onResponseData: (controller, chunk) => {
+        if (responseBytesMax === 'headers-only') return;
+        bytes += chunk.length;
+        if (bytes <= responseBytesMax) chunks.push(chunk);
+        else controller.abort(new ResponseTooLargeError(`the response exceeds ${responseBytesMax} bytes`));
+      },
+      onResponseEnd: () => {
+        connection.isReusable = request.socket === undefined;
+        finish();
+      },
+      onResponseError: (_, error) => reject(error),
+    };
+    const headers = buildHeaders(url, request.headers ?? {});
+    connection.client.dispatch({ method, path: `${url.pathname}${url.search}`, headers, body }, handler);
+  });
+}
+
+function buildHeaders({ username, password }: URL, given: HttpHeaders): Map<string, string | string[] | undefined> {
+  const headers = new Map<string, [name: string, value: string | string[] | undefined]>();
+  if (username !== '' || password !== '') {
+    const credentials = Buffer.from(decodeURIComponent(`${username}:${password}`)).toString('base64');
+    headers.set('authorization', ['Authorization', `Basic ${credentials}`]);
+  }
+  for (const [name, value] of Object.entries(given)) {
+    // undici accepts Host and Connection only as strings.
+    headers.set(name.toLowerCase(), [name, Array.isArray(value) && value.length === 1 ? value[0] : value]);
+  }
+  return new Map(headers.values());
+}
