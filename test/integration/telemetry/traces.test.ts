@@ -9,7 +9,7 @@ import { ChannelCredentials, Client, Metadata, type ServiceError, status } from 
 import { Secret } from '@lockstep/contract/secret';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { loadProtos, serviceOf } from '@lockstep/server/listeners/grpc/protos';
-import { parseConfig, section } from '@lockstep/server/node/config-reader';
+import { parseConfig, section } from '@lockstep/server/config-reader';
 import { openRealNode, type RealNode, until } from '../../support/real-node.fixture.ts';
 import { tracesWaitingMax } from '@lockstep/server/telemetry/tracing/limits';
 import { readTraceParent } from '@lockstep/server/telemetry/tracing/trace-parent';

@@ -19,7 +19,7 @@ import {
   reject,
   section,
   sha256Hex,
-} from './config-reader.ts';
+} from '../config-reader.ts';
 import {
   addressSchema,
   dynamicListenerSchema,

@@ -5,7 +5,7 @@ import type { Secret } from '@lockstep/contract/secret';
 import type { NodeId } from '@lockstep/contract/ids';
 import type { ConfiguredSeal } from '@lockstep/seal/seal-kind';
 import type { AuditBounds, AuditDeviceConfig } from '../features/audit/audit-config.ts';
-import { parseConfig, readJsonFile } from './config-reader.ts';
+import { parseConfig, readJsonFile } from '../config-reader.ts';
 import { contextSchema, dynamicNodeSchema, staticNodeSchema } from './config-schema.ts';
 import type { Gathering } from '../features/cluster/auto-join/gathering.ts';
 import type { TracesConfig } from '../telemetry/tracing/traces.ts';

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import type { KeptListener, Listener } from './config.ts';
-import { checked, flag, nonEmptyString, readReferencedFile, reject, section } from './config-reader.ts';
+import { checked, flag, nonEmptyString, readReferencedFile, reject, section } from '../config-reader.ts';
 import { whyUnusable } from './door-certificate.ts';
 
 type Address = Pick<Listener, 'host' | 'port'>;

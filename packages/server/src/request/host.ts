@@ -28,7 +28,7 @@ import { dueDeadlineMs } from '../limits.ts';
 import type { KeptThings } from './kept.ts';
 import { RateLimits } from './rate-limits.ts';
 import type { Offload, Work } from './offload.ts';
-import { outsideFetch } from './outside-fetch.ts';
+import { outsideFetch } from '../outside-fetch.ts';
 import type { PendingWrites, Recorded } from '../apply/pending-writes.ts';
 import { StrangersTurns } from './strangers-turns.ts';
 import type { StateDb } from '@lockstep/storage/state-db';

@@ -16,7 +16,7 @@ import {
   readReferencedFile,
   reject,
   section,
-} from '../../node/config-reader.ts';
+} from '../../config-reader.ts';
 import { prepareDevice, sinkKindNames } from './prepare-device.ts';
 
 /** A device that this node's configuration names. */

@@ -1,6 +1,6 @@
 import type { OutsideRequest } from '@lockstep/contract/outside-request';
 import type { OldVault } from '@lockstep/engine-system/forwarding/facts.generated';
-import { outsideFetch } from '../../request/outside-fetch.ts';
+import { outsideFetch } from '../../outside-fetch.ts';
 import { forwardedAnswerBytesMax } from './limits.ts';
 
 /** Tells a request that went in a circle. */

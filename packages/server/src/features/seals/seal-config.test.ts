@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
-import { parseConfig, section } from '../../node/config-reader.ts';
+import { parseConfig, section } from '../../config-reader.ts';
 import { type Environment, sealsSchema } from './seal-config.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-seal-config-'));

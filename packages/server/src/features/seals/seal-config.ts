@@ -13,7 +13,7 @@ import {
   readReferencedFile,
   reject,
   section,
-} from '../../node/config-reader.ts';
+} from '../../config-reader.ts';
 
 export type Environment = SealEntry['env'];
 

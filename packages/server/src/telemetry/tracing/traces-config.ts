@@ -1,6 +1,6 @@
 import { Secret } from '@lockstep/contract/secret';
 import { z } from 'zod';
-import { checked, nonEmptyString, readReferencedFile, reject, section } from '../../node/config-reader.ts';
+import { checked, nonEmptyString, readReferencedFile, reject, section } from '../../config-reader.ts';
 import type { Attributes } from './otlp.ts';
 import type { TracesConfig } from './traces.ts';
 

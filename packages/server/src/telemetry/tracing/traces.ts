@@ -3,7 +3,7 @@ import type { Secret } from '@lockstep/contract/secret';
 import type { Random } from '@lockstep/seal/random';
 import { faultFields, type Log } from '../log.ts';
 import { version } from '../../version.ts';
-import { outsideFetch } from '../../request/outside-fetch.ts';
+import { outsideFetch } from '../../outside-fetch.ts';
 import {
   traceAnswerBytesMax,
   traceDelayMs,

@@ -1,6 +1,6 @@
 import { Secret } from '@lockstep/contract/secret';
 import type { z } from 'zod';
-import { areUnique, fileContent, list, matching, section } from '../../../node/config-reader.ts';
+import { areUnique, fileContent, list, matching, section } from '../../../config-reader.ts';
 import { gatheringNodesMax, gatheringSecretMin } from '../limits.ts';
 import { type Gathering, gatheringKeys } from './gathering.ts';
 

@@ -1,6 +1,6 @@
 import { createHmac } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
-import { outsideFetch } from '../../../request/outside-fetch.ts';
+import { outsideFetch } from '../../../outside-fetch.ts';
 import { cloudEvent } from '../told-event.ts';
 import type { Webhook } from '../../../apply/webhooks/facts.generated.ts';
 import { responseBytesMax } from './limits.ts';

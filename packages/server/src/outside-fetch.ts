@@ -1,7 +1,7 @@
 import type { OutsideRequest } from '@lockstep/contract/outside-request';
 import { LockstepError } from '@lockstep/contract/errors';
 import { HttpClient, ResponseTooLargeError } from '@lockstep/net/http-client';
-import { outsideAnswerBytesMax } from '../limits.ts';
+import { outsideAnswerBytesMax } from './limits.ts';
 
 const client = new HttpClient();
 
