@@ -1,8 +1,8 @@
 import { existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, posix } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { findCycle } from './find-cycle.ts';
-import { builtMembers, folderRules, layers, serverImportersInCli, testPackages } from './layers.ts';
+import { builtMembers, folderRules, layers, serverImportersInCli, serverLayers, testPackages } from './layers.ts';
 import { filesWith, importsOf, isTest, memberOf, resolveImport, root, sourceFiles } from '../../scripts/source-tree.ts';
 
 interface Edge {
@@ -120,6 +120,34 @@ describe('imports', () => {
   it('make no cycle of files', () => {
     const graph = new Map<string, string[]>(files.map((file) => [file.path, []]));
     for (const edge of ours) if (!edge.isType) graph.get(edge.from)?.push(edge.to);
+    expect(findCycle(graph)).toBeUndefined();
+  });
+});
+
+describe('the server', () => {
+  const source = 'packages/server/src/';
+  const internal = ours.filter(({ from, to }) => from.startsWith(source) && to.startsWith(source) && !isTest(from));
+  const depthOf = (path: string): number => serverLayers.indexOf(path.slice(source.length).split('/')[0] ?? '');
+
+  it('has no file outside its layers', () => {
+    expect([...paths].filter((path) => path.startsWith(source) && !isTest(path) && depthOf(path) < 0)).toEqual([]);
+  });
+
+  it('has no import of a higher layer', () => {
+    expect(say(internal.filter(({ from, to }) => depthOf(to) < depthOf(from)))).toEqual([]);
+  });
+
+  it('has no import cycle between sibling folders, such as features', () => {
+    const graph = new Map<string, string[]>();
+    for (const edge of internal) {
+      const from = posix.dirname(edge.from).split('/');
+      const to = posix.dirname(edge.to).split('/');
+      const fork = from.findIndex((name, index) => name !== to[index]);
+      // A subfolder is part of its parent.
+      if (fork < 0 || fork >= to.length) continue;
+      const importer = from.slice(0, fork + 1).join('/');
+      graph.set(importer, [...(graph.get(importer) ?? []), to.slice(0, fork + 1).join('/')]);
+    }
     expect(findCycle(graph)).toBeUndefined();
   });
 });

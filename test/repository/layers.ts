@@ -106,6 +106,26 @@ export const layers: { readonly [member: string]: readonly string[] } = {
   scripts: ['client'],
 };
 
+/**
+ * The layers of `packages/server/src`, from top to bottom. A layer imports only the layers below it, even for types. Features may
+ * import each other, but not in a cycle.
+ */
+export const serverLayers: readonly string[] = [
+  'main.ts',
+  'node',
+  'listeners',
+  'features',
+  'request',
+  'apply',
+  'disk',
+  'telemetry',
+  'config-reader.ts',
+  'outside-fetch.ts',
+  'engines.ts',
+  'limits.ts',
+  'version.ts',
+];
+
 /** Folders with a rule of their own, tests included unless it says otherwise. */
 export interface FolderRule {
   readonly folder: string;

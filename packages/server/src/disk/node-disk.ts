@@ -1,11 +1,18 @@
 import { statfs } from 'node:fs/promises';
 import { FreeSpace } from '@lockstep/core/disk/free-space';
 import type { NodeOptions } from '@lockstep/core/node-options';
-import type { DiskConfig } from '../node/config.ts';
 import type { Log } from '../telemetry/log.ts';
 import { Ballast } from './ballast.ts';
 import { FootprintFile } from './footprint-file.ts';
 import { readQuarantine, writeQuarantine } from './quarantine-file.ts';
+
+/** When a disk is too full; see docs/operations/disk.md. */
+export interface DiskConfig {
+  readonly warnFreeBytes: number;
+  readonly stopFreeBytes: number;
+  /** 0: no ballast. */
+  readonly ballastBytes: number;
+}
 
 export interface NodeDiskOptions {
   readonly directory: string;

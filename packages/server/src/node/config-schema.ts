@@ -5,7 +5,7 @@ import { ballastBytes, ballastBytesMax, stopFreeBytes, stopFreeBytesMin, warnFre
 import { autoJoinSchema } from '../features/cluster/auto-join/read-gathering.ts';
 import { type ConfigContext, type Environment, sealsSchema } from '../features/seals/seal-config.ts';
 import { tracesSchema } from '../telemetry/tracing/traces-config.ts';
-import type { DiskConfig, KeptNodeConfig, MemberConfig, NodeConfig } from './config.ts';
+import type { KeptNodeConfig, MemberConfig, NodeConfig } from './config.ts';
 import {
   areUnique,
   checked,
@@ -27,6 +27,7 @@ import {
   formatAddress,
   staticListenerSchema,
 } from './listener-config.ts';
+import type { DiskConfig } from '../disk/node-disk.ts';
 
 /** Kubernetes sets the first two. The last names the folder of the pod's token. */
 const podVariables: readonly string[] = ['KUBERNETES_SERVICE_HOST', 'KUBERNETES_SERVICE_PORT', 'LOCKSTEP_POD_FILES'];

@@ -9,6 +9,7 @@ import { parseConfig, readJsonFile } from '../config-reader.ts';
 import { contextSchema, dynamicNodeSchema, staticNodeSchema } from './config-schema.ts';
 import type { Gathering } from '../features/cluster/auto-join/gathering.ts';
 import type { TracesConfig } from '../telemetry/tracing/traces.ts';
+import type { DiskConfig } from '../disk/node-disk.ts';
 
 export interface Listener {
   readonly host: string;
@@ -31,14 +32,6 @@ export interface MemberConfig {
   readonly apiAddress: string;
   /** host:port of its gRPC door; empty where nobody said. */
   readonly grpcAddress: string;
-}
-
-/** When a disk is too full; see docs/operations/disk.md. */
-export interface DiskConfig {
-  readonly warnFreeBytes: number;
-  readonly stopFreeBytes: number;
-  /** 0: no ballast. */
-  readonly ballastBytes: number;
 }
 
 /** One node's configuration, checked. */
