@@ -78,7 +78,7 @@ async function logOf(barrier: Barrier, config: NodeConfig, onFatal: (fault: unkn
   for (const { index, term, type, data } of entries) {
     if (type === 'transactions') parts.push(...barrier.openEntry({ index, term, sealed: data }).transactions);
     if (type !== 'control') continue;
-    const { founding } = decodeControlEntry(data);
+    const { bootstrap: founding } = decodeControlEntry(data);
     if (founding.length > 0) parts.push(...barrier.openEntry({ ...foundingPlace, sealed: founding }).transactions);
   }
   return Buffer.concat(parts);

@@ -112,7 +112,7 @@ export async function transactionsOf(
   for (const { index, term, type, data } of entries) {
     const control = type === 'control' ? decodeControlEntry(data) : undefined;
     if (control?.seal !== undefined) barrier = await openBarrier({ ...keys, seal: control.seal });
-    const sealed = control?.founding ?? (type === 'transactions' ? data : undefined);
+    const sealed = control?.bootstrap ?? (type === 'transactions' ? data : undefined);
     if (sealed === undefined || sealed.length === 0 || barrier === undefined) continue;
     const place = control === undefined ? { index, term } : foundingPlace;
     transactions.push(...barrier.openEntry({ ...place, sealed }).transactions.map(decodeTransaction));

@@ -35,7 +35,7 @@ export interface AuditedHeader {
   readonly name: string;
   readonly values: readonly string[];
   /** Shown as fingerprints. */
-  readonly isHidden: boolean;
+  readonly isHashed: boolean;
 }
 
 /** Who asked, once the token was looked up. */
@@ -138,9 +138,9 @@ function accessorIn({ showsAccessors }: LineForm, fingerprints: Fingerprints, ac
 function auditedHeaders(fingerprints: Fingerprints, headers: readonly AuditedHeader[]): JsonObject | undefined {
   if (headers.length === 0) return undefined;
   return Object.fromEntries(
-    headers.map(({ name, values, isHidden }) => [
+    headers.map(({ name, values, isHashed }) => [
       name,
-      values.map((value) => (isHidden ? fingerprints.ofText(value) : hideTokens(fingerprints, value))),
+      values.map((value) => (isHashed ? fingerprints.ofText(value) : hideTokens(fingerprints, value))),
     ]),
   );
 }

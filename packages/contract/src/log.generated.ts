@@ -41,7 +41,7 @@ export const factRecordCodec: wire.MessageCodec<FactRecord> = wire.message({
 });
 
 /** The outcome to be remembered under an idempotency key. */
-export interface Remembered {
+export interface IdempotencyRequest {
   readonly key: string;
   /** JSON of the reply; absent where it held a secret, or is the first fact's result. */
   readonly reply: string | undefined;
@@ -49,7 +49,7 @@ export interface Remembered {
   readonly supersedesVersion: number;
   readonly isFromResult: boolean;
 }
-export const rememberedCodec: wire.MessageCodec<Remembered> = wire.message({
+export const idempotencyRequestCodec: wire.MessageCodec<IdempotencyRequest> = wire.message({
   key: wire.text(1),
   reply: wire.optionalText(2),
   supersedesVersion: wire.uint(3),
@@ -62,7 +62,7 @@ export interface Transaction {
   readonly expects: readonly Expect[];
   readonly facts: readonly FactRecord[];
   /** Absent where the request had no idempotency key. */
-  readonly remembered: Remembered | undefined;
+  readonly idempotency: IdempotencyRequest | undefined;
   /**
    * Where in the log the state was restored from a snapshot that it was decided by; 0 where it never was. It holds for none but
    * that state: keys and versions of another may be the same and mean something else.
@@ -72,7 +72,7 @@ export interface Transaction {
 export const transactionCodec: wire.MessageCodec<Transaction> = wire.message({
   expects: wire.repeatedEmbed(1, expectCodec),
   facts: wire.repeatedEmbed(2, factRecordCodec),
-  remembered: wire.embed(3, rememberedCodec),
+  idempotency: wire.embed(3, idempotencyRequestCodec),
   restoredIndex: wire.uint(4),
 });
 
@@ -108,7 +108,7 @@ export interface Recovery {
   readonly lastTerm: number;
   readonly commit: number;
   /** The members that are left behind. */
-  readonly leftBehind: readonly number[];
+  readonly removedNodes: readonly number[];
 }
 export const recoveryCodec: wire.MessageCodec<Recovery> = wire.message({
   epoch: wire.uint(1),
@@ -120,7 +120,7 @@ export const recoveryCodec: wire.MessageCodec<Recovery> = wire.message({
   lastIndex: wire.uint(7),
   lastTerm: wire.uint(8),
   commit: wire.uint(9),
-  leftBehind: wire.repeatedUint(10),
+  removedNodes: wire.repeatedUint(10),
 });
 
 /** In force at commit on every node, sealed or not. */
@@ -128,7 +128,7 @@ export interface ControlEntry {
   /** A SealConfiguration. */
   readonly seal: Uint8Array;
   /** A sealed EntryBody with the cluster's first transactions, bound to index 0 and term 0; empty in all later control entries. */
-  readonly founding: Uint8Array;
+  readonly bootstrap: Uint8Array;
   /** The state is replaced by that of a saved snapshot, at this entry's place. Then `seal` is empty where the one in force stays. */
   readonly restore: Restore | undefined;
   /** The cluster went on by force, with the node that wrote this into its own log. Then nothing else is set. */
@@ -136,13 +136,13 @@ export interface ControlEntry {
 }
 export const controlEntryCodec: wire.MessageCodec<ControlEntry> = wire.message({
   seal: wire.bytes(1),
-  founding: wire.bytes(2),
+  bootstrap: wire.bytes(2),
   restore: wire.embed(3, restoreCodec),
   recovery: wire.embed(4, recoveryCodec),
 });
 
 /** The root key, wrapped by one seal. Any one seal opens the cluster and its snapshots. Field numbers match SealConfiguration. */
-export interface GuardedRootKey {
+export interface WrappedRootKey {
   /** Unique within the cluster. */
   readonly name: string;
   /** `shamir`, or the kind of an auto seal. */
@@ -154,7 +154,7 @@ export interface GuardedRootKey {
   readonly setId: Uint8Array;
   readonly wrappedRootKey: Uint8Array;
 }
-export const guardedRootKeyCodec: wire.MessageCodec<GuardedRootKey> = wire.message({
+export const wrappedRootKeyCodec: wire.MessageCodec<WrappedRootKey> = wire.message({
   name: wire.text(1),
   kind: wire.text(3),
   shares: wire.uint(4),
@@ -196,13 +196,13 @@ export interface SealConfiguration {
   /** Tells this seal from the others; empty where it is its kind. */
   readonly name: string;
   /** Each opens the cluster by itself, as the first does. */
-  readonly otherSeals: readonly GuardedRootKey[];
+  readonly otherSeals: readonly WrappedRootKey[];
   /** When the keyring gets a new key version by itself; as by default where it is not set. */
   readonly rotation: KeyRotation | undefined;
   /** The log's last entry when the newest key version was made. */
   readonly keyFromIndex: number;
   /** Only where this change replaced the root key: the new one, sealed under the keyring of before, for nodes that are unsealed. */
-  readonly handedOver: Uint8Array;
+  readonly encryptedNewRootKey: Uint8Array;
 }
 export const sealConfigurationCodec: wire.MessageCodec<SealConfiguration> = wire.message({
   clusterId: wire.text(1),
@@ -215,10 +215,10 @@ export const sealConfigurationCodec: wire.MessageCodec<SealConfiguration> = wire
   sealedKeyring: wire.bytes(8),
   restoredInto: wire.text(9),
   name: wire.text(10),
-  otherSeals: wire.repeatedEmbed(11, guardedRootKeyCodec),
+  otherSeals: wire.repeatedEmbed(11, wrappedRootKeyCodec),
   rotation: wire.embed(12, keyRotationCodec),
   keyFromIndex: wire.uint(13),
-  handedOver: wire.bytes(14),
+  encryptedNewRootKey: wire.bytes(14),
 });
 
 /** A root key that is wrapped through a key service of a cloud. */
@@ -379,7 +379,7 @@ export const snapshotHeaderCodec: wire.MessageCodec<SnapshotHeader> = wire.messa
 });
 
 /** What an idempotency key was remembered with: a value of the host's mount. */
-export interface RememberedOutcome {
+export interface IdempotencyRecord {
   /** Milliseconds since 1970, of the log's time. */
   readonly atMs: number;
   /** A JSON array with a result for each fact; null where there is none. */
@@ -388,7 +388,7 @@ export interface RememberedOutcome {
   readonly reply: string | undefined;
   readonly isFromResult: boolean;
 }
-export const rememberedOutcomeCodec: wire.MessageCodec<RememberedOutcome> = wire.message({
+export const idempotencyRecordCodec: wire.MessageCodec<IdempotencyRecord> = wire.message({
   atMs: wire.uint(1),
   results: wire.text(2),
   reply: wire.optionalText(3),

@@ -11,7 +11,7 @@ export interface StoredTokenTerms {
   readonly numUses: number;
   /** Restricts the token to these networks. */
   readonly boundCidrs: readonly string[];
-  readonly leavesDefaultPolicyOut: boolean;
+  readonly noDefaultPolicy: boolean;
   /** default, service, batch, default-service or default-batch. */
   readonly kind: string;
   /** It may be used from where it was asked for only. */
@@ -25,7 +25,7 @@ export const storedTokenTermsCodec: wire.MessageCodec<StoredTokenTerms> = wire.m
   periodSeconds: wire.uint(5),
   numUses: wire.uint(6),
   boundCidrs: wire.repeatedText(7),
-  leavesDefaultPolicyOut: wire.bool(8),
+  noDefaultPolicy: wire.bool(8),
   kind: wire.text(9),
   bindsToAddress: wire.bool(10),
 });

@@ -33,7 +33,7 @@ export const noTerms: TokenTerms = {
   periodSeconds: 0,
   numUses: 0,
   boundCidrs: [],
-  leavesDefaultPolicyOut: false,
+  noDefaultPolicy: false,
   kind: 'default',
   bindsToAddress: false,
 };
@@ -73,7 +73,7 @@ export function changedTerms(before: TokenTerms, given: FieldValues<typeof token
     periodSeconds: given.token_period ?? before.periodSeconds,
     numUses: given.token_num_uses ?? before.numUses,
     boundCidrs: (given.token_bound_cidrs ?? before.boundCidrs).map((cidr) => requireCidr('token_bound_cidrs', cidr)),
-    leavesDefaultPolicyOut: given.token_no_default_policy ?? before.leavesDefaultPolicyOut,
+    noDefaultPolicy: given.token_no_default_policy ?? before.noDefaultPolicy,
     kind: kinds.find((kind) => kind === given.token_type) ?? before.kind,
     bindsToAddress: given.token_strictly_bind_ip ?? before.bindsToAddress,
   };
@@ -95,7 +95,7 @@ export function termsReply(terms: TokenTerms): JsonObject {
     token_bound_cidrs: terms.boundCidrs,
     token_explicit_max_ttl: terms.explicitMaxTtlSeconds,
     token_max_ttl: terms.maxTtlSeconds,
-    token_no_default_policy: terms.leavesDefaultPolicyOut,
+    token_no_default_policy: terms.noDefaultPolicy,
     token_num_uses: terms.numUses,
     token_period: terms.periodSeconds,
     token_policies: terms.policies,

@@ -22,7 +22,7 @@ export function apply(state: WritableState, fact: DatabaseFact, at: AppliedAt): 
       return forget(state, connectionKey(fact.name));
     case 'connectionReset':
       return changeConnection(state, at, fact.name, (before) => ({ ...before, resets: before.resets + 1 }));
-    case 'rootPasswordDrawn':
+    case 'rootPasswordGenerated':
       return changeConnection(state, at, fact.connection, (before) => ({ ...before, nextPassword: fact.password }));
     case 'rootPasswordChanged':
       return changeConnection(state, at, fact.connection, (before) => rootChanged(before, fact));
@@ -37,31 +37,31 @@ export function apply(state: WritableState, fact: DatabaseFact, at: AppliedAt): 
       return putStaticRole(state, fact, at);
     case 'staticRoleDeleted':
       return forget(state, staticRoleKey(fact.name));
-    case 'staticCredentialDrawn':
+    case 'staticCredentialGenerated':
       return changeStaticRole(state, at, fact.role, (before) => ({ ...before, next: fact.credential }));
     case 'staticCredentialChanged':
       return changeStaticRole(state, at, fact.role, (before) => credentialChanged(before, fact, at));
     case 'staticRotationPostponed':
       return changeStaticRole(state, at, fact.role, (before) => ({ ...before, rotateAtMs: fact.rotateAtMs }));
-    case 'markDrawn':
+    case 'markerKeyGenerated':
       // The first one stays: with another, no account would be known again.
       if (state.get(markKey) === undefined) state.put(markKey, fact.key);
       return undefined;
     case 'userLeased':
       state.put(userKey(fact.username), emptyValue);
       return undefined;
-    case 'userNamed':
+    case 'userRenamed':
       if (state.get(userKey(fact.username)) === undefined) return undefined;
-      state.put(userKey(fact.username), Buffer.from(fact.given));
+      state.put(userKey(fact.username), Buffer.from(fact.actualUsername));
       // Or the search for accounts without a lease would take it for one.
-      state.put(userKey(fact.given), emptyValue);
+      state.put(userKey(fact.actualUsername), emptyValue);
       return undefined;
     case 'userDropped':
       state.delete(userKey(givenName(state, fact.username)));
       state.delete(userKey(fact.username));
       if (fact.sweepAtMs > 0) state.wake(extraSweepKey(fact.connection, fact.sweepAtMs), fact.sweepAtMs);
       return undefined;
-    case 'sweepBegun':
+    case 'sweepStarted':
       if (state.get(connectionKey(fact.connection)) !== undefined)
         state.wake(sweepPrefix + fact.connection, at.timeMs + sweepEveryMs);
       return undefined;

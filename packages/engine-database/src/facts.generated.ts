@@ -59,11 +59,11 @@ export const connectionResetCodec: wire.MessageCodec<ConnectionReset> = wire.mes
 });
 
 /** Before the database is told of it. */
-export interface RootPasswordDrawn {
+export interface RootPasswordGenerated {
   readonly connection: string;
   readonly password: Uint8Array;
 }
-export const rootPasswordDrawnCodec: wire.MessageCodec<RootPasswordDrawn> = wire.message({
+export const rootPasswordGeneratedCodec: wire.MessageCodec<RootPasswordGenerated> = wire.message({
   connection: wire.text(1),
   password: wire.bytes(2),
 });
@@ -186,11 +186,11 @@ export const staticRoleDeletedCodec: wire.MessageCodec<StaticRoleDeleted> = wire
 });
 
 /** Before the database is told of it. */
-export interface StaticCredentialDrawn {
+export interface StaticCredentialGenerated {
   readonly role: string;
   readonly credential: StaticCredential | undefined;
 }
-export const staticCredentialDrawnCodec: wire.MessageCodec<StaticCredentialDrawn> = wire.message({
+export const staticCredentialGeneratedCodec: wire.MessageCodec<StaticCredentialGenerated> = wire.message({
   role: wire.text(1),
   credential: wire.embed(2, staticCredentialCodec),
 });
@@ -227,10 +227,10 @@ export const staticRotationPostponedCodec: wire.MessageCodec<StaticRotationPostp
 });
 
 /** The key for the markers in account names. Generated with the mount's first connection. */
-export interface MarkDrawn {
+export interface MarkerKeyGenerated {
   readonly key: Uint8Array;
 }
-export const markDrawnCodec: wire.MessageCodec<MarkDrawn> = wire.message({
+export const markerKeyGeneratedCodec: wire.MessageCodec<MarkerKeyGenerated> = wire.message({
   key: wire.bytes(1),
 });
 
@@ -256,10 +256,10 @@ export const userDroppedCodec: wire.MessageCodec<UserDropped> = wire.message({
 });
 
 /** A connection's accounts are about to be held against the leases. */
-export interface SweepBegun {
+export interface SweepStarted {
   readonly connection: string;
 }
-export const sweepBegunCodec: wire.MessageCodec<SweepBegun> = wire.message({
+export const sweepStartedCodec: wire.MessageCodec<SweepStarted> = wire.message({
   connection: wire.text(1),
 });
 
@@ -274,55 +274,55 @@ export const orphansFoundCodec: wire.MessageCodec<OrphansFound> = wire.message({
 });
 
 /** A plugin has given the account another name than the one it is leased by. */
-export interface UserNamed {
+export interface UserRenamed {
   readonly username: string;
-  readonly given: string;
+  readonly actualUsername: string;
 }
-export const userNamedCodec: wire.MessageCodec<UserNamed> = wire.message({
+export const userRenamedCodec: wire.MessageCodec<UserRenamed> = wire.message({
   username: wire.text(1),
-  given: wire.text(2),
+  actualUsername: wire.text(2),
 });
 
 export type DatabaseFact =
   | ({ readonly type: 'connectionWritten' } & Connection)
   | ({ readonly type: 'connectionDeleted' } & ConnectionDeleted)
   | ({ readonly type: 'connectionReset' } & ConnectionReset)
-  | ({ readonly type: 'rootPasswordDrawn' } & RootPasswordDrawn)
+  | ({ readonly type: 'rootPasswordGenerated' } & RootPasswordGenerated)
   | ({ readonly type: 'rootPasswordChanged' } & RootPasswordChanged)
   | ({ readonly type: 'roleWritten' } & Role)
   | ({ readonly type: 'roleDeleted' } & RoleDeleted)
   | ({ readonly type: 'staticRoleWritten' } & StaticRole)
   | ({ readonly type: 'staticRoleDeleted' } & StaticRoleDeleted)
-  | ({ readonly type: 'staticCredentialDrawn' } & StaticCredentialDrawn)
+  | ({ readonly type: 'staticCredentialGenerated' } & StaticCredentialGenerated)
   | ({ readonly type: 'staticCredentialChanged' } & StaticCredentialChanged)
   | ({ readonly type: 'rootRotationPostponed' } & RootRotationPostponed)
   | ({ readonly type: 'staticRotationPostponed' } & StaticRotationPostponed)
-  | ({ readonly type: 'markDrawn' } & MarkDrawn)
+  | ({ readonly type: 'markerKeyGenerated' } & MarkerKeyGenerated)
   | ({ readonly type: 'userLeased' } & UserLeased)
   | ({ readonly type: 'userDropped' } & UserDropped)
-  | ({ readonly type: 'sweepBegun' } & SweepBegun)
+  | ({ readonly type: 'sweepStarted' } & SweepStarted)
   | ({ readonly type: 'orphansFound' } & OrphansFound)
-  | ({ readonly type: 'userNamed' } & UserNamed);
+  | ({ readonly type: 'userRenamed' } & UserRenamed);
 export const databaseFacts: wire.Codec<DatabaseFact> = wire.facts({
   connectionWritten: [1, connectionCodec],
   connectionDeleted: [2, connectionDeletedCodec],
   connectionReset: [3, connectionResetCodec],
-  rootPasswordDrawn: [4, rootPasswordDrawnCodec],
+  rootPasswordGenerated: [4, rootPasswordGeneratedCodec],
   rootPasswordChanged: [5, rootPasswordChangedCodec],
   roleWritten: [6, roleCodec],
   roleDeleted: [7, roleDeletedCodec],
   staticRoleWritten: [8, staticRoleCodec],
   staticRoleDeleted: [9, staticRoleDeletedCodec],
-  staticCredentialDrawn: [10, staticCredentialDrawnCodec],
+  staticCredentialGenerated: [10, staticCredentialGeneratedCodec],
   staticCredentialChanged: [11, staticCredentialChangedCodec],
   rootRotationPostponed: [12, rootRotationPostponedCodec],
   staticRotationPostponed: [13, staticRotationPostponedCodec],
-  markDrawn: [14, markDrawnCodec],
+  markerKeyGenerated: [14, markerKeyGeneratedCodec],
   userLeased: [15, userLeasedCodec],
   userDropped: [16, userDroppedCodec],
-  sweepBegun: [17, sweepBegunCodec],
+  sweepStarted: [17, sweepStartedCodec],
   orphansFound: [18, orphansFoundCodec],
-  userNamed: [19, userNamedCodec],
+  userRenamed: [19, userRenamedCodec],
 });
 
 /** The lease payload. Sufficient to drop the account even if its role has been deleted. */

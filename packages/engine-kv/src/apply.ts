@@ -39,7 +39,7 @@ export function apply(state: WritableState, fact: KvFact, at: AppliedAt): JsonOb
     case 'configWritten':
       state.put(configKey, kvConfigCodec.encode(fact));
       return undefined;
-    case 'onlyVersionWritten':
+    case 'unversionedSecretWritten':
       return writeOnlyVersion(state, fact, at.timeMs);
     case 'versionsImported':
       return importVersions(state, fact);

@@ -92,12 +92,12 @@ export const kvConfigCodec: wire.MessageCodec<KvConfig> = wire.message({
 });
 
 /** On a mount without versions: version 1 of the secret, in place of what was there. */
-export interface OnlyVersionWritten {
+export interface UnversionedSecretWritten {
   readonly path: string;
   /** A JSON object in UTF-8. */
   readonly data: Uint8Array;
 }
-export const onlyVersionWrittenCodec: wire.MessageCodec<OnlyVersionWritten> = wire.message({
+export const unversionedSecretWrittenCodec: wire.MessageCodec<UnversionedSecretWritten> = wire.message({
   path: wire.text(1),
   data: wire.bytes(2),
 });
@@ -144,7 +144,7 @@ export type KvFact =
   | ({ readonly type: 'metadataWritten' } & MetadataWritten)
   | ({ readonly type: 'secretRemoved' } & SecretRemoved)
   | ({ readonly type: 'configWritten' } & KvConfig)
-  | ({ readonly type: 'onlyVersionWritten' } & OnlyVersionWritten)
+  | ({ readonly type: 'unversionedSecretWritten' } & UnversionedSecretWritten)
   | ({ readonly type: 'versionsImported' } & VersionsImported);
 export const kvFacts: wire.Codec<KvFact> = wire.facts({
   secretWritten: [1, secretWrittenCodec],
@@ -154,7 +154,7 @@ export const kvFacts: wire.Codec<KvFact> = wire.facts({
   metadataWritten: [5, metadataWrittenCodec],
   secretRemoved: [6, secretRemovedCodec],
   configWritten: [7, kvConfigCodec],
-  onlyVersionWritten: [8, onlyVersionWrittenCodec],
+  unversionedSecretWritten: [8, unversionedSecretWrittenCodec],
   versionsImported: [9, versionsImportedCodec],
 });
 

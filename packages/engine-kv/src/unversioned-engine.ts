@@ -39,7 +39,7 @@ function writeSecret(call: Call, asked: { readonly path: string; readonly secret
   const path = requireSecretPath(asked.path);
   if (Object.keys(asked.secret).length === 0) throw new LockstepError('invalid-input', 'missing data fields');
   return {
-    facts: [{ type: 'onlyVersionWritten', path, data: encodeSecret(asked.secret) }],
+    facts: [{ type: 'unversionedSecretWritten', path, data: encodeSecret(asked.secret) }],
     expects: expectsNew(call.state, path),
     reply: {},
   };

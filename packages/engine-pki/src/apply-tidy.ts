@@ -11,7 +11,7 @@ export function applyTidy(state: WritableState, { run, serials }: TidyAdvanced, 
   for (const serial of serials) removeCertificate(state, serial);
   state.put(tidyKey, tidyRunCodec.encode(run));
   if (run.state !== 'running') return scheduleTidy(state, at);
-  state.wake(tidyKey, at.timeMs + (run.work?.pauseSeconds ?? 0) * 1000);
+  state.wake(tidyKey, at.timeMs + (run.options?.pauseSeconds ?? 0) * 1000);
   return undefined;
 }
 

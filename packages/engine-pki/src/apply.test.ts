@@ -68,7 +68,7 @@ const fact: fc.Arbitrary<PkiFact> = fc.oneof(
     notAfterSeconds: seconds,
     certificate: fc.option(bytes, { nil: undefined }),
   }),
-  fc.record({ type: fc.constant('defaultIssuerChosen' as const), issuerId: id }),
+  fc.record({ type: fc.constant('defaultIssuerSet' as const), issuerId: id }),
   fc.record({ type: fc.constant('issuerUpdated' as const), issuerId: id, issuer }),
   fc.record({ type: fc.constant('urlsConfigured' as const), urls }),
   fc.record({ type: fc.constant('crlConfigured' as const), expirySeconds: seconds, settings: fc.constant(undefined) }),
@@ -77,7 +77,7 @@ const fact: fc.Arbitrary<PkiFact> = fc.oneof(
   fc.record({ type: fc.constant('issuerDeleted' as const), issuerId: id }),
   fc.record({ type: fc.constant('keyAdded' as const), keyId: id, key }),
   fc.record({ type: fc.constant('keyDeleted' as const), keyId: id }),
-  fc.record({ type: fc.constant('defaultKeyChosen' as const), keyId: id }),
+  fc.record({ type: fc.constant('defaultKeySet' as const), keyId: id }),
   fc.record({ type: fc.constant('issuersConfigured' as const), followsLatest: fc.boolean() }),
   fc.record({
     type: fc.constant('tidyAdvanced' as const),

@@ -10,7 +10,7 @@ import type { AuthorityFact, RootGenerated, SettingFact } from './facts.ts';
 import * as key from './keys.ts';
 import { crlExpirySecondsDefault } from './limits.ts';
 import {
-  authorityKeyCodec,
+  caKeyCodec,
   autoTidyCodec,
   celRoleCodec,
   clusterAddressCodec,
@@ -63,15 +63,15 @@ export function applyPki(state: WritableState, happened: PkiFact, at: AppliedAt)
     case 'autoTidyConfigured':
       return applySetting(state, happened, at);
     case 'acmeConfigured':
-    case 'acmeBindingMade':
+    case 'acmeBindingCreated':
     case 'acmeBindingDeleted':
     case 'acmeAccountChanged':
     case 'acmeOrderChanged':
     case 'acmeAuthorizationChanged':
-    case 'acmeNonceSpent':
-    case 'acmeNoncesForgotten':
-    case 'acmeOrderForgotten':
-    case 'acmeAccountsForgotten':
+    case 'acmeNonceConsumed':
+    case 'acmeNoncesDeleted':
+    case 'acmeOrderDeleted':
+    case 'acmeAccountsDeleted':
       return applyAcme(state, happened, at);
     default:
       return applyAuthority(state, happened);
@@ -91,23 +91,23 @@ function applyAuthority(state: WritableState, happened: AuthorityFact): undefine
       return deleteIssuer(state, happened.issuerId);
     case 'keyAdded':
       assert(happened.key !== undefined, 'an added key has its fields');
-      state.put(key.authorityKeyKey(happened.keyId), authorityKeyCodec.encode(happened.key));
+      state.put(key.authorityKeyKey(happened.keyId), caKeyCodec.encode(happened.key));
       return countChange(state);
     case 'keyRenamed': {
       const before = state.get(key.authorityKeyKey(happened.keyId));
       assert(before !== undefined, 'a renamed key exists');
-      const renamed = { ...authorityKeyCodec.decode(before), name: happened.name };
-      state.put(key.authorityKeyKey(happened.keyId), authorityKeyCodec.encode(renamed));
+      const renamed = { ...caKeyCodec.decode(before), name: happened.name };
+      state.put(key.authorityKeyKey(happened.keyId), caKeyCodec.encode(renamed));
       return undefined;
     }
     case 'keyDeleted':
       state.delete(key.authorityKeyKey(happened.keyId));
       forget(state, key.defaultKeyKey, happened.keyId);
       return countChange(state);
-    case 'defaultIssuerChosen':
+    case 'defaultIssuerSet':
       state.put(key.defaultIssuerKey, idBytes.encode(happened.issuerId));
       return undefined;
-    case 'defaultKeyChosen':
+    case 'defaultKeySet':
       state.put(key.defaultKeyKey, idBytes.encode(happened.keyId));
       return undefined;
     default:
@@ -125,7 +125,7 @@ function applyRoot(state: WritableState, happened: RootGenerated): undefined {
   const { issuerId, issuer, serial, notAfterSeconds } = happened;
   assert(issuer !== undefined && happened.key !== undefined, 'a generated root has its issuer and its key');
   state.put(key.issuerKey(issuerId), issuerCodec.encode(issuer));
-  state.put(key.authorityKeyKey(issuer.keyId), authorityKeyCodec.encode(happened.key));
+  state.put(key.authorityKeyKey(issuer.keyId), caKeyCodec.encode(happened.key));
   if (issuer.name !== '') state.put(key.issuerNameKey(issuer.name), idBytes.encode(issuerId));
   if (state.get(key.defaultIssuerKey) === undefined) state.put(key.defaultIssuerKey, idBytes.encode(issuerId));
   putCertificate(state, serial, {

@@ -178,7 +178,7 @@ export const issuerCodec: wire.MessageCodec<Issuer> = wire.message({
   revokedAtMs: wire.optionalUint(12),
 });
 
-export interface AuthorityKey {
+export interface CaKey {
   readonly name: string;
   /** rsa, ec or ed25519. */
   readonly type: string;
@@ -186,7 +186,7 @@ export interface AuthorityKey {
   /** The private key. The state and the log are encrypted below the apply layer. */
   readonly pkcs8: Uint8Array;
 }
-export const authorityKeyCodec: wire.MessageCodec<AuthorityKey> = wire.message({
+export const caKeyCodec: wire.MessageCodec<CaKey> = wire.message({
   name: wire.text(1),
   type: wire.text(2),
   bits: wire.uint(3),
@@ -196,7 +196,7 @@ export const authorityKeyCodec: wire.MessageCodec<AuthorityKey> = wire.message({
 export interface RootGenerated {
   readonly issuerId: string;
   readonly issuer: Issuer | undefined;
-  readonly key: AuthorityKey | undefined;
+  readonly key: CaKey | undefined;
   /** Lower-case hex. */
   readonly serial: string;
   readonly notAfterSeconds: number;
@@ -204,7 +204,7 @@ export interface RootGenerated {
 export const rootGeneratedCodec: wire.MessageCodec<RootGenerated> = wire.message({
   issuerId: wire.text(1),
   issuer: wire.embed(2, issuerCodec),
-  key: wire.embed(3, authorityKeyCodec),
+  key: wire.embed(3, caKeyCodec),
   serial: wire.text(4),
   notAfterSeconds: wire.uint(5),
 });
@@ -245,10 +245,10 @@ export const certificateRevokedCodec: wire.MessageCodec<CertificateRevoked> = wi
   certificate: wire.optionalBytes(4),
 });
 
-export interface DefaultIssuerChosen {
+export interface DefaultIssuerSet {
   readonly issuerId: string;
 }
-export const defaultIssuerChosenCodec: wire.MessageCodec<DefaultIssuerChosen> = wire.message({
+export const defaultIssuerSetCodec: wire.MessageCodec<DefaultIssuerSet> = wire.message({
   issuerId: wire.text(1),
 });
 
@@ -274,21 +274,21 @@ export interface CrlSettings {
   readonly isOcspDisabled: boolean;
   readonly ocspExpirySeconds: number;
   /** Rebuilds the complete CRL only before it expires, instead of after each revocation. */
-  readonly isRebuiltByTime: boolean;
+  readonly autoRebuild: boolean;
   readonly graceSeconds: number;
   readonly hasDeltas: boolean;
   readonly deltaSeconds: number;
-  readonly takesExpired: boolean;
+  readonly allowsExpiredRevocation: boolean;
 }
 export const crlSettingsCodec: wire.MessageCodec<CrlSettings> = wire.message({
   isDisabled: wire.bool(1),
   isOcspDisabled: wire.bool(2),
   ocspExpirySeconds: wire.uint(3),
-  isRebuiltByTime: wire.bool(4),
+  autoRebuild: wire.bool(4),
   graceSeconds: wire.uint(5),
   hasDeltas: wire.bool(6),
   deltaSeconds: wire.uint(7),
-  takesExpired: wire.bool(8),
+  allowsExpiredRevocation: wire.bool(8),
 });
 
 export interface CrlConfigured {
@@ -325,11 +325,11 @@ export const issuerDeletedCodec: wire.MessageCodec<IssuerDeleted> = wire.message
 
 export interface KeyAdded {
   readonly keyId: string;
-  readonly key: AuthorityKey | undefined;
+  readonly key: CaKey | undefined;
 }
 export const keyAddedCodec: wire.MessageCodec<KeyAdded> = wire.message({
   keyId: wire.text(1),
-  key: wire.embed(2, authorityKeyCodec),
+  key: wire.embed(2, caKeyCodec),
 });
 
 export interface KeyRenamed {
@@ -348,10 +348,10 @@ export const keyDeletedCodec: wire.MessageCodec<KeyDeleted> = wire.message({
   keyId: wire.text(1),
 });
 
-export interface DefaultKeyChosen {
+export interface DefaultKeySet {
   readonly keyId: string;
 }
-export const defaultKeyChosenCodec: wire.MessageCodec<DefaultKeyChosen> = wire.message({
+export const defaultKeySetCodec: wire.MessageCodec<DefaultKeySet> = wire.message({
   keyId: wire.text(1),
 });
 
@@ -379,7 +379,7 @@ export const clusterConfiguredCodec: wire.MessageCodec<ClusterConfigured> = wire
   address: wire.embed(1, clusterAddressCodec),
 });
 
-export interface TidyWork {
+export interface TidyOptions {
   readonly certificates: boolean;
   readonly revokedCertificates: boolean;
   readonly expiredIssuers: boolean;
@@ -391,7 +391,7 @@ export interface TidyWork {
   readonly pageSize: number;
   readonly pauseSeconds: number;
 }
-export const tidyWorkCodec: wire.MessageCodec<TidyWork> = wire.message({
+export const tidyOptionsCodec: wire.MessageCodec<TidyOptions> = wire.message({
   certificates: wire.bool(1),
   revokedCertificates: wire.bool(2),
   expiredIssuers: wire.bool(3),
@@ -408,12 +408,12 @@ export const tidyWorkCodec: wire.MessageCodec<TidyWork> = wire.message({
 export interface AutoTidy {
   readonly isEnabled: boolean;
   readonly intervalSeconds: number;
-  readonly work: TidyWork | undefined;
+  readonly options: TidyOptions | undefined;
 }
 export const autoTidyCodec: wire.MessageCodec<AutoTidy> = wire.message({
   isEnabled: wire.bool(1),
   intervalSeconds: wire.uint(2),
-  work: wire.embed(3, tidyWorkCodec),
+  options: wire.embed(3, tidyOptionsCodec),
 });
 
 export interface AutoTidyConfigured {
@@ -427,7 +427,7 @@ export const autoTidyConfiguredCodec: wire.MessageCodec<AutoTidyConfigured> = wi
 export interface TidyRun {
   /** running, finished or cancelled. */
   readonly state: string;
-  readonly work: TidyWork | undefined;
+  readonly options: TidyOptions | undefined;
   readonly startedMs: number;
   readonly finishedMs: number | undefined;
   /** The state key at which the next page starts. */
@@ -439,7 +439,7 @@ export interface TidyRun {
 }
 export const tidyRunCodec: wire.MessageCodec<TidyRun> = wire.message({
   state: wire.text(1),
-  work: wire.embed(2, tidyWorkCodec),
+  options: wire.embed(2, tidyOptionsCodec),
   startedMs: wire.uint(3),
   finishedMs: wire.optionalUint(4),
   next: wire.text(5),
@@ -465,7 +465,7 @@ export interface AcmeConfig {
   readonly allowedIssuers: readonly string[];
   readonly allowedRoles: readonly string[];
   /** Allows roles to add extended key usages other than server authentication. */
-  readonly takesRolePurposes: boolean;
+  readonly allowsRoleExtKeyUsage: boolean;
   /** The policy of the directory without a role: `sign-verbatim`, `forbid` or `role:<name>`. */
   readonly defaultPolicy: string;
   /** `host:port`. Empty selects the node's resolver. */
@@ -481,7 +481,7 @@ export const acmeConfigCodec: wire.MessageCodec<AcmeConfig> = wire.message({
   isEnabled: wire.bool(1),
   allowedIssuers: wire.repeatedText(2),
   allowedRoles: wire.repeatedText(3),
-  takesRolePurposes: wire.bool(4),
+  allowsRoleExtKeyUsage: wire.bool(4),
   defaultPolicy: wire.text(5),
   dnsResolver: wire.text(6),
   eabPolicy: wire.text(7),
@@ -510,11 +510,11 @@ export const acmeBindingCodec: wire.MessageCodec<AcmeBinding> = wire.message({
   directory: wire.text(3),
 });
 
-export interface AcmeBindingMade {
+export interface AcmeBindingCreated {
   readonly id: string;
   readonly binding: AcmeBinding | undefined;
 }
-export const acmeBindingMadeCodec: wire.MessageCodec<AcmeBindingMade> = wire.message({
+export const acmeBindingCreatedCodec: wire.MessageCodec<AcmeBindingCreated> = wire.message({
   id: wire.text(1),
   binding: wire.embed(2, acmeBindingCodec),
 });
@@ -570,7 +570,7 @@ export interface AcmeOrder {
   readonly directory: string;
   readonly createdMs: number;
   /** When it is forgotten; 0 goes by expires_ms. */
-  readonly forgottenMs: number;
+  readonly deleteAtMs: number;
 }
 export const acmeOrderCodec: wire.MessageCodec<AcmeOrder> = wire.message({
   accountId: wire.text(1),
@@ -580,7 +580,7 @@ export const acmeOrderCodec: wire.MessageCodec<AcmeOrder> = wire.message({
   serial: wire.text(5),
   directory: wire.text(6),
   createdMs: wire.uint(7),
-  forgottenMs: wire.uint(8),
+  deleteAtMs: wire.uint(8),
 });
 
 export interface AcmeOrderChanged {
@@ -604,7 +604,7 @@ export interface AcmeAuthorization {
   readonly token: string;
   /** The challenge type that the client selected, or empty. */
   readonly challenge: string;
-  readonly tries: number;
+  readonly attempts: number;
   readonly validatedMs: number | undefined;
   /** The ACME error of the last failed attempt. */
   readonly errorType: string;
@@ -618,7 +618,7 @@ export const acmeAuthorizationCodec: wire.MessageCodec<AcmeAuthorization> = wire
   expiresMs: wire.uint(5),
   token: wire.text(6),
   challenge: wire.text(7),
-  tries: wire.uint(8),
+  attempts: wire.uint(8),
   validatedMs: wire.optionalUint(9),
   errorType: wire.text(10),
   errorDetail: wire.text(11),
@@ -628,36 +628,36 @@ export interface AcmeAuthorizationChanged {
   readonly id: string;
   readonly authorization: AcmeAuthorization | undefined;
   /** When its challenge is looked at next; 0 for never. */
-  readonly tryAtMs: number;
+  readonly nextAttemptMs: number;
 }
 export const acmeAuthorizationChangedCodec: wire.MessageCodec<AcmeAuthorizationChanged> = wire.message({
   id: wire.text(1),
   authorization: wire.embed(2, acmeAuthorizationCodec),
-  tryAtMs: wire.uint(3),
+  nextAttemptMs: wire.uint(3),
 });
 
-export interface AcmeNonceSpent {
+export interface AcmeNonceConsumed {
   readonly nonce: string;
   readonly hour: number;
 }
-export const acmeNonceSpentCodec: wire.MessageCodec<AcmeNonceSpent> = wire.message({
+export const acmeNonceConsumedCodec: wire.MessageCodec<AcmeNonceConsumed> = wire.message({
   nonce: wire.text(1),
   hour: wire.uint(2),
 });
 
-export interface AcmeNoncesForgotten {
+export interface AcmeNoncesDeleted {
   readonly hour: number;
   readonly nonces: readonly string[];
 }
-export const acmeNoncesForgottenCodec: wire.MessageCodec<AcmeNoncesForgotten> = wire.message({
+export const acmeNoncesDeletedCodec: wire.MessageCodec<AcmeNoncesDeleted> = wire.message({
   hour: wire.uint(1),
   nonces: wire.repeatedText(2),
 });
 
-export interface AcmeOrderForgotten {
+export interface AcmeOrderDeleted {
   readonly id: string;
 }
-export const acmeOrderForgottenCodec: wire.MessageCodec<AcmeOrderForgotten> = wire.message({
+export const acmeOrderDeletedCodec: wire.MessageCodec<AcmeOrderDeleted> = wire.message({
   id: wire.text(1),
 });
 
@@ -697,10 +697,10 @@ export const celRoleDeletedCodec: wire.MessageCodec<CelRoleDeleted> = wire.messa
   name: wire.text(1),
 });
 
-export interface AcmeAccountsForgotten {
+export interface AcmeAccountsDeleted {
   readonly ids: readonly string[];
 }
-export const acmeAccountsForgottenCodec: wire.MessageCodec<AcmeAccountsForgotten> = wire.message({
+export const acmeAccountsDeletedCodec: wire.MessageCodec<AcmeAccountsDeleted> = wire.message({
   ids: wire.repeatedText(1),
 });
 
@@ -737,7 +737,7 @@ export type PkiFact =
   | ({ readonly type: 'rootGenerated' } & RootGenerated)
   | ({ readonly type: 'certificateIssued' } & CertificateIssued)
   | ({ readonly type: 'certificateRevoked' } & CertificateRevoked)
-  | ({ readonly type: 'defaultIssuerChosen' } & DefaultIssuerChosen)
+  | ({ readonly type: 'defaultIssuerSet' } & DefaultIssuerSet)
   | ({ readonly type: 'issuerUpdated' } & IssuerUpdated)
   | ({ readonly type: 'urlsConfigured' } & UrlsConfigured)
   | ({ readonly type: 'crlConfigured' } & CrlConfigured)
@@ -747,23 +747,23 @@ export type PkiFact =
   | ({ readonly type: 'keyAdded' } & KeyAdded)
   | ({ readonly type: 'keyRenamed' } & KeyRenamed)
   | ({ readonly type: 'keyDeleted' } & KeyDeleted)
-  | ({ readonly type: 'defaultKeyChosen' } & DefaultKeyChosen)
+  | ({ readonly type: 'defaultKeySet' } & DefaultKeySet)
   | ({ readonly type: 'issuersConfigured' } & IssuersConfigured)
   | ({ readonly type: 'clusterConfigured' } & ClusterConfigured)
   | ({ readonly type: 'autoTidyConfigured' } & AutoTidyConfigured)
   | ({ readonly type: 'tidyAdvanced' } & TidyAdvanced)
   | ({ readonly type: 'acmeConfigured' } & AcmeConfigured)
-  | ({ readonly type: 'acmeBindingMade' } & AcmeBindingMade)
+  | ({ readonly type: 'acmeBindingCreated' } & AcmeBindingCreated)
   | ({ readonly type: 'acmeBindingDeleted' } & AcmeBindingDeleted)
   | ({ readonly type: 'acmeAccountChanged' } & AcmeAccountChanged)
   | ({ readonly type: 'acmeOrderChanged' } & AcmeOrderChanged)
   | ({ readonly type: 'acmeAuthorizationChanged' } & AcmeAuthorizationChanged)
-  | ({ readonly type: 'acmeNonceSpent' } & AcmeNonceSpent)
-  | ({ readonly type: 'acmeNoncesForgotten' } & AcmeNoncesForgotten)
-  | ({ readonly type: 'acmeOrderForgotten' } & AcmeOrderForgotten)
+  | ({ readonly type: 'acmeNonceConsumed' } & AcmeNonceConsumed)
+  | ({ readonly type: 'acmeNoncesDeleted' } & AcmeNoncesDeleted)
+  | ({ readonly type: 'acmeOrderDeleted' } & AcmeOrderDeleted)
   | ({ readonly type: 'celRoleWritten' } & CelRoleWritten)
   | ({ readonly type: 'celRoleDeleted' } & CelRoleDeleted)
-  | ({ readonly type: 'acmeAccountsForgotten' } & AcmeAccountsForgotten)
+  | ({ readonly type: 'acmeAccountsDeleted' } & AcmeAccountsDeleted)
   | ({ readonly type: 'expiryScanChanged' } & ExpiryScan);
 export const pkiFacts: wire.Codec<PkiFact> = wire.facts({
   roleWritten: [1, roleWrittenCodec],
@@ -771,7 +771,7 @@ export const pkiFacts: wire.Codec<PkiFact> = wire.facts({
   rootGenerated: [3, rootGeneratedCodec],
   certificateIssued: [4, certificateIssuedCodec],
   certificateRevoked: [5, certificateRevokedCodec],
-  defaultIssuerChosen: [6, defaultIssuerChosenCodec],
+  defaultIssuerSet: [6, defaultIssuerSetCodec],
   issuerUpdated: [7, issuerUpdatedCodec],
   urlsConfigured: [8, urlsConfiguredCodec],
   crlConfigured: [9, crlConfiguredCodec],
@@ -781,23 +781,23 @@ export const pkiFacts: wire.Codec<PkiFact> = wire.facts({
   keyAdded: [13, keyAddedCodec],
   keyRenamed: [14, keyRenamedCodec],
   keyDeleted: [15, keyDeletedCodec],
-  defaultKeyChosen: [16, defaultKeyChosenCodec],
+  defaultKeySet: [16, defaultKeySetCodec],
   issuersConfigured: [17, issuersConfiguredCodec],
   clusterConfigured: [18, clusterConfiguredCodec],
   autoTidyConfigured: [19, autoTidyConfiguredCodec],
   tidyAdvanced: [20, tidyAdvancedCodec],
   acmeConfigured: [21, acmeConfiguredCodec],
-  acmeBindingMade: [22, acmeBindingMadeCodec],
+  acmeBindingCreated: [22, acmeBindingCreatedCodec],
   acmeBindingDeleted: [23, acmeBindingDeletedCodec],
   acmeAccountChanged: [24, acmeAccountChangedCodec],
   acmeOrderChanged: [25, acmeOrderChangedCodec],
   acmeAuthorizationChanged: [26, acmeAuthorizationChangedCodec],
-  acmeNonceSpent: [27, acmeNonceSpentCodec],
-  acmeNoncesForgotten: [28, acmeNoncesForgottenCodec],
-  acmeOrderForgotten: [29, acmeOrderForgottenCodec],
+  acmeNonceConsumed: [27, acmeNonceConsumedCodec],
+  acmeNoncesDeleted: [28, acmeNoncesDeletedCodec],
+  acmeOrderDeleted: [29, acmeOrderDeletedCodec],
   celRoleWritten: [30, celRoleWrittenCodec],
   celRoleDeleted: [31, celRoleDeletedCodec],
-  acmeAccountsForgotten: [32, acmeAccountsForgottenCodec],
+  acmeAccountsDeleted: [32, acmeAccountsDeletedCodec],
   expiryScanChanged: [33, expiryScanCodec],
 });
 

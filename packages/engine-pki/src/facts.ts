@@ -13,8 +13,8 @@ export type AuthorityFact = Extract<
       | 'keyAdded'
       | 'keyRenamed'
       | 'keyDeleted'
-      | 'defaultIssuerChosen'
-      | 'defaultKeyChosen';
+      | 'defaultIssuerSet'
+      | 'defaultKeySet';
   }
 >;
 

@@ -1,11 +1,11 @@
 import type { JsonObject } from '@lockstep/contract/json';
 import type { WritableState } from '@lockstep/contract/state';
 import {
-  oneTimeUseCodec,
+  otpRecordCodec,
   roleCodec,
   type SshFact,
   storedIssuersCodec,
-  zeroAddressRolesChosenCodec,
+  zeroAddressRolesSetCodec,
 } from './facts.generated.ts';
 import { issuersKey, passwordKey, roleKey, zeroAddressKey } from './keys.ts';
 import { type Issuers, readIssuers } from './records.ts';
@@ -17,7 +17,7 @@ export function apply(state: WritableState, fact: SshFact): JsonObject | undefin
         defaultId: fact.isDefault ? fact.id : defaultId,
         issuers: [...issuers, fact],
       }));
-    case 'issuerNamed':
+    case 'issuerRenamed':
       return change(state, ({ defaultId, issuers }) => ({
         defaultId,
         issuers: issuers.map((issuer) => (issuer.id === fact.id ? { ...issuer, name: fact.name } : issuer)),
@@ -27,7 +27,7 @@ export function apply(state: WritableState, fact: SshFact): JsonObject | undefin
         defaultId: fact.ids.includes(defaultId) ? '' : defaultId,
         issuers: issuers.filter(({ id }) => !fact.ids.includes(id)),
       }));
-    case 'defaultIssuerChosen':
+    case 'defaultIssuerSet':
       return change(state, ({ issuers }) => ({ defaultId: fact.id, issuers }));
     case 'roleWritten':
       state.put(roleKey(fact.name), roleCodec.encode(fact));
@@ -35,14 +35,14 @@ export function apply(state: WritableState, fact: SshFact): JsonObject | undefin
     case 'roleDeleted':
       state.delete(roleKey(fact.name));
       return undefined;
-    case 'zeroAddressRolesChosen':
+    case 'zeroAddressRolesSet':
       if (fact.roles.length === 0) state.delete(zeroAddressKey);
-      else state.put(zeroAddressKey, zeroAddressRolesChosenCodec.encode(fact));
+      else state.put(zeroAddressKey, zeroAddressRolesSetCodec.encode(fact));
       return undefined;
-    case 'passwordMade':
-      state.put(passwordKey(fact.hash), oneTimeUseCodec.encode(fact));
+    case 'otpGenerated':
+      state.put(passwordKey(fact.hash), otpRecordCodec.encode(fact));
       return undefined;
-    case 'passwordSpent':
+    case 'otpConsumed':
       state.delete(passwordKey(fact.hash));
       return undefined;
     default:

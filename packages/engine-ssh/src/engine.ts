@@ -222,7 +222,7 @@ const passwords: readonly Route<SshFact>[] = [
       const missing = asked.roles.find((name) => readRole(call.state, name)?.keyType !== 'otp');
       if (missing !== undefined) throw new LockstepError('invalid-input', `Role "${missing}" does not exist for OTP`);
       if (asked.roles.length === 0) throw new LockstepError('invalid-input', 'Missing roles');
-      return { facts: [{ type: 'zeroAddressRolesChosen', roles: asked.roles }], reply: {} };
+      return { facts: [{ type: 'zeroAddressRolesSet', roles: asked.roles }], reply: {} };
     },
   }),
   route({
@@ -230,7 +230,7 @@ const passwords: readonly Route<SshFact>[] = [
     path: 'config/zeroaddress',
     summary: 'Let no role take any address',
     fields: {},
-    handle: () => ({ facts: [{ type: 'zeroAddressRolesChosen', roles: [] }], reply: {} }),
+    handle: () => ({ facts: [{ type: 'zeroAddressRolesSet', roles: [] }], reply: {} }),
   }),
 ];
 

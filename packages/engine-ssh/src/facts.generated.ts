@@ -17,11 +17,11 @@ export const issuerAddedCodec: wire.MessageCodec<IssuerAdded> = wire.message({
   isDefault: wire.bool(5),
 });
 
-export interface IssuerNamed {
+export interface IssuerRenamed {
   readonly id: string;
   readonly name: string;
 }
-export const issuerNamedCodec: wire.MessageCodec<IssuerNamed> = wire.message({
+export const issuerRenamedCodec: wire.MessageCodec<IssuerRenamed> = wire.message({
   id: wire.text(1),
   name: wire.text(2),
 });
@@ -33,10 +33,10 @@ export const issuersRemovedCodec: wire.MessageCodec<IssuersRemoved> = wire.messa
   ids: wire.repeatedText(1),
 });
 
-export interface DefaultIssuerChosen {
+export interface DefaultIssuerSet {
   readonly id: string;
 }
-export const defaultIssuerChosenCodec: wire.MessageCodec<DefaultIssuerChosen> = wire.message({
+export const defaultIssuerSetCodec: wire.MessageCodec<DefaultIssuerSet> = wire.message({
   id: wire.text(1),
 });
 
@@ -86,10 +86,10 @@ export interface RoleWritten {
   readonly cidrList: string;
   readonly excludeCidrList: string;
   /** Identity templates, since fact version 3. */
-  readonly fillsDefaultUser: boolean;
-  readonly fillsAllowedUsers: boolean;
-  readonly fillsAllowedDomains: boolean;
-  readonly fillsDefaultExtensions: boolean;
+  readonly defaultUserTemplate: boolean;
+  readonly allowedUsersTemplate: boolean;
+  readonly allowedDomainsTemplate: boolean;
+  readonly defaultExtensionsTemplate: boolean;
   readonly allowsTemplateCommas: boolean;
   readonly allowsTemplateWildcards: boolean;
   readonly name: string;
@@ -119,10 +119,10 @@ export const roleWrittenCodec: wire.MessageCodec<RoleWritten> = wire.message({
   port: wire.uint(22),
   cidrList: wire.text(23),
   excludeCidrList: wire.text(24),
-  fillsDefaultUser: wire.bool(26),
-  fillsAllowedUsers: wire.bool(27),
-  fillsAllowedDomains: wire.bool(28),
-  fillsDefaultExtensions: wire.bool(29),
+  defaultUserTemplate: wire.bool(26),
+  allowedUsersTemplate: wire.bool(27),
+  allowedDomainsTemplate: wire.bool(28),
+  defaultExtensionsTemplate: wire.bool(29),
   allowsTemplateCommas: wire.bool(30),
   allowsTemplateWildcards: wire.bool(31),
   name: wire.text(25),
@@ -136,21 +136,21 @@ export const roleDeletedCodec: wire.MessageCodec<RoleDeleted> = wire.message({
 });
 
 /** Roles that take any address. Also what is stored. */
-export interface ZeroAddressRolesChosen {
+export interface ZeroAddressRolesSet {
   readonly roles: readonly string[];
 }
-export const zeroAddressRolesChosenCodec: wire.MessageCodec<ZeroAddressRolesChosen> = wire.message({
+export const zeroAddressRolesSetCodec: wire.MessageCodec<ZeroAddressRolesSet> = wire.message({
   roles: wire.repeatedText(1),
 });
 
 /** Only a hash of the password is stored. The password is long and random. */
-export interface PasswordMade {
+export interface OtpGenerated {
   readonly ip: string;
   readonly username: string;
   readonly role: string;
   readonly hash: string;
 }
-export const passwordMadeCodec: wire.MessageCodec<PasswordMade> = wire.message({
+export const otpGeneratedCodec: wire.MessageCodec<OtpGenerated> = wire.message({
   ip: wire.text(1),
   username: wire.text(2),
   role: wire.text(3),
@@ -158,33 +158,33 @@ export const passwordMadeCodec: wire.MessageCodec<PasswordMade> = wire.message({
 });
 
 /** It was used, or its lease ended. */
-export interface PasswordSpent {
+export interface OtpConsumed {
   readonly hash: string;
 }
-export const passwordSpentCodec: wire.MessageCodec<PasswordSpent> = wire.message({
+export const otpConsumedCodec: wire.MessageCodec<OtpConsumed> = wire.message({
   hash: wire.text(1),
 });
 
 export type SshFact =
   | ({ readonly type: 'issuerAdded' } & IssuerAdded)
-  | ({ readonly type: 'issuerNamed' } & IssuerNamed)
+  | ({ readonly type: 'issuerRenamed' } & IssuerRenamed)
   | ({ readonly type: 'issuersRemoved' } & IssuersRemoved)
-  | ({ readonly type: 'defaultIssuerChosen' } & DefaultIssuerChosen)
+  | ({ readonly type: 'defaultIssuerSet' } & DefaultIssuerSet)
   | ({ readonly type: 'roleWritten' } & RoleWritten)
   | ({ readonly type: 'roleDeleted' } & RoleDeleted)
-  | ({ readonly type: 'zeroAddressRolesChosen' } & ZeroAddressRolesChosen)
-  | ({ readonly type: 'passwordMade' } & PasswordMade)
-  | ({ readonly type: 'passwordSpent' } & PasswordSpent);
+  | ({ readonly type: 'zeroAddressRolesSet' } & ZeroAddressRolesSet)
+  | ({ readonly type: 'otpGenerated' } & OtpGenerated)
+  | ({ readonly type: 'otpConsumed' } & OtpConsumed);
 export const sshFacts: wire.Codec<SshFact> = wire.facts({
   issuerAdded: [1, issuerAddedCodec],
-  issuerNamed: [2, issuerNamedCodec],
+  issuerRenamed: [2, issuerRenamedCodec],
   issuersRemoved: [3, issuersRemovedCodec],
-  defaultIssuerChosen: [4, defaultIssuerChosenCodec],
+  defaultIssuerSet: [4, defaultIssuerSetCodec],
   roleWritten: [5, roleWrittenCodec],
   roleDeleted: [6, roleDeletedCodec],
-  zeroAddressRolesChosen: [7, zeroAddressRolesChosenCodec],
-  passwordMade: [8, passwordMadeCodec],
-  passwordSpent: [9, passwordSpentCodec],
+  zeroAddressRolesSet: [7, zeroAddressRolesSetCodec],
+  otpGenerated: [8, otpGeneratedCodec],
+  otpConsumed: [9, otpConsumedCodec],
 });
 
 export interface Issuer {
@@ -242,10 +242,10 @@ export interface Role {
   readonly cidrList: string;
   readonly excludeCidrList: string;
   /** Identity templates, since fact version 3. */
-  readonly fillsDefaultUser: boolean;
-  readonly fillsAllowedUsers: boolean;
-  readonly fillsAllowedDomains: boolean;
-  readonly fillsDefaultExtensions: boolean;
+  readonly defaultUserTemplate: boolean;
+  readonly allowedUsersTemplate: boolean;
+  readonly allowedDomainsTemplate: boolean;
+  readonly defaultExtensionsTemplate: boolean;
   readonly allowsTemplateCommas: boolean;
   readonly allowsTemplateWildcards: boolean;
 }
@@ -274,21 +274,21 @@ export const roleCodec: wire.MessageCodec<Role> = wire.message({
   port: wire.uint(22),
   cidrList: wire.text(23),
   excludeCidrList: wire.text(24),
-  fillsDefaultUser: wire.bool(26),
-  fillsAllowedUsers: wire.bool(27),
-  fillsAllowedDomains: wire.bool(28),
-  fillsDefaultExtensions: wire.bool(29),
+  defaultUserTemplate: wire.bool(26),
+  allowedUsersTemplate: wire.bool(27),
+  allowedDomainsTemplate: wire.bool(28),
+  defaultExtensionsTemplate: wire.bool(29),
   allowsTemplateCommas: wire.bool(30),
   allowsTemplateWildcards: wire.bool(31),
 });
 
 /** What is stored of a one-time password. */
-export interface OneTimeUse {
+export interface OtpRecord {
   readonly ip: string;
   readonly username: string;
   readonly role: string;
 }
-export const oneTimeUseCodec: wire.MessageCodec<OneTimeUse> = wire.message({
+export const otpRecordCodec: wire.MessageCodec<OtpRecord> = wire.message({
   ip: wire.text(1),
   username: wire.text(2),
   role: wire.text(3),

@@ -58,7 +58,7 @@ export async function addIssuer(
   if (known !== undefined) {
     const warnings = ['An issuer with the provided public key already exists, returning the existing issuer'];
     return {
-      facts: isDefault ? [{ type: 'defaultIssuerChosen', id: known.id }] : [],
+      facts: isDefault ? [{ type: 'defaultIssuerSet', id: known.id }] : [],
       expects,
       reply: { data: issuerReply(known), warnings },
     };
@@ -182,7 +182,7 @@ export function nameIssuer(
   const name = asked.issuer_name;
   if (name !== issuer.name) requireIssuerName(readIssuers(call.state), name);
   return {
-    facts: [{ type: 'issuerNamed', id: issuer.id, name }],
+    facts: [{ type: 'issuerRenamed', id: issuer.id, name }],
     expects: [unchanged(call.state, issuersKey)],
     reply: { data: issuerReply({ ...issuer, name }) },
   };
@@ -191,7 +191,7 @@ export function nameIssuer(
 export function chooseDefault(call: Call, asked: { readonly default: string }): Decision<SshFact> {
   const { id } = requireIssuer(call, asked.default);
   return {
-    facts: [{ type: 'defaultIssuerChosen', id }],
+    facts: [{ type: 'defaultIssuerSet', id }],
     expects: [unchanged(call.state, issuersKey)],
     reply: { data: { default: id } },
   };

@@ -35,7 +35,7 @@ export function makePassword(call: Call, asked: PasswordRequest): Decision<SshFa
     refuse('Username is not present is allowed users list');
   const password = generateUuid(call.random);
   return {
-    facts: [{ type: 'passwordMade', hash: hashOf(password), ip, username, role: asked.role }],
+    facts: [{ type: 'otpGenerated', hash: hashOf(password), ip, username, role: asked.role }],
     lease: { ttlSeconds: 0, maxTtlSeconds: 0, isRenewable: false, payload: Buffer.from(hashOf(password)) },
     reply: { data: { ip, key: password, key_type: 'otp', port: role.port, username } },
     isSecret: true,
@@ -68,7 +68,7 @@ export function verifyPassword(call: Call, asked: { readonly otp: string }): Dec
   if (use === undefined || predatesRollback(call, passwordKey(found)))
     throw new LockstepError('invalid-input', 'OTP not found');
   return {
-    facts: [{ type: 'passwordSpent', hash: found }],
+    facts: [{ type: 'otpConsumed', hash: found }],
     // Of two servers that ask at once, one is told.
     expects: [{ kind: 'unchanged', key: passwordKey(found), version: call.state.version(passwordKey(found)) }],
     reply: { data: { ip: use.ip, role_name: use.role, username: use.username } },
@@ -76,7 +76,7 @@ export function verifyPassword(call: Call, asked: { readonly otp: string }): Dec
 }
 
 export function endPassword(held: Held): Decision<SshFact> {
-  return { facts: [{ type: 'passwordSpent', hash: Buffer.from(held.payload).toString() }], reply: {} };
+  return { facts: [{ type: 'otpConsumed', hash: Buffer.from(held.payload).toString() }], reply: {} };
 }
 
 /** Which roles give passwords for an address. */

@@ -1,12 +1,12 @@
 import { memoise, type ReadableState } from '@lockstep/contract/state';
 import {
   type Issuer,
-  type OneTimeUse,
-  oneTimeUseCodec,
+  type OtpRecord,
+  otpRecordCodec,
   type Role,
   roleCodec,
   storedIssuersCodec,
-  zeroAddressRolesChosenCodec,
+  zeroAddressRolesSetCodec,
 } from './facts.generated.ts';
 import { issuersKey, passwordKey, roleKey, zeroAddressKey } from './keys.ts';
 
@@ -31,13 +31,13 @@ export function readRole(state: PointState, name: string): Role | undefined {
   return stored === undefined ? undefined : parseRole(stored);
 }
 
-export function readPassword(state: PointState, hash: string): OneTimeUse | undefined {
+export function readPassword(state: PointState, hash: string): OtpRecord | undefined {
   const stored = state.get(passwordKey(hash));
-  return stored === undefined ? undefined : oneTimeUseCodec.decode(stored);
+  return stored === undefined ? undefined : otpRecordCodec.decode(stored);
 }
 
 /** Undefined where none were chosen. */
 export function readZeroAddressRoles(state: PointState): readonly string[] | undefined {
   const stored = state.get(zeroAddressKey);
-  return stored === undefined ? undefined : zeroAddressRolesChosenCodec.decode(stored).roles;
+  return stored === undefined ? undefined : zeroAddressRolesSetCodec.decode(stored).roles;
 }

@@ -7,7 +7,7 @@ import { partsOf } from './parts-of.ts';
 
 /** Refuses malformed templates. */
 export function checkTemplates(role: Role): void {
-  if (role.keyType === 'otp' && (role.fillsDefaultUser || role.fillsAllowedUsers))
+  if (role.keyType === 'otp' && (role.defaultUserTemplate || role.allowedUsersTemplate))
     throw new LockstepError('invalid-input', 'identity templates need key_type ca');
   filledRole(role, nobody);
 }
@@ -31,13 +31,13 @@ function filledRole(role: Role, identity: TemplateIdentity): Role {
       : text;
   return {
     ...role,
-    defaultUser: list(role.fillsDefaultUser, role.defaultUser),
-    allowedUsers: list(role.fillsAllowedUsers, role.allowedUsers),
-    allowedDomains: list(role.fillsAllowedDomains, role.allowedDomains),
+    defaultUser: list(role.defaultUserTemplate, role.defaultUser),
+    allowedUsers: list(role.allowedUsersTemplate, role.allowedUsers),
+    allowedDomains: list(role.allowedDomainsTemplate, role.allowedDomains),
     // A default user that was dropped must not turn into a certificate for every user.
-    allowsEmptyPrincipals: role.allowsEmptyPrincipals && !(role.fillsDefaultUser && role.defaultUser !== ''),
+    allowsEmptyPrincipals: role.allowsEmptyPrincipals && !(role.defaultUserTemplate && role.defaultUser !== ''),
     defaultExtensions: role.defaultExtensions.flatMap(({ name, value: text }) => {
-      const value = role.fillsDefaultExtensions ? fill(text, identity, () => true) : text;
+      const value = role.defaultExtensionsTemplate ? fill(text, identity, () => true) : text;
       return value === undefined ? [] : [{ name, value }];
     }),
   };

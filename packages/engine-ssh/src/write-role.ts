@@ -140,8 +140,7 @@ export function writeRole(call: Call, given: RoleRequest): Decision<SshFact> {
 export function deleteRole(call: Call, { role: name }: { readonly role: string }): Decision<SshFact> {
   const chosen = readZeroAddressRoles(call.state) ?? [];
   const facts: SshFact[] = [{ type: 'roleDeleted', name }];
-  if (chosen.includes(name))
-    facts.push({ type: 'zeroAddressRolesChosen', roles: chosen.filter((one) => one !== name) });
+  if (chosen.includes(name)) facts.push({ type: 'zeroAddressRolesSet', roles: chosen.filter((one) => one !== name) });
   return { facts, expects: [unchanged(call.state, zeroAddressKey)], reply: {} };
 }
 
@@ -171,10 +170,10 @@ function roleOf(asked: RoleRequest, algorithmSigner: string): Role {
     port: asked.port || sshPort,
     cidrList: asked.cidr_list,
     excludeCidrList: asked.exclude_cidr_list,
-    fillsDefaultUser: asked.default_user_template,
-    fillsAllowedUsers: asked.allowed_users_template,
-    fillsAllowedDomains: asked.allowed_domains_template,
-    fillsDefaultExtensions: asked.default_extensions_template,
+    defaultUserTemplate: asked.default_user_template,
+    allowedUsersTemplate: asked.allowed_users_template,
+    allowedDomainsTemplate: asked.allowed_domains_template,
+    defaultExtensionsTemplate: asked.default_extensions_template,
     allowsTemplateCommas: asked.allow_commas_in_identity_templates,
     allowsTemplateWildcards: asked.allow_wildcards_in_identity_templates,
   };
@@ -214,16 +213,16 @@ export function roleReply(role: Role): JsonObject {
     allow_wildcards_in_identity_templates: role.allowsTemplateWildcards,
     allowed_critical_options: role.allowedCriticalOptions,
     allowed_domains: role.allowedDomains,
-    allowed_domains_template: role.fillsAllowedDomains,
+    allowed_domains_template: role.allowedDomainsTemplate,
     allowed_extensions: role.allowedExtensions,
     allowed_user_key_lengths: Object.fromEntries(role.allowedKeyLengths.map(({ type, bits }) => [type, bits])),
     allowed_users: role.allowedUsers,
-    allowed_users_template: role.fillsAllowedUsers,
+    allowed_users_template: role.allowedUsersTemplate,
     default_critical_options: textsOf(role.defaultCriticalOptions),
     default_extensions: textsOf(role.defaultExtensions),
-    default_extensions_template: role.fillsDefaultExtensions,
+    default_extensions_template: role.defaultExtensionsTemplate,
     default_user: role.defaultUser,
-    default_user_template: role.fillsDefaultUser,
+    default_user_template: role.defaultUserTemplate,
     issuer_ref: role.issuerRef,
     key_id_format: role.keyIdFormat,
     key_type: role.keyType,

@@ -22,7 +22,7 @@ import { changedPlugins, readPlugins } from './plugin-catalog.ts';
 import { readQuotas } from './quotas/read-quotas.ts';
 import {
   autopilotSettingsCodec,
-  clusterAuthorityCodec,
+  clusterCaCodec,
   memberIntentCodec,
   type MountRecord,
   type MountTuned,
@@ -31,7 +31,7 @@ import {
   quotaSettingsCodec,
   shareBackupCodec,
   storedInviteCodec,
-  storedLeftMountCodec,
+  storedDetachedMountCodec,
   storedMountsCodec,
   storedPluginsCodec,
   storedQuotasCodec,
@@ -46,7 +46,7 @@ export function apply(state: WritableState, fact: SystemFact, at: Pick<AppliedAt
       return write(state, [...mounts, fact]);
     case 'mountDisabled':
       return disable(state, fact.id);
-    case 'mountLeft':
+    case 'mountDetached':
       return leave(state, fact.id, at);
     case 'mountClosed':
       return change(state, fact.id, (mount) => ({ ...mount, isClosing: true }));
@@ -54,26 +54,26 @@ export function apply(state: WritableState, fact: SystemFact, at: Pick<AppliedAt
       return tune(state, fact);
     case 'mountMoved':
       return move(state, fact);
-    case 'mountSettled':
+    case 'remountCompleted':
       return change(state, fact.id, (mount) => ({ ...mount, isMoving: false }));
     case 'factVersionRaised':
       if (fact.version > readFactVersion(state)) state.put(factVersionKey, encodeFactVersion(fact.version));
       return undefined;
-    case 'versionLed':
+    case 'leaderVersionRecorded':
       return rememberVersion(state, { version: fact.version, sinceMs: at.timeMs });
-    case 'clusterAuthorityMade':
-      state.put(authorityKey, clusterAuthorityCodec.encode(fact));
+    case 'clusterCaCreated':
+      state.put(authorityKey, clusterCaCodec.encode(fact));
       return undefined;
-    case 'inviteMade':
+    case 'inviteCreated':
       state.put(inviteKey(fact.id), storedInviteCodec.encode({ ...fact, use: undefined }));
       return undefined;
     case 'inviteUsed':
       return useInvite(state, fact);
-    case 'invitesForgotten':
+    case 'invitesDeleted':
       for (const id of fact.ids) state.delete(inviteKey(id));
       return undefined;
-    case 'memberIntended':
-      if (fact.isGone) state.delete(intentKey(fact.node));
+    case 'memberIntentSet':
+      if (fact.isRemoved) state.delete(intentKey(fact.node));
       else state.put(intentKey(fact.node), memberIntentCodec.encode(fact));
       return undefined;
     case 'autopilotConfigured':
@@ -91,7 +91,7 @@ export function apply(state: WritableState, fact: SystemFact, at: Pick<AppliedAt
     case 'sharesBackedUp':
       state.put(shareBackupKey, shareBackupCodec.encode(fact));
       return undefined;
-    case 'shareBackupForgotten':
+    case 'shareBackupDeleted':
       state.delete(shareBackupKey);
       return undefined;
     default:
@@ -121,7 +121,7 @@ function useInvite(
   const invite = storedInviteCodec.decode(stored);
   if (invite.use !== undefined) return;
   state.put(inviteKey(id), storedInviteCodec.encode({ ...invite, use: { node, pin } }));
-  state.put(intentKey(node), memberIntentCodec.encode({ node, isVoter: invite.isVoter, isGone: false }));
+  state.put(intentKey(node), memberIntentCodec.encode({ node, isVoter: invite.isVoter, isRemoved: false }));
 }
 
 function tune(state: WritableState, to: MountTuned): undefined {
@@ -143,7 +143,7 @@ function leave(state: WritableState, id: string, { timeMs }: Pick<AppliedAt, 'ti
   const { all, byId } = readMountTable(state);
   const mount = byId.get(id);
   if (mount === undefined) return undefined;
-  state.put(leftKey(id), storedLeftMountCodec.encode({ mount, leftMs: timeMs }));
+  state.put(leftKey(id), storedDetachedMountCodec.encode({ mount, detachedMs: timeMs }));
   return write(
     state,
     all.filter((other) => other !== mount),

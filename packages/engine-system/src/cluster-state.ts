@@ -3,17 +3,17 @@ import { authorityKey, autopilotKey, intentKey, inviteKey } from './keys.ts';
 import {
   type AutopilotSettings,
   autopilotSettingsCodec,
-  type ClusterAuthority,
-  clusterAuthorityCodec,
+  type ClusterCa,
+  clusterCaCodec,
   memberIntentCodec,
   type StoredInvite,
   storedInviteCodec,
 } from './facts.generated.ts';
 
 /** Undefined until somebody is invited. */
-export function readAuthority(state: Pick<ReadableState, 'get'>): ClusterAuthority | undefined {
+export function readAuthority(state: Pick<ReadableState, 'get'>): ClusterCa | undefined {
   const stored = state.get(authorityKey);
-  return stored === undefined ? undefined : clusterAuthorityCodec.decode(stored);
+  return stored === undefined ? undefined : clusterCaCodec.decode(stored);
 }
 
 export function readInvite(state: Pick<ReadableState, 'get'>, id: string): StoredInvite | undefined {

@@ -129,13 +129,13 @@ export const factVersionRaisedCodec: wire.MessageCodec<FactVersionRaised> = wire
 });
 
 /** Signs node certificates. Joining nodes trust this CA; members use the keys pinned in the membership. */
-export interface ClusterAuthority {
+export interface ClusterCa {
   /** DER. */
   readonly certificate: Uint8Array;
   /** The private key, in DER: state and log are sealed. */
   readonly pkcs8: Uint8Array;
 }
-export const clusterAuthorityCodec: wire.MessageCodec<ClusterAuthority> = wire.message({
+export const clusterCaCodec: wire.MessageCodec<ClusterCa> = wire.message({
   certificate: wire.bytes(1),
   pkcs8: wire.bytes(2),
 });
@@ -174,10 +174,10 @@ export const inviteUsedCodec: wire.MessageCodec<InviteUsed> = wire.message({
 });
 
 /** They were revoked, or are over. */
-export interface InvitesForgotten {
+export interface InvitesDeleted {
   readonly ids: readonly string[];
 }
-export const invitesForgottenCodec: wire.MessageCodec<InvitesForgotten> = wire.message({
+export const invitesDeletedCodec: wire.MessageCodec<InvitesDeleted> = wire.message({
   ids: wire.repeatedText(1),
 });
 
@@ -186,12 +186,12 @@ export interface MemberIntent {
   readonly node: number;
   readonly isVoter: boolean;
   /** It is a member no more. */
-  readonly isGone: boolean;
+  readonly isRemoved: boolean;
 }
 export const memberIntentCodec: wire.MessageCodec<MemberIntent> = wire.message({
   node: wire.uint(1),
   isVoter: wire.bool(2),
-  isGone: wire.bool(3),
+  isRemoved: wire.bool(3),
 });
 
 /** Times in seconds. */
@@ -269,10 +269,10 @@ export const mountMovedCodec: wire.MessageCodec<MountMoved> = wire.message({
 });
 
 /** Nothing is left that it gave out under its former path. */
-export interface MountSettled {
+export interface RemountCompleted {
   readonly id: string;
 }
-export const mountSettledCodec: wire.MessageCodec<MountSettled> = wire.message({
+export const remountCompletedCodec: wire.MessageCodec<RemountCompleted> = wire.message({
   id: wire.text(1),
 });
 
@@ -336,9 +336,9 @@ export const shareBackupCodec: wire.MessageCodec<ShareBackup> = wire.message({
   shares: wire.repeatedEmbed(2, backedUpShareCodec),
 });
 
-export interface ShareBackupForgotten {
+export interface ShareBackupDeleted {
 }
-export const shareBackupForgottenCodec: wire.MessageCodec<ShareBackupForgotten> = wire.message({
+export const shareBackupDeletedCodec: wire.MessageCodec<ShareBackupDeleted> = wire.message({
 });
 
 /** What is not counted towards any quota. */
@@ -350,18 +350,18 @@ export const quotaSettingsCodec: wire.MessageCodec<QuotaSettings> = wire.message
 });
 
 /** Nothing is left that it gave out; what other systems do too late for it can still be taken back. */
-export interface MountLeft {
+export interface MountDetached {
   readonly id: string;
 }
-export const mountLeftCodec: wire.MessageCodec<MountLeft> = wire.message({
+export const mountDetachedCodec: wire.MessageCodec<MountDetached> = wire.message({
   id: wire.text(1),
 });
 
 /** Recorded when a node running this Lockstep version first becomes leader. */
-export interface VersionLed {
+export interface LeaderVersionRecorded {
   readonly version: string;
 }
-export const versionLedCodec: wire.MessageCodec<VersionLed> = wire.message({
+export const leaderVersionRecordedCodec: wire.MessageCodec<LeaderVersionRecorded> = wire.message({
   version: wire.text(1),
 });
 
@@ -370,50 +370,50 @@ export type SystemFact =
   | ({ readonly type: 'mountDisabled' } & MountDisabled)
   | ({ readonly type: 'mountTuned' } & MountTuned)
   | ({ readonly type: 'factVersionRaised' } & FactVersionRaised)
-  | ({ readonly type: 'clusterAuthorityMade' } & ClusterAuthority)
-  | ({ readonly type: 'inviteMade' } & Invite)
+  | ({ readonly type: 'clusterCaCreated' } & ClusterCa)
+  | ({ readonly type: 'inviteCreated' } & Invite)
   | ({ readonly type: 'inviteUsed' } & InviteUsed)
-  | ({ readonly type: 'invitesForgotten' } & InvitesForgotten)
-  | ({ readonly type: 'memberIntended' } & MemberIntent)
+  | ({ readonly type: 'invitesDeleted' } & InvitesDeleted)
+  | ({ readonly type: 'memberIntentSet' } & MemberIntent)
   | ({ readonly type: 'autopilotConfigured' } & AutopilotSettings)
   | ({ readonly type: 'mountClosed' } & MountClosed)
   | ({ readonly type: 'quotaStored' } & Quota)
   | ({ readonly type: 'quotaRemoved' } & QuotaRemoved)
   | ({ readonly type: 'mountMoved' } & MountMoved)
-  | ({ readonly type: 'mountSettled' } & MountSettled)
+  | ({ readonly type: 'remountCompleted' } & RemountCompleted)
   | ({ readonly type: 'pluginRegistered' } & RegisteredPlugin)
   | ({ readonly type: 'pluginDeregistered' } & PluginDeregistered)
   | ({ readonly type: 'pluginReloaded' } & PluginReloaded)
   /** Shares encrypted for their holders. Replaces the previous backup. */
   | ({ readonly type: 'sharesBackedUp' } & ShareBackup)
-  | ({ readonly type: 'shareBackupForgotten' } & ShareBackupForgotten)
+  | ({ readonly type: 'shareBackupDeleted' } & ShareBackupDeleted)
   | ({ readonly type: 'quotasConfigured' } & QuotaSettings)
-  | ({ readonly type: 'mountLeft' } & MountLeft)
-  | ({ readonly type: 'versionLed' } & VersionLed);
+  | ({ readonly type: 'mountDetached' } & MountDetached)
+  | ({ readonly type: 'leaderVersionRecorded' } & LeaderVersionRecorded);
 export const systemFacts: wire.Codec<SystemFact> = wire.facts({
   mountEnabled: [1, mountRecordCodec],
   mountDisabled: [2, mountDisabledCodec],
   mountTuned: [3, mountTunedCodec],
   factVersionRaised: [4, factVersionRaisedCodec],
-  clusterAuthorityMade: [5, clusterAuthorityCodec],
-  inviteMade: [6, inviteCodec],
+  clusterCaCreated: [5, clusterCaCodec],
+  inviteCreated: [6, inviteCodec],
   inviteUsed: [7, inviteUsedCodec],
-  invitesForgotten: [8, invitesForgottenCodec],
-  memberIntended: [9, memberIntentCodec],
+  invitesDeleted: [8, invitesDeletedCodec],
+  memberIntentSet: [9, memberIntentCodec],
   autopilotConfigured: [10, autopilotSettingsCodec],
   mountClosed: [11, mountClosedCodec],
   quotaStored: [12, quotaCodec],
   quotaRemoved: [13, quotaRemovedCodec],
   mountMoved: [14, mountMovedCodec],
-  mountSettled: [15, mountSettledCodec],
+  remountCompleted: [15, remountCompletedCodec],
   pluginRegistered: [16, registeredPluginCodec],
   pluginDeregistered: [17, pluginDeregisteredCodec],
   pluginReloaded: [18, pluginReloadedCodec],
   sharesBackedUp: [19, shareBackupCodec],
-  shareBackupForgotten: [20, shareBackupForgottenCodec],
+  shareBackupDeleted: [20, shareBackupDeletedCodec],
   quotasConfigured: [21, quotaSettingsCodec],
-  mountLeft: [22, mountLeftCodec],
-  versionLed: [23, versionLedCodec],
+  mountDetached: [22, mountDetachedCodec],
+  leaderVersionRecorded: [23, leaderVersionRecordedCodec],
 });
 
 /** All quotas in one value, which every request reads and which is parsed once per change. */
@@ -452,13 +452,13 @@ export const storedMountsCodec: wire.MessageCodec<StoredMounts> = wire.message({
 });
 
 /** A mount that was unmounted a moment ago. */
-export interface StoredLeftMount {
+export interface StoredDetachedMount {
   readonly mount: MountRecord | undefined;
-  readonly leftMs: number;
+  readonly detachedMs: number;
 }
-export const storedLeftMountCodec: wire.MessageCodec<StoredLeftMount> = wire.message({
+export const storedDetachedMountCodec: wire.MessageCodec<StoredDetachedMount> = wire.message({
   mount: wire.embed(1, mountRecordCodec),
-  leftMs: wire.uint(2),
+  detachedMs: wire.uint(2),
 });
 
 export interface InviteUse {
@@ -492,19 +492,19 @@ export const storedInviteCodec: wire.MessageCodec<StoredInvite> = wire.message({
 });
 
 /** A Lockstep version, and the time when a node running it first became leader. */
-export interface LedVersion {
+export interface LeaderVersion {
   readonly version: string;
   readonly sinceMs: number;
 }
-export const ledVersionCodec: wire.MessageCodec<LedVersion> = wire.message({
+export const leaderVersionCodec: wire.MessageCodec<LeaderVersion> = wire.message({
   version: wire.text(1),
   sinceMs: wire.uint(2),
 });
 
 /** The versions of Lockstep that have led, in that order. */
-export interface LedVersions {
-  readonly versions: readonly LedVersion[];
+export interface LeaderVersions {
+  readonly versions: readonly LeaderVersion[];
 }
-export const ledVersionsCodec: wire.MessageCodec<LedVersions> = wire.message({
-  versions: wire.repeatedEmbed(1, ledVersionCodec),
+export const leaderVersionsCodec: wire.MessageCodec<LeaderVersions> = wire.message({
+  versions: wire.repeatedEmbed(1, leaderVersionCodec),
 });

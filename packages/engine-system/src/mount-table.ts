@@ -6,7 +6,7 @@ import { leftKey, mountsKey } from './keys.ts';
 import { kvVersion } from './kv-version.ts';
 import { defaultTtlSeconds } from './limits.ts';
 import { lockoutOf } from './mount-lockout.ts';
-import { type MountRecord, storedLeftMountCodec, storedMountsCodec } from './facts.generated.ts';
+import { type MountRecord, storedDetachedMountCodec, storedMountsCodec } from './facts.generated.ts';
 
 /** The mount table, ready to be looked up. */
 export interface MountTable {
@@ -77,11 +77,11 @@ export function mountOf(state: TableState, id: string): FoundMount | undefined {
 export function leftMountOf(state: TableState, id: string): (FoundMount & { readonly leftMs: number }) | undefined {
   const stored = state.get(leftKey(id));
   if (stored === undefined) return undefined;
-  const { mount, leftMs } = parseLeft(stored);
+  const { mount, detachedMs: leftMs } = parseLeft(stored);
   return mount === undefined ? undefined : { ...foundMount(mount), leftMs };
 }
 
-const parseLeft = memoise(storedLeftMountCodec.decode);
+const parseLeft = memoise(storedDetachedMountCodec.decode);
 
 function foundMount(mount: MountRecord): FoundMount {
   return { class: classOf(mount), kind: engineKind(mount), view: viewOf(mount) };

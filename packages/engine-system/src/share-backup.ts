@@ -29,7 +29,7 @@ export const shareBackupRoutes: readonly Route<SystemFact>[] = places.flatMap((p
     needsSudo: true,
     fields: {},
     handle: ({ state }) => ({
-      facts: state.get(shareBackupKey) === undefined ? [] : [{ type: 'shareBackupForgotten' }],
+      facts: state.get(shareBackupKey) === undefined ? [] : [{ type: 'shareBackupDeleted' }],
       reply: {},
     }),
   }),

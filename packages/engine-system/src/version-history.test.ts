@@ -11,7 +11,7 @@ it('a version is remembered since it first led, with the one before', async () =
   expect((await tried.request('list', 'version-history')).data).toEqual({ keys: [], key_info: {} });
   const lead = (version: string, seconds: number): void =>
     tried.state.transact(1, (state) =>
-      apply(state, { type: 'versionLed', version }, { timeMs: (seconds * 1000) as never }),
+      apply(state, { type: 'leaderVersionRecorded', version }, { timeMs: (seconds * 1000) as never }),
     );
   lead('1.2.0', 0);
   lead('1.10.0', 60);

@@ -1,27 +1,27 @@
 import { type Route, routesOf } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { ReadableState, WritableState } from '@lockstep/contract/state';
-import { type LedVersion, ledVersionsCodec, type SystemFact, systemFacts } from './facts.generated.ts';
+import { type LeaderVersion, leaderVersionsCodec, type SystemFact, systemFacts } from './facts.generated.ts';
 import { versionsKey } from './keys.ts';
 import { versionsRememberedMax } from './limits.ts';
 
 /** In the order in which they led. */
-function readVersions(state: Pick<ReadableState, 'get'>): readonly LedVersion[] {
+function readVersions(state: Pick<ReadableState, 'get'>): readonly LeaderVersion[] {
   const stored = state.get(versionsKey);
-  return stored === undefined ? [] : ledVersionsCodec.decode(stored).versions;
+  return stored === undefined ? [] : leaderVersionsCodec.decode(stored).versions;
 }
 
 /** The fact that this version leads, for the host to record; undefined where that is known. */
 export function versionLedFact(state: Pick<ReadableState, 'get'>, version: string): Buffer | undefined {
   if (readVersions(state).some((known) => known.version === version)) return undefined;
-  return systemFacts.encode({ type: 'versionLed', version });
+  return systemFacts.encode({ type: 'leaderVersionRecorded', version });
 }
 
 /** Remembers the first time only. */
-export function rememberVersion(state: WritableState, led: LedVersion): undefined {
+export function rememberVersion(state: WritableState, led: LeaderVersion): undefined {
   const known = readVersions(state);
   if (known.some(({ version }) => version === led.version)) return;
-  state.put(versionsKey, ledVersionsCodec.encode({ versions: [...known, led].slice(-versionsRememberedMax) }));
+  state.put(versionsKey, leaderVersionsCodec.encode({ versions: [...known, led].slice(-versionsRememberedMax) }));
 }
 
 const route = routesOf<SystemFact>();

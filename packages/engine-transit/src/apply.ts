@@ -37,7 +37,7 @@ export function apply(state: WritableState, fact: TransitFact): JsonObject | und
     case 'mountConfigured':
       state.put(mountSettingsKey, mountSettingsCodec.encode(fact));
       return undefined;
-    case 'wrappingKeyMade':
+    case 'wrappingKeyGenerated':
       state.put(wrappingKeyKey, fact.pkcs8);
       return undefined;
     default:

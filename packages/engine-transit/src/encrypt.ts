@@ -72,7 +72,7 @@ export async function encrypt(call: Call, asked: EncryptRequest): Promise<Decisi
 }
 
 async function upsertedKey(call: Call, asked: EncryptRequest) {
-  if (readMountSettings(call.state).refusesUpsert) throw new LockstepError('invalid-input', 'encryption key not found');
+  if (readMountSettings(call.state).disableUpsert) throw new LockstepError('invalid-input', 'encryption key not found');
   const type = findKeyType(asked.type);
   if (type?.family !== 'aead')
     throw new LockstepError('invalid-input', `key type ${asked.type} not supported for this operation`);

@@ -2,11 +2,11 @@
 import * as wire from '@lockstep/contract/wire';
 
 /** The time and key version of a backup or restore. */
-export interface Copied {
+export interface BackupRecord {
   readonly atMs: number;
   readonly version: number;
 }
-export const copiedCodec: wire.MessageCodec<Copied> = wire.message({
+export const backupRecordCodec: wire.MessageCodec<BackupRecord> = wire.message({
   atMs: wire.uint(1),
   version: wire.uint(2),
 });
@@ -55,8 +55,8 @@ export interface KeyCreated {
   readonly isSoftDeleted: boolean;
   /** Of the type hmac. */
   readonly hmacKeyBytes: number;
-  readonly backup: Copied | undefined;
-  readonly restore: Copied | undefined;
+  readonly backup: BackupRecord | undefined;
+  readonly restore: BackupRecord | undefined;
   readonly name: string;
   readonly versions: readonly NumberedVersion[];
 }
@@ -76,8 +76,8 @@ export const keyCreatedCodec: wire.MessageCodec<KeyCreated> = wire.message({
   mayRotateImported: wire.bool(13),
   isSoftDeleted: wire.bool(14),
   hmacKeyBytes: wire.uint(15),
-  backup: wire.embed(16, copiedCodec),
-  restore: wire.embed(17, copiedCodec),
+  backup: wire.embed(16, backupRecordCodec),
+  restore: wire.embed(17, backupRecordCodec),
   name: wire.text(18),
   versions: wire.repeatedEmbed(19, numberedVersionCodec),
 });
@@ -129,8 +129,8 @@ export interface KeyConfigured {
   readonly isSoftDeleted: boolean;
   /** Of the type hmac. */
   readonly hmacKeyBytes: number;
-  readonly backup: Copied | undefined;
-  readonly restore: Copied | undefined;
+  readonly backup: BackupRecord | undefined;
+  readonly restore: BackupRecord | undefined;
   readonly name: string;
 }
 export const keyConfiguredCodec: wire.MessageCodec<KeyConfigured> = wire.message({
@@ -149,8 +149,8 @@ export const keyConfiguredCodec: wire.MessageCodec<KeyConfigured> = wire.message
   mayRotateImported: wire.bool(13),
   isSoftDeleted: wire.bool(14),
   hmacKeyBytes: wire.uint(15),
-  backup: wire.embed(16, copiedCodec),
-  restore: wire.embed(17, copiedCodec),
+  backup: wire.embed(16, backupRecordCodec),
+  restore: wire.embed(17, backupRecordCodec),
   name: wire.text(18),
 });
 
@@ -163,17 +163,17 @@ export const keyDeletedCodec: wire.MessageCodec<KeyDeleted> = wire.message({
 
 export interface MountSettings {
   /** Encrypting with a key that is not there makes none. */
-  readonly refusesUpsert: boolean;
+  readonly disableUpsert: boolean;
 }
 export const mountSettingsCodec: wire.MessageCodec<MountSettings> = wire.message({
-  refusesUpsert: wire.bool(1),
+  disableUpsert: wire.bool(1),
 });
 
 /** The key that clients wrap imported keys with. */
-export interface WrappingKeyMade {
+export interface WrappingKeyGenerated {
   readonly pkcs8: Uint8Array;
 }
-export const wrappingKeyMadeCodec: wire.MessageCodec<WrappingKeyMade> = wire.message({
+export const wrappingKeyGeneratedCodec: wire.MessageCodec<WrappingKeyGenerated> = wire.message({
   pkcs8: wire.bytes(1),
 });
 
@@ -183,14 +183,14 @@ export type TransitFact =
   | ({ readonly type: 'keyConfigured' } & KeyConfigured)
   | ({ readonly type: 'keyDeleted' } & KeyDeleted)
   | ({ readonly type: 'mountConfigured' } & MountSettings)
-  | ({ readonly type: 'wrappingKeyMade' } & WrappingKeyMade);
+  | ({ readonly type: 'wrappingKeyGenerated' } & WrappingKeyGenerated);
 export const transitFacts: wire.Codec<TransitFact> = wire.facts({
   keyCreated: [1, keyCreatedCodec],
   versionWritten: [2, versionWrittenCodec],
   keyConfigured: [3, keyConfiguredCodec],
   keyDeleted: [4, keyDeletedCodec],
   mountConfigured: [5, mountSettingsCodec],
-  wrappingKeyMade: [6, wrappingKeyMadeCodec],
+  wrappingKeyGenerated: [6, wrappingKeyGeneratedCodec],
 });
 
 /** All of a key but what is secret. Also what is stored. */
@@ -215,8 +215,8 @@ export interface KeySettings {
   readonly isSoftDeleted: boolean;
   /** Of the type hmac. */
   readonly hmacKeyBytes: number;
-  readonly backup: Copied | undefined;
-  readonly restore: Copied | undefined;
+  readonly backup: BackupRecord | undefined;
+  readonly restore: BackupRecord | undefined;
 }
 export const keySettingsCodec: wire.MessageCodec<KeySettings> = wire.message({
   keyType: wire.text(1),
@@ -234,8 +234,8 @@ export const keySettingsCodec: wire.MessageCodec<KeySettings> = wire.message({
   mayRotateImported: wire.bool(13),
   isSoftDeleted: wire.bool(14),
   hmacKeyBytes: wire.uint(15),
-  backup: wire.embed(16, copiedCodec),
-  restore: wire.embed(17, copiedCodec),
+  backup: wire.embed(16, backupRecordCodec),
+  restore: wire.embed(17, backupRecordCodec),
 });
 
 /** Also what is stored. */

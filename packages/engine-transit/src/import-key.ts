@@ -81,7 +81,7 @@ export async function readWrappingKeyReply(call: Call): Promise<Decision<Transit
   };
   if (made === undefined) return { reply };
   return {
-    facts: [{ type: 'wrappingKeyMade', pkcs8 }],
+    facts: [{ type: 'wrappingKeyGenerated', pkcs8 }],
     expects: [{ kind: 'absent', key: wrappingKeyKey }],
     reply,
   };

@@ -13,7 +13,7 @@ export const settingsRoutes: readonly Route<TransitFact>[] = [
     path: 'config/keys',
     summary: "Read the mount's settings",
     fields: {},
-    handle: (call) => ({ reply: { data: { disable_upsert: readMountSettings(call.state).refusesUpsert } } }),
+    handle: (call) => ({ reply: { data: { disable_upsert: readMountSettings(call.state).disableUpsert } } }),
   }),
   route({
     operation: 'write',
@@ -21,9 +21,9 @@ export const settingsRoutes: readonly Route<TransitFact>[] = [
     summary: "Change the mount's settings",
     fields: { disable_upsert: booleanField({ description: 'Encrypting makes no keys' }) },
     handle: (call, asked) => {
-      const refusesUpsert = asked.disable_upsert ?? readMountSettings(call.state).refusesUpsert;
+      const refusesUpsert = asked.disable_upsert ?? readMountSettings(call.state).disableUpsert;
       return {
-        facts: [{ type: 'mountConfigured', refusesUpsert }],
+        facts: [{ type: 'mountConfigured', disableUpsert: refusesUpsert }],
         expects: [unchanged(call.state, mountSettingsKey)],
         reply: { data: { disable_upsert: refusesUpsert } },
       };

@@ -3,7 +3,7 @@ import type { Json, JsonObject } from '@lockstep/contract/json';
 import { pem } from '@lockstep/x509/pem';
 import { extractPublicKey } from '@lockstep/x509/stored-key';
 import { requireBase64 } from './base64.ts';
-import type { Copied, KeySettings, KeyVersion, NumberedVersion } from './facts.generated.ts';
+import type { BackupRecord, KeySettings, KeyVersion, NumberedVersion } from './facts.generated.ts';
 import { mapInTurns } from './in-turns.ts';
 import type { KeyType } from './key-types.ts';
 import { firstVersion, readSettings, readVersion } from './records.ts';
@@ -94,7 +94,7 @@ export function chainText({ certificateChain }: KeyVersion): string {
   return certificateChain.map((der) => pem('CERTIFICATE', der)).join('\n');
 }
 
-function copiedReply({ atMs, version }: Copied): JsonObject {
+function copiedReply({ atMs, version }: BackupRecord): JsonObject {
   return { time: new Date(atMs).toISOString(), version };
 }
 

@@ -13,7 +13,7 @@ import {
   type SealConfiguration,
   sharesOf,
 } from './seal-configuration.ts';
-import type { GuardedRootKey } from '@lockstep/contract/log.generated';
+import type { WrappedRootKey } from '@lockstep/contract/log.generated';
 import { ShareCollection } from './shamir/share-collection.ts';
 import { shareTexts } from './shamir/share.ts';
 import { staticSeal } from './static/static-seal.ts';
@@ -30,10 +30,10 @@ const init = (...seals: readonly SealChoice[]): Promise<Initialised> =>
     random,
     signal,
   });
-const sharesIn = (configuration: SealConfiguration): GuardedRootKey => sharesOf(configuration) ?? expect.unreachable();
+const sharesIn = (configuration: SealConfiguration): WrappedRootKey => sharesOf(configuration) ?? expect.unreachable();
 
 /** With another first seal. */
-function changed(configuration: SealConfiguration, change: Partial<GuardedRootKey>): SealConfiguration {
+function changed(configuration: SealConfiguration, change: Partial<WrappedRootKey>): SealConfiguration {
   const [first, ...others] = configuration.seals;
   return { ...configuration, seals: [{ ...(first ?? expect.unreachable()), ...change }, ...others] };
 }

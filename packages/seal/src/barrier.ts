@@ -9,7 +9,7 @@ import type { Random } from './random.ts';
 import { RecordSealer } from './record-sealer.ts';
 import type { SealConfiguration } from './seal-configuration.ts';
 import { type EntryPlace, openEntry, sealEntry } from './sealed-entry.ts';
-import type { EntryBody, GuardedRootKey } from '@lockstep/contract/log.generated';
+import type { EntryBody, WrappedRootKey } from '@lockstep/contract/log.generated';
 
 export type BarrierState =
   | { readonly state: 'sealed' }
@@ -118,7 +118,7 @@ export class Barrier {
 
   /** The configuration with other seals, as `choose` makes them for the root key, to be proposed. Refuses with `sealed`. */
   async resealed(
-    choose: (rootKey: Secret, inForce: SealConfiguration) => Promise<readonly GuardedRootKey[]>,
+    choose: (rootKey: Secret, inForce: SealConfiguration) => Promise<readonly WrappedRootKey[]>,
   ): Promise<SealConfiguration> {
     const { configuration } = this.#requireOpen();
     // A copy: this node may be sealed while a seal is asked.
@@ -136,13 +136,13 @@ export class Barrier {
    */
   async rekeyed(
     rootKey: Secret,
-    choose: (inForce: SealConfiguration) => Promise<readonly GuardedRootKey[]>,
+    choose: (inForce: SealConfiguration) => Promise<readonly WrappedRootKey[]>,
   ): Promise<SealConfiguration> {
     const { configuration, keyring } = this.#requireOpen();
     const next = after(configuration);
     const sealedKeyring = sealKeyring({ keyring, rootKey, random: this.#random });
     const handedOver = this.#rootKeySealer(keyring).startBatch().seal(placeOf(next), rootKey.reveal());
-    return { ...next, sealedKeyring, handedOver, seals: await choose(configuration) };
+    return { ...next, sealedKeyring, encryptedNewRootKey: handedOver, seals: await choose(configuration) };
   }
 
   /** The configuration with other rules for when its keyring is rotated, to be proposed. Refuses with `sealed`. */
@@ -205,7 +205,7 @@ export class Barrier {
 
   /** The root key that came with a configuration, where it replaced that of before and this node can read it. */
   #takeOver(configuration: SealConfiguration, keyring: Keyring): Secret | undefined {
-    const { handedOver } = configuration;
+    const { encryptedNewRootKey: handedOver } = configuration;
     if (handedOver.length === 0) return undefined;
     try {
       return new Secret(this.#rootKeySealer(keyring).open(placeOf(configuration), handedOver));
@@ -232,7 +232,7 @@ export class Barrier {
 
 /** What the next change begins with. */
 function after(configuration: SealConfiguration): SealConfiguration {
-  return { ...configuration, version: configuration.version + 1, handedOver: new Uint8Array(0) };
+  return { ...configuration, version: configuration.version + 1, encryptedNewRootKey: new Uint8Array(0) };
 }
 
 /** A root key is handed over with one change only. */

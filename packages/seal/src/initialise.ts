@@ -38,7 +38,7 @@ export async function initialise(options: {
       restoredInto: '',
       rotation: defaultRotation,
       keyFromIndex: 0,
-      handedOver: new Uint8Array(0),
+      encryptedNewRootKey: new Uint8Array(0),
     },
     rootKey,
     shares: guards.flatMap(({ shares }) => shares),

@@ -3,13 +3,13 @@ import { type AutoSeal, SealError } from '@lockstep/contract/seal';
 import type { Secret } from '@lockstep/contract/secret';
 import { unwrapWithSeal } from './root-key.ts';
 import type { SealConfiguration } from './seal-configuration.ts';
-import type { GuardedRootKey } from '@lockstep/contract/log.generated';
+import type { WrappedRootKey } from '@lockstep/contract/log.generated';
 
 /** Those of a node's seals that guard this cluster. */
 export function sealsInCommon(
   { seals }: Pick<SealConfiguration, 'seals'>,
   own: readonly AutoSeal[],
-): readonly { readonly guarded: GuardedRootKey; readonly seal: AutoSeal }[] {
+): readonly { readonly guarded: WrappedRootKey; readonly seal: AutoSeal }[] {
   return own.flatMap((seal) => {
     const guarded = seals.find(({ name, kind }) => name === seal.name && kind === seal.kind);
     return guarded === undefined ? [] : [{ guarded, seal }];

@@ -5,7 +5,7 @@ import { BatchSealer, RecordOpener, saltBytes } from './aead.ts';
 import { deriveUseKey, freshKey, keyBytes } from './keyring.ts';
 import type { Random } from './random.ts';
 import { setIdBytes, shamirKind } from './seal-configuration.ts';
-import type { GuardedRootKey } from '@lockstep/contract/log.generated';
+import type { WrappedRootKey } from '@lockstep/contract/log.generated';
 import { checkShareCounts } from './shamir/share-counts.ts';
 import { splitKey } from './shamir/split-key.ts';
 
@@ -15,7 +15,7 @@ export type SealChoice =
   | { readonly kind: 'auto'; readonly seal: AutoSeal };
 
 export interface RootKeyGuard {
-  readonly guarded: GuardedRootKey;
+  readonly guarded: WrappedRootKey;
   /** To be shown once; none of an AutoSeal. */
   readonly shares: readonly Secret[];
 }
@@ -87,7 +87,7 @@ function wrapWithKey(options: {
 
 /** Refuses with `invalid-input` when the key that the shares gave is not the one that wraps the root key. */
 export function unwrapWithKey(
-  { clusterId, guarded }: { readonly clusterId: string; readonly guarded: GuardedRootKey },
+  { clusterId, guarded }: { readonly clusterId: string; readonly guarded: WrappedRootKey },
   wrappingKey: Secret,
 ): Secret {
   const { setId, wrappedRootKey } = guarded;
@@ -111,7 +111,7 @@ export function unwrapWithKey(
 
 /** Asks an AutoSeal for the root key. Throws the seal's own errors. */
 export async function unwrapWithSeal(
-  { clusterId, guarded }: { readonly clusterId: string; readonly guarded: GuardedRootKey },
+  { clusterId, guarded }: { readonly clusterId: string; readonly guarded: WrappedRootKey },
   seal: AutoSeal,
   signal: AbortSignal,
 ): Promise<Secret> {

@@ -1,6 +1,6 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { WireError } from '@lockstep/contract/wire';
-import { type GuardedRootKey, sealConfigurationCodec } from '@lockstep/contract/log.generated';
+import { type WrappedRootKey, sealConfigurationCodec } from '@lockstep/contract/log.generated';
 import { recordOverheadBytes } from './aead.ts';
 import { keyBytes, sealedKeyringBytesMax } from './keyring.ts';
 import { contextBytesMax, sealsMax, wrappedRootKeyBytesMax } from './limits.ts';
@@ -16,7 +16,7 @@ export interface SealConfiguration {
   /** Grows by one with every change, so that an older configuration is never adopted over a newer. */
   readonly version: number;
   /** One at least, and at most one of shares. */
-  readonly seals: readonly GuardedRootKey[];
+  readonly seals: readonly WrappedRootKey[];
   readonly sealedKeyring: Uint8Array;
   /** The cluster that took it over, by restoring another cluster's snapshot by force; empty where none did. */
   readonly restoredInto: string;
@@ -25,14 +25,14 @@ export interface SealConfiguration {
   /** The log's last entry when the newest key version was made. */
   readonly keyFromIndex: number;
   /** Only where this change replaced the root key: the new one, sealed under the keyring of before, for nodes that are unsealed. */
-  readonly handedOver: Uint8Array;
+  readonly encryptedNewRootKey: Uint8Array;
 }
 
 export const setIdBytes = 16;
 export const shamirKind = 'shamir';
 
 /** Those by which operators open the cluster and prove that they may; undefined where there are none. */
-export function sharesOf({ seals }: Pick<SealConfiguration, 'seals'>): GuardedRootKey | undefined {
+export function sharesOf({ seals }: Pick<SealConfiguration, 'seals'>): WrappedRootKey | undefined {
   return seals.find(({ kind }) => kind === shamirKind);
 }
 
@@ -62,7 +62,7 @@ function rule(holds: boolean, message: string): void {
 }
 
 function checked(configuration: SealConfiguration): SealConfiguration {
-  const { clusterId, version, seals, sealedKeyring, restoredInto, handedOver } = configuration;
+  const { clusterId, version, seals, sealedKeyring, restoredInto, encryptedNewRootKey: handedOver } = configuration;
   const idBytes = Buffer.byteLength(clusterId);
   rule(idBytes > 0 && idBytes <= contextBytesMax, `cluster_id must have 1 to ${contextBytesMax} bytes`);
   rule(Buffer.byteLength(restoredInto) <= contextBytesMax, `restored_into must have at most ${contextBytesMax} bytes`);
@@ -81,7 +81,7 @@ function checked(configuration: SealConfiguration): SealConfiguration {
 /** What a seal may be called: it stands in paths, metrics and the log. */
 export const sealNameShape: RegExp = /^[a-z0-9][a-z0-9-]{0,31}$/;
 
-function checkSeal({ name, kind, shares, threshold, setId, wrappedRootKey }: GuardedRootKey): void {
+function checkSeal({ name, kind, shares, threshold, setId, wrappedRootKey }: WrappedRootKey): void {
   rule(sealNameShape.test(name), 'name must be a short lower-case name');
   rule(/^[a-z][a-z0-9-]{0,31}$/.test(kind), 'kind must be a short lower-case name');
   rule(setId.length === setIdBytes, `set_id must have ${setIdBytes} bytes`);

@@ -73,7 +73,7 @@ test('who has the disk of a stopped node has nothing written', {
   try {
     const fact = policyFacts.encode({ type: 'policyWritten', name: 'default', text: policy });
     const written = { mount: rootMounts.policy, factVersion: newestFactVersion, fact };
-    const transaction = { expects: [], facts: [written], remembered: undefined, restoredIndex: 0 };
+    const transaction = { expects: [], facts: [written], idempotency: undefined, restoredIndex: 0 };
     await until(async () => {
       thief.say({ kind: 'propose', from: thief.id, id: 1, transactions: [encodeTransaction(transaction)] });
       return thief.refusedBy.size === 2 || undefined;

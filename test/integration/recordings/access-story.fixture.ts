@@ -65,25 +65,25 @@ async function webhooks({ ask, record }: Told): Promise<void> {
 async function backedUp({ record }: Told): Promise<void> {
   const shares = [{ fingerprint: 'ab'.repeat(20), encrypted: Buffer.from('a share') }];
   const kept = systemFacts.encode({ type: 'sharesBackedUp', nonce: 'a-rekey', shares });
-  await record(rootMounts.system, [kept, systemFacts.encode({ type: 'shareBackupForgotten' }), kept]);
+  await record(rootMounts.system, [kept, systemFacts.encode({ type: 'shareBackupDeleted' }), kept]);
 }
 
 async function forwarded({ record }: Told): Promise<void> {
   const vault = { address: 'https://old.example.com', ca: 'PEM', token: 'old', timeoutSeconds: 30, isTrusted: true };
   const facts: readonly ForwardingFact[] = [
-    { type: 'oldVaultNamed', ...vault },
+    { type: 'oldVaultConfigured', ...vault },
     { type: 'mountForwarded', path: 'first/', isHeld: false, heldUntilMs: 0 },
-    { type: 'oldVaultForgotten' },
+    { type: 'oldVaultRemoved' },
     { type: 'mountForwarded', path: 'second/', isHeld: true, heldUntilMs: 0 },
     { type: 'mountForwarded', path: 'third/', isHeld: false, heldUntilMs: 0 },
     { type: 'mountMoved', path: 'third/' },
     // Far from now: nothing of the story falls due by itself.
     { type: 'mountForwarded', path: 'fourth/', isHeld: true, heldUntilMs: 9_000_000_000_000 },
     { type: 'journalStarted', mount: 'fourth/', id: 'first' },
-    { type: 'writeNoted', mount: 'fourth/', path: 'data/a' },
+    { type: 'writeJournaled', mount: 'fourth/', path: 'data/a' },
     { type: 'journalEnded', mount: 'fourth/' },
     { type: 'journalStarted', mount: 'fourth/', id: 'second' },
-    { type: 'writeNoted', mount: 'fourth/', path: 'data/b' },
+    { type: 'writeJournaled', mount: 'fourth/', path: 'data/b' },
   ];
   await record(
     rootMounts.forwarding,
@@ -103,7 +103,7 @@ async function audited(
   await ask({ operation: 'delete', path: 'sys/audit/gone' });
   await ask({ operation: 'delete', path: 'sys/config/auditing/request-headers/x-gone' });
   const head = { device: 'file', run: 'a-run', sequence: 7, hash: 'a-hash', timeMs: 1_770_000_000_000 };
-  await record(rootMounts.audit, [auditFacts.encode({ type: 'headsTold', node: 1, heads: [head] })]);
+  await record(rootMounts.audit, [auditFacts.encode({ type: 'chainHeadsReported', node: 1, heads: [head] })]);
 }
 /** By an authority that nobody has; it names one certificate. */
 const crl = `-----BEGIN X509 CRL-----
@@ -139,14 +139,14 @@ async function people(
 async function givenOut({ ask, record, mountId }: Told): Promise<void> {
   const tokenId = 'ab'.repeat(32);
   const token: readonly TokenFact[] = [
-    { type: 'tokenHeld', id: tokenId },
-    { type: 'dependentsGone', ids: [tokenId] },
+    { type: 'tokenDependentAdded', id: tokenId },
+    { type: 'dependentsCleanedUp', ids: [tokenId] },
   ];
   await record(rootMounts.token, token.map(tokenFacts.encode));
   const value = Buffer.from('{"a":1}');
   const cubbyhole: readonly CubbyholeFact[] = [
-    ...['kept', 'dropped'].map((path) => ({ type: 'valueKept', tokenId, path, value }) as const),
-    { type: 'valueDropped', tokenId, path: 'dropped' },
+    ...['kept', 'dropped'].map((path) => ({ type: 'valueStored', tokenId, path, value }) as const),
+    { type: 'valueDeleted', tokenId, path: 'dropped' },
     { type: 'cubbyholesCleared', keys: [`${tokenId}/none`] },
   ];
   await record(rootMounts.cubbyhole, cubbyhole.map(cubbyholeFacts.encode));
@@ -164,32 +164,32 @@ async function givenOut({ ask, record, mountId }: Told): Promise<void> {
     isRenewable: true,
     payload: Buffer.from('who'),
     renewedMs: 0,
-    isEnding: false,
-    latestMs: farMs + 10,
+    isRevoking: false,
+    maxExpiresMs: farMs + 10,
   };
   const ids = ['kept', 'ending', 'ended'].map((name) => `secret/creds/${name}`);
   const [kept = '', ending = '', ended = ''] = ids;
   const leases: readonly LeaseFact[] = [
-    ...ids.map((id) => ({ type: 'leaseMade', id, ...lease }) as const),
+    ...ids.map((id) => ({ type: 'leaseCreated', id, ...lease }) as const),
     { type: 'leaseRenewed', id: kept, expiresMs: farMs + 1, renewedMs: 2, payload: Buffer.from('who else') },
-    { type: 'leasesEnding', ids: [ending, ended] },
-    { type: 'leasesEnded', ids: [ended] },
+    { type: 'leaseRevocationsStarted', ids: [ending, ended] },
+    { type: 'leasesDeleted', ids: [ended] },
   ];
   await record(rootMounts.lease, leases.map(leaseFacts.encode));
   const closed: readonly SystemFact[] = [
     { type: 'mountClosed', id: mount },
-    { type: 'mountLeft', id: 'recorded' },
+    { type: 'mountDetached', id: 'recorded' },
   ];
   const moved: readonly SystemFact[] = [
     { type: 'mountMoved', id: mount, path: 'moved/', migration: 'recorded' },
-    { type: 'mountSettled', id: mount },
+    { type: 'remountCompleted', id: mount },
   ];
   await record(rootMounts.system, [...moved, ...closed, ...plugins].map(systemFacts.encode));
   const due = { mount: rootMounts.lease, key: `lease/${kept}`, atMs: farMs + 2 };
   const host: readonly HostFact[] = [
-    { type: 'dueDeferred', ...due, attempts: 1, cause: 'the database is down', firstMs: 1 },
-    { type: 'dueDone', ...due },
-    { type: 'outsideCallsAllowed', restoredIndex: 1, clusterId: 'recorded' },
+    { type: 'jobDeferred', ...due, attempts: 1, cause: 'the database is down', firstMs: 1 },
+    { type: 'jobCompleted', ...due },
+    { type: 'externalCallsAllowed', restoredIndex: 1, clusterId: 'recorded' },
   ];
   await record(hostMount, host.map(hostFacts.encode));
 }

@@ -6,14 +6,14 @@ const credential = { rotation: 1, username: 'billing', secret: Buffer.from('stat
 /** What only a database brings about, which a recording has none of. */
 const facts: readonly DatabaseFact[] = [
   { type: 'connectionReset', name: 'shop' },
-  { type: 'rootPasswordDrawn', connection: 'shop', password: Buffer.from('next-password') },
+  { type: 'rootPasswordGenerated', connection: 'shop', password: Buffer.from('next-password') },
   { type: 'rootPasswordChanged', connection: 'shop', password: Buffer.from('next-password'), rotateAtMs: 0 },
   { type: 'rootRotationPostponed', connection: 'shop', rotateAtMs: 0 },
   { type: 'userLeased', username: 'v-root-reader-1' },
   { type: 'userLeased', username: 'v-root-reader-2' },
   { type: 'userDropped', username: 'v-root-reader-2', connection: 'shop', sweepAtMs: 4_102_444_800_000 },
-  { type: 'userNamed', username: 'v-root-reader-1', given: 'V_ROOT_READER_1' },
-  { type: 'sweepBegun', connection: 'shop' },
+  { type: 'userRenamed', username: 'v-root-reader-1', actualUsername: 'V_ROOT_READER_1' },
+  { type: 'sweepStarted', connection: 'shop' },
   { type: 'orphansFound', connection: 'shop', usernames: ['v-root-reader-3'] },
   ...['billing', 'gone'].map(
     (name): DatabaseFact => ({
@@ -33,7 +33,7 @@ const facts: readonly DatabaseFact[] = [
       rotateAtMs: 0,
     }),
   ),
-  { type: 'staticCredentialDrawn', role: 'billing', credential },
+  { type: 'staticCredentialGenerated', role: 'billing', credential },
   { type: 'staticCredentialChanged', role: 'billing', rotation: 1, rotateAtMs: 4_102_444_800_000 },
   { type: 'staticRotationPostponed', role: 'billing', rotateAtMs: 4_102_448_400_000 },
   { type: 'staticRoleDeleted', name: 'gone' },

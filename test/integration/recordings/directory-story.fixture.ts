@@ -33,7 +33,7 @@ export async function tellDirectory(
   const facts: readonly LdapFact[] = [
     { type: 'loginFailed', name: 'ada', ...failed },
     { type: 'loginFailed', name: 'eve', ...failed },
-    { type: 'failuresForgiven', name: 'eve' },
+    { type: 'failuresReset', name: 'eve' },
   ];
   await record(
     'auth/ldap/',

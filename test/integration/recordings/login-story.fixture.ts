@@ -67,9 +67,9 @@ export async function tellLogins(
     await ask({ operation: 'delete', path: `auth/${mount}/role/gone` });
     const agreed = { login: Buffer.from('a login'), expiresMs: 2 ** 42 };
     const facts: readonly JwtFact[] = [
-      { type: 'loginAgreed', id: 'waiting', ...agreed },
-      { type: 'loginAgreed', id: 'fetched', ...agreed },
-      { type: 'agreedLoginEnded', id: 'fetched' },
+      { type: 'loginConfirmed', id: 'waiting', ...agreed },
+      { type: 'loginConfirmed', id: 'fetched', ...agreed },
+      { type: 'confirmedLoginDeleted', id: 'fetched' },
     ];
     await record(
       `auth/${mount}/`,

@@ -219,7 +219,7 @@ describe('some recording', () => {
     const all = await transactions();
     const kinds = new Set(all.flatMap((transaction) => transaction.expects.map((expect) => expect.kind)));
     expect([...kinds].toSorted()).toEqual(['absent', 'below', 'token-alive', 'unchanged']);
-    const outcomes = all.flatMap(({ remembered }) => remembered ?? []);
+    const outcomes = all.flatMap(({ idempotency: remembered }) => remembered ?? []);
     expect(new Set(outcomes.map(({ isFromResult }) => isFromResult)).size).toBe(2);
   });
 });

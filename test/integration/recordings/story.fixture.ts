@@ -127,16 +127,16 @@ export class Story {
     const made = { key: Buffer.alloc(32), note: 'for b', isVoter: true, createdMs: 0, expiresMs: 86_400_000 };
     const settings = { ...autopilotDefaults, cleansUpDeadServers: true, minQuorum: 3 };
     const facts: readonly SystemFact[] = [
-      { type: 'clusterAuthorityMade', certificate: Buffer.from('certificate'), pkcs8: Buffer.from('key') },
-      { type: 'inviteMade', id, ...made },
-      { type: 'inviteMade', id: '01'.repeat(8), ...made },
+      { type: 'clusterCaCreated', certificate: Buffer.from('certificate'), pkcs8: Buffer.from('key') },
+      { type: 'inviteCreated', id, ...made },
+      { type: 'inviteCreated', id: '01'.repeat(8), ...made },
       { type: 'inviteUsed', id, node: 2, pin: 'ab'.repeat(32) },
-      { type: 'invitesForgotten', ids: ['01'.repeat(8)] },
-      { type: 'memberIntended', node: 3, isVoter: false, isGone: false },
-      { type: 'memberIntended', node: 4, isVoter: true, isGone: false },
-      { type: 'memberIntended', node: 4, isVoter: false, isGone: true },
+      { type: 'invitesDeleted', ids: ['01'.repeat(8)] },
+      { type: 'memberIntentSet', node: 3, isVoter: false, isRemoved: false },
+      { type: 'memberIntentSet', node: 4, isVoter: true, isRemoved: false },
+      { type: 'memberIntentSet', node: 4, isVoter: false, isRemoved: true },
       { type: 'autopilotConfigured', ...settings },
-      { type: 'versionLed', version: '0.2.0' },
+      { type: 'leaderVersionRecorded', version: '0.2.0' },
     ];
     await this.#recordFacts({
       facts: facts.map((fact) => ({ mount: rootMounts.system, factVersion: 1, fact: systemFacts.encode(fact) })),
@@ -268,7 +268,7 @@ export class Story {
     const { id: savedId } = await folder.write(once(this.#savedFile), () => undefined);
     await this.#write('secret/data/undone', { data: { by: 'the restore' } });
     const restore = { savedId, timeMs: machine.lastTimeMs(), versionOffset: 0 };
-    const data = encodeControlEntry({ seal: undefined, founding: new Uint8Array(0), restore });
+    const data = encodeControlEntry({ seal: undefined, bootstrap: new Uint8Array(0), restore });
     consensus.proposeControl(data, () => undefined);
     await until('the state is restored', () => state.restored !== undefined && restores.pending === undefined);
   }
@@ -277,7 +277,7 @@ export class Story {
     const { consensus, keeper, clock } = this.#node;
     const seal = keeper.barrier.rotated({ nowMs: clock.wallMs(), lastIndex: 0 });
     consensus.proposeControl(
-      encodeControlEntry({ seal, founding: new Uint8Array(0), restore: undefined }),
+      encodeControlEntry({ seal, bootstrap: new Uint8Array(0), restore: undefined }),
       () => undefined,
     );
     const keyVersion = (): number => {
@@ -294,7 +294,7 @@ export class Story {
     const transaction = encodeTransaction({
       facts: of.facts,
       expects: of.expects ?? [],
-      remembered: undefined,
+      idempotency: undefined,
       restoredIndex: this.#node.host.restoredIndex,
     });
     await this.#node.host.record(transaction, performance.now() + recordedDeadlineMs, { allowedWhenDiskFull: false });

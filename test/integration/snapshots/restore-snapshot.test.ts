@@ -269,7 +269,7 @@ describe('a restore', () => {
     const decide = (restoredIndex: number): Buffer => {
       const fact = policyFacts.encode({ type: 'policyWritten', name: 'late', text: 'path "a" { policy = "read" }' });
       const facts = [{ mount: rootMounts.policy, factVersion: 1, fact }];
-      return encodeTransaction({ facts, expects: [], remembered: undefined, restoredIndex });
+      return encodeTransaction({ facts, expects: [], idempotency: undefined, restoredIndex });
     };
     const record = (transaction: Buffer): Promise<unknown> =>
       node.host.record(transaction, performance.now() + 5_000, { allowedWhenDiskFull: false });

@@ -40,14 +40,14 @@ const idOf = (file: Buffer): string => file.subarray(-32).toString('hex');
 
 function order(savedId: string, timeMs = node.clock.wallMs()): void {
   const restore = { savedId, timeMs, versionOffset: 0 };
-  const data = encodeControlEntry({ seal: undefined, founding: new Uint8Array(0), restore });
+  const data = encodeControlEntry({ seal: undefined, bootstrap: new Uint8Array(0), restore });
   node.consensus.proposeControl(data, () => undefined);
 }
 
 function rotate(): void {
   const seal = node.keeper.barrier.rotated({ nowMs: node.clock.wallMs(), lastIndex: 0 });
   node.consensus.proposeControl(
-    encodeControlEntry({ seal, founding: new Uint8Array(0), restore: undefined }),
+    encodeControlEntry({ seal, bootstrap: new Uint8Array(0), restore: undefined }),
     () => undefined,
   );
 }

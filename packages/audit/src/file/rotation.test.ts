@@ -40,7 +40,7 @@ const contents = (): readonly string[] => names().map((name) => readFileSync(joi
 
 test('under load no line is lost or torn, and the chain goes on over all files, compressed or not', async () => {
   const sink = await openFileSink(file, { rotation: rules({ maxBytes: 20_000, compress: true }) });
-  const trail = new Trail({ sink: sink, wallMs: () => nowMs, run: 'r1' });
+  const trail = new Trail({ sink, wallMs: () => nowMs, run: 'r1' });
   for (let round = 0; round < 40; round++)
     await Promise.all(Array.from({ length: 50 }, (_, n) => trail.record('request', `"n":${round * 50 + n}`)));
   // Files are compressed while lines are written, and after.

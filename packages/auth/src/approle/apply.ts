@@ -18,7 +18,7 @@ import { accessorKey, goneRoleKey, roleIdKey, saltKey, secretIdKey, usesKey } fr
  */
 export function apply(state: WritableState, fact: AppRoleFact, at: AppliedAt): JsonObject | undefined {
   switch (fact.type) {
-    case 'saltDrawn':
+    case 'saltGenerated':
       // The first one stays: with another, nothing would be found again.
       if (state.get(saltKey) === undefined) state.put(saltKey, fact.salt);
       return undefined;
@@ -30,7 +30,7 @@ export function apply(state: WritableState, fact: AppRoleFact, at: AppliedAt): J
       return issue(state, fact);
     case 'secretIdUsed':
       return spend(state, fact, at);
-    case 'secretIdsForgotten':
+    case 'secretIdsDeleted':
       for (const hash of fact.hashes) forget(state, { uid: fact.uid, hash });
       if (fact.hasMore) state.wake(goneRoleKey(fact.uid), at.timeMs);
       return undefined;

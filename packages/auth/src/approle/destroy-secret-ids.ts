@@ -5,7 +5,7 @@ import { goneRolePrefix, secretIdsOf } from './keys.ts';
 import { forgottenAtOnceMax } from './limits.ts';
 
 export function destroySecretId({ uid, hash }: IssuedSecretId): Decision<AppRoleFact> {
-  return { facts: [{ type: 'secretIdsForgotten', uid, hashes: [hash], hasMore: false }], reply: {} };
+  return { facts: [{ type: 'secretIdsDeleted', uid, hashes: [hash], hasMore: false }], reply: {} };
 }
 
 /** Forgets what nobody can use any more: a secret id that has expired, or some of those that a deleted role has left. */
@@ -22,5 +22,5 @@ export async function forgetSecretIds(call: Call, dueKey: string): Promise<Decis
   if (keys.length === 0) return { reply: {} };
   const hashes = keys.map((key) => key.slice(prefix.length));
   const hasMore = keys.length === forgottenAtOnceMax;
-  return { facts: [{ type: 'secretIdsForgotten', uid, hashes, hasMore }], reply: {} };
+  return { facts: [{ type: 'secretIdsDeleted', uid, hashes, hasMore }], reply: {} };
 }

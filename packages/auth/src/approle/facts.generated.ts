@@ -3,10 +3,10 @@ import * as wire from '@lockstep/contract/wire';
 import { type StoredTokenTerms, storedTokenTermsCodec } from '@lockstep/contract/token-terms.generated';
 
 /** The key for hashing role IDs and secret IDs. Generated with the mount's first role. */
-export interface SaltDrawn {
+export interface SaltGenerated {
   readonly salt: Uint8Array;
 }
-export const saltDrawnCodec: wire.MessageCodec<SaltDrawn> = wire.message({
+export const saltGeneratedCodec: wire.MessageCodec<SaltGenerated> = wire.message({
   salt: wire.bytes(1),
 });
 
@@ -25,7 +25,7 @@ export interface AppRole {
   readonly hasLocalSecretIds: boolean;
   readonly terms: StoredTokenTerms | undefined;
   /** Fields that were last written under their old names. */
-  readonly oldNames: readonly string[];
+  readonly legacyFieldNames: readonly string[];
 }
 export const appRoleCodec: wire.MessageCodec<AppRole> = wire.message({
   name: wire.text(1),
@@ -38,7 +38,7 @@ export const appRoleCodec: wire.MessageCodec<AppRole> = wire.message({
   secretIdTtlSeconds: wire.uint(8),
   hasLocalSecretIds: wire.bool(9),
   terms: wire.embed(10, storedTokenTermsCodec),
-  oldNames: wire.repeatedText(11),
+  legacyFieldNames: wire.repeatedText(11),
 });
 
 /** Invalidates the role's secret IDs, which are then deleted in batches. */
@@ -101,31 +101,31 @@ export const secretIdUsedCodec: wire.MessageCodec<SecretIdUsed> = wire.message({
 });
 
 /** Deletes destroyed, expired or orphaned secret IDs. `has_more` is set if a deleted role has more of them. */
-export interface SecretIdsForgotten {
+export interface SecretIdsDeleted {
   readonly uid: string;
   readonly hashes: readonly string[];
   readonly hasMore: boolean;
 }
-export const secretIdsForgottenCodec: wire.MessageCodec<SecretIdsForgotten> = wire.message({
+export const secretIdsDeletedCodec: wire.MessageCodec<SecretIdsDeleted> = wire.message({
   uid: wire.text(1),
   hashes: wire.repeatedText(2),
   hasMore: wire.bool(3),
 });
 
 export type AppRoleFact =
-  | ({ readonly type: 'saltDrawn' } & SaltDrawn)
+  | ({ readonly type: 'saltGenerated' } & SaltGenerated)
   | ({ readonly type: 'roleWritten' } & AppRole)
   | ({ readonly type: 'roleDeleted' } & RoleDeleted)
   | ({ readonly type: 'secretIdIssued' } & IssuedSecretId)
   | ({ readonly type: 'secretIdUsed' } & SecretIdUsed)
-  | ({ readonly type: 'secretIdsForgotten' } & SecretIdsForgotten);
+  | ({ readonly type: 'secretIdsDeleted' } & SecretIdsDeleted);
 export const appRoleFacts: wire.Codec<AppRoleFact> = wire.facts({
-  saltDrawn: [1, saltDrawnCodec],
+  saltGenerated: [1, saltGeneratedCodec],
   roleWritten: [2, appRoleCodec],
   roleDeleted: [3, roleDeletedCodec],
   secretIdIssued: [4, issuedSecretIdCodec],
   secretIdUsed: [5, secretIdUsedCodec],
-  secretIdsForgotten: [6, secretIdsForgottenCodec],
+  secretIdsDeleted: [6, secretIdsDeletedCodec],
 });
 
 /** Login data that is stored with a token for renewals. */

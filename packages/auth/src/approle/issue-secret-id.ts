@@ -93,5 +93,5 @@ function requireUnused(call: Call, name: Pick<IssuedSecretId, 'uid' | 'hash'>): 
 }
 
 function forgetting(uid: string, hashes: readonly string[]): readonly AppRoleFact[] {
-  return hashes.length === 0 ? [] : [{ type: 'secretIdsForgotten', uid, hashes, hasMore: false }];
+  return hashes.length === 0 ? [] : [{ type: 'secretIdsDeleted', uid, hashes, hasMore: false }];
 }

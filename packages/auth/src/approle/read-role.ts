@@ -32,7 +32,7 @@ function roleReply(role: AppRole): JsonObject {
     secret_id_bound_cidrs: listOrNull(role.secretIdBoundCidrs),
     secret_id_num_uses: role.secretIdNumUses,
     secret_id_ttl: role.secretIdTtlSeconds,
-    ...termsReplyWithOldNames(restoredTerms(role.terms), role.oldNames),
+    ...termsReplyWithOldNames(restoredTerms(role.terms), role.legacyFieldNames),
   };
 }
 

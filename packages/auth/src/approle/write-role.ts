@@ -35,7 +35,7 @@ export function writeRole(call: Call, fields: RoleValues & { readonly role_name:
     secretIdTtlSeconds: fields.secret_id_ttl ?? before?.secretIdTtlSeconds ?? 0,
     hasLocalSecretIds: fields.local_secret_ids ?? before?.hasLocalSecretIds ?? false,
     terms,
-    oldNames: oldNamesUsed(before?.oldNames ?? [], fields),
+    legacyFieldNames: oldNamesUsed(before?.legacyFieldNames ?? [], fields),
   };
   if (!role.needsSecretId && role.secretIdBoundCidrs.length === 0 && terms.boundCidrs.length === 0)
     throw new LockstepError('invalid-input', 'at least one constraint should be enabled on the role');
@@ -64,7 +64,7 @@ function requireSalt(call: Call): {
   const known = call.state.get(saltKey);
   if (known !== undefined) return { value: known, facts: [], expects: [] };
   const salt = call.random(saltBytes);
-  return { value: salt, facts: [{ type: 'saltDrawn', salt }], expects: [{ kind: 'absent', key: saltKey }] };
+  return { value: salt, facts: [{ type: 'saltGenerated', salt }], expects: [{ kind: 'absent', key: saltKey }] };
 }
 
 /** A role id names one role of the mount. */

@@ -8,7 +8,7 @@ export function apply(state: WritableState, fact: CertFact): undefined {
     case 'certificateTrusted':
       state.put(roleKey(fact.name), trustedCertificateCodec.encode(fact));
       return undefined;
-    case 'certificateForgotten':
+    case 'certificateDeleted':
       state.delete(roleKey(fact.name));
       return undefined;
     case 'configWritten':
@@ -19,7 +19,7 @@ export function apply(state: WritableState, fact: CertFact): undefined {
       state.put(crlEditionKey, emptyValue);
       state.wake(crlKey(fact.name), fact.refreshMs === 0 ? undefined : fact.refreshMs);
       return undefined;
-    case 'crlForgotten':
+    case 'crlDeleted':
       state.delete(crlKey(fact.name));
       state.put(crlEditionKey, emptyValue);
       state.wake(crlKey(fact.name), undefined);

@@ -25,7 +25,7 @@ export async function isGoodByOcsp(
   [leaf, issuer]: Chain,
 ): Promise<boolean> {
   // One that is trusted itself has no issuer that we know.
-  if (!role.asksOcsp || leaf === undefined || issuer === undefined) return true;
+  if (!role.ocspEnabled || leaf === undefined || issuer === undefined) return true;
   const question = { issuer, serial: leaf.serial };
   const known = call.keep('ocsp', () => new Answers());
   // Each version of each role trusts its own responders.
@@ -35,11 +35,11 @@ export async function isGoodByOcsp(
   const servers = role.ocspServers.length > 0 ? role.ocspServers : respondersOf(holder);
   const answers = await askAll(call, role, { question, servers });
   if (answers.some(({ status }) => status === 'revoked')) return false;
-  const isAnswered = answers.length > 0 && (!role.asksAllServers || answers.length === servers.length);
+  const isAnswered = answers.length > 0 && (!role.ocspQueryAllServers || answers.length === servers.length);
   const isGood = isAnswered && answers.every(({ status }) => status === 'good');
   const untilMs = Math.min(...answers.map(({ nextUpdateMs }) => nextUpdateMs ?? 0));
   if (isGood) known.keep(key, { untilMs, max: readConfig(call).ocspCacheSize });
-  return isGood || (role.opensOnFailure && !answers.some(({ status }) => status === 'unknown'));
+  return isGood || (role.ocspFailOpen && !answers.some(({ status }) => status === 'unknown'));
 }
 
 /** One after the other until one answers, or all of them at once where the role says so. */
@@ -48,7 +48,7 @@ async function askAll(
   role: TrustedCertificate,
   { question, servers }: { readonly question: OcspQuestion; readonly servers: readonly string[] },
 ): Promise<readonly OcspStatus[]> {
-  if (role.asksAllServers) {
+  if (role.ocspQueryAllServers) {
     const answers = await Promise.all(servers.map((url) => ask(call, role, { question, url })));
     return answers.filter((answer) => answer !== undefined);
   }
@@ -74,7 +74,7 @@ async function ask(
       answerBytesMax: ocspAnswerBytesMax,
     });
     const der = new Uint8Array(await answer.arrayBuffer());
-    const alsoTrusted = parseSupported(certificatesIn(role.ocspAuthorities).map(({ raw }) => raw));
+    const alsoTrusted = parseSupported(certificatesIn(role.ocspCaCertificates).map(({ raw }) => raw));
     const said = readOcspResponse(der, question, { alsoTrusted, nowMs: call.now });
     const expiresMs = said.nextUpdateMs ?? said.thisUpdateMs + ocspAgeMsMax;
     const isCurrent = said.thisUpdateMs <= call.now + clockSkewMs && expiresMs + clockSkewMs > call.now;

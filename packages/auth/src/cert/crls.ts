@@ -152,7 +152,7 @@ export const crlRoutes: readonly Route<CertFact>[] = [
     fields: named,
     handle: (call, { name }) => {
       requireCrl(call, name);
-      return { facts: [{ type: 'crlForgotten', name }], reply: {} };
+      return { facts: [{ type: 'crlDeleted', name }], reply: {} };
     },
   }),
 ];

@@ -47,7 +47,7 @@ export const cert: Engine = defineEngine<CertFact>({
       path: 'certs/:name',
       summary: 'Trust it no more',
       fields: named,
-      handle: (_call, fields) => ({ facts: [{ type: 'certificateForgotten', name: fields.name }], reply: {} }),
+      handle: (_call, fields) => ({ facts: [{ type: 'certificateDeleted', name: fields.name }], reply: {} }),
     }),
     route({
       operation: 'write',

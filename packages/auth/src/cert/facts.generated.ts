@@ -16,20 +16,20 @@ export interface TrustedCertificate {
   readonly uriSans: readonly string[];
   readonly organizationalUnits: readonly string[];
   readonly terms: StoredTokenTerms | undefined;
-  readonly oldNames: readonly string[];
+  readonly legacyFieldNames: readonly string[];
   /** `oid:value` or `hex:oid:bytes`, where `*` matches any text. */
   readonly requiredExtensions: readonly string[];
   /** Extensions whose values are copied into token metadata. */
   readonly metadataExtensions: readonly string[];
-  readonly asksOcsp: boolean;
+  readonly ocspEnabled: boolean;
   /** Additional certificates that may sign OCSP responses, in PEM. */
-  readonly ocspAuthorities: string;
+  readonly ocspCaCertificates: string;
   /** Overrides the responders named in the certificate. */
   readonly ocspServers: readonly string[];
   /** Allows the login if no OCSP responder is available. */
-  readonly opensOnFailure: boolean;
+  readonly ocspFailOpen: boolean;
   /** Requires a response from every OCSP responder. */
-  readonly asksAllServers: boolean;
+  readonly ocspQueryAllServers: boolean;
 }
 export const trustedCertificateCodec: wire.MessageCodec<TrustedCertificate> = wire.message({
   name: wire.text(1),
@@ -42,20 +42,20 @@ export const trustedCertificateCodec: wire.MessageCodec<TrustedCertificate> = wi
   uriSans: wire.repeatedText(8),
   organizationalUnits: wire.repeatedText(9),
   terms: wire.embed(10, storedTokenTermsCodec),
-  oldNames: wire.repeatedText(11),
+  legacyFieldNames: wire.repeatedText(11),
   requiredExtensions: wire.repeatedText(12),
   metadataExtensions: wire.repeatedText(13),
-  asksOcsp: wire.bool(14),
-  ocspAuthorities: wire.text(15),
+  ocspEnabled: wire.bool(14),
+  ocspCaCertificates: wire.text(15),
   ocspServers: wire.repeatedText(16),
-  opensOnFailure: wire.bool(17),
-  asksAllServers: wire.bool(18),
+  ocspFailOpen: wire.bool(17),
+  ocspQueryAllServers: wire.bool(18),
 });
 
-export interface CertificateForgotten {
+export interface CertificateDeleted {
   readonly name: string;
 }
-export const certificateForgottenCodec: wire.MessageCodec<CertificateForgotten> = wire.message({
+export const certificateDeletedCodec: wire.MessageCodec<CertificateDeleted> = wire.message({
   name: wire.text(1),
 });
 
@@ -89,23 +89,23 @@ export const storedCrlCodec: wire.MessageCodec<StoredCrl> = wire.message({
   refreshMs: wire.uint(4),
 });
 
-export interface CrlForgotten {
+export interface CrlDeleted {
   readonly name: string;
 }
-export const crlForgottenCodec: wire.MessageCodec<CrlForgotten> = wire.message({
+export const crlDeletedCodec: wire.MessageCodec<CrlDeleted> = wire.message({
   name: wire.text(1),
 });
 
 export type CertFact =
   | ({ readonly type: 'certificateTrusted' } & TrustedCertificate)
-  | ({ readonly type: 'certificateForgotten' } & CertificateForgotten)
+  | ({ readonly type: 'certificateDeleted' } & CertificateDeleted)
   | ({ readonly type: 'configWritten' } & CertConfig)
   | ({ readonly type: 'crlStored' } & StoredCrl)
-  | ({ readonly type: 'crlForgotten' } & CrlForgotten);
+  | ({ readonly type: 'crlDeleted' } & CrlDeleted);
 export const certFacts: wire.Codec<CertFact> = wire.facts({
   certificateTrusted: [1, trustedCertificateCodec],
-  certificateForgotten: [2, certificateForgottenCodec],
+  certificateDeleted: [2, certificateDeletedCodec],
   configWritten: [3, certConfigCodec],
   crlStored: [4, storedCrlCodec],
-  crlForgotten: [5, crlForgottenCodec],
+  crlDeleted: [5, crlDeletedCodec],
 });

@@ -99,7 +99,7 @@ export function writeTrusted(call: Call, fields: FieldValues<typeof trustedField
     uriSans: fields.allowed_uri_sans ?? before?.uriSans ?? [],
     organizationalUnits: fields.allowed_organizational_units ?? before?.organizationalUnits ?? [],
     terms: changedTerms(restoredTerms(before?.terms), underNewNames(given)),
-    oldNames: oldNamesUsed(before?.oldNames ?? [], given),
+    legacyFieldNames: oldNamesUsed(before?.legacyFieldNames ?? [], given),
     requiredExtensions: requireExtensionRules(fields.required_extensions ?? before?.requiredExtensions ?? []),
     metadataExtensions: requireOids(
       'allowed_metadata_extensions',
@@ -116,18 +116,18 @@ export function writeTrusted(call: Call, fields: FieldValues<typeof trustedField
 
 type OcspOptions = Pick<
   TrustedCertificate,
-  'asksOcsp' | 'ocspAuthorities' | 'ocspServers' | 'opensOnFailure' | 'asksAllServers'
+  'ocspEnabled' | 'ocspCaCertificates' | 'ocspServers' | 'ocspFailOpen' | 'ocspQueryAllServers'
 >;
 
 function ocspOptions(fields: FieldValues<typeof trustedFields>, before: OcspOptions | undefined): OcspOptions {
   const options = {
-    asksOcsp: fields.ocsp_enabled ?? before?.asksOcsp ?? false,
-    ocspAuthorities: fields.ocsp_ca_certificates ?? before?.ocspAuthorities ?? '',
+    ocspEnabled: fields.ocsp_enabled ?? before?.ocspEnabled ?? false,
+    ocspCaCertificates: fields.ocsp_ca_certificates ?? before?.ocspCaCertificates ?? '',
     ocspServers: fields.ocsp_servers_override ?? before?.ocspServers ?? [],
-    opensOnFailure: fields.ocsp_fail_open ?? before?.opensOnFailure ?? false,
-    asksAllServers: fields.ocsp_query_all_servers ?? before?.asksAllServers ?? false,
+    ocspFailOpen: fields.ocsp_fail_open ?? before?.ocspFailOpen ?? false,
+    ocspQueryAllServers: fields.ocsp_query_all_servers ?? before?.ocspQueryAllServers ?? false,
   };
-  if (options.ocspAuthorities !== '' && certificatesIn(options.ocspAuthorities).length === 0)
+  if (options.ocspCaCertificates !== '' && certificatesIn(options.ocspCaCertificates).length === 0)
     throw fieldError('ocsp_ca_certificates', 'must hold certificates in PEM');
   if (!options.ocspServers.every((url) => /^https?:\/\/[^/]/.test(url)))
     throw fieldError('ocsp_servers_override', 'must be addresses such as http://ocsp.example.com');
@@ -155,11 +155,11 @@ export function trustedReply(role: TrustedCertificate): JsonObject {
     allowed_organizational_units: orNull(role.organizationalUnits),
     required_extensions: orNull(role.requiredExtensions),
     allowed_metadata_extensions: orNull(role.metadataExtensions),
-    ocsp_enabled: role.asksOcsp,
-    ocsp_ca_certificates: role.ocspAuthorities,
+    ocsp_enabled: role.ocspEnabled,
+    ocsp_ca_certificates: role.ocspCaCertificates,
     ocsp_servers_override: orNull(role.ocspServers),
-    ocsp_fail_open: role.opensOnFailure,
-    ocsp_query_all_servers: role.asksAllServers,
-    ...termsReplyWithOldNames(restoredTerms(role.terms), role.oldNames),
+    ocsp_fail_open: role.ocspFailOpen,
+    ocsp_query_all_servers: role.ocspQueryAllServers,
+    ...termsReplyWithOldNames(restoredTerms(role.terms), role.legacyFieldNames),
   };
 }

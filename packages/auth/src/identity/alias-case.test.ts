@@ -11,7 +11,7 @@ async function createAlias(name: string, factVersion: number) {
   const at = { index: LogIndex(1), timeMs: TimeMs(1), factVersion };
   trial.state.transact(1, (state) => facts.map((fact) => identity.apply(state, fact, at)));
   const find = (wanted: string) =>
-    aliasKnownAs(trial.state.readable, { name: wanted, mountAccessor: 'm', isOfGroup: false });
+    aliasKnownAs(trial.state.readable, { name: wanted, mountAccessor: 'm', isGroupAlias: false });
   return { trial, find };
 }
 

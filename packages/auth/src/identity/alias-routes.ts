@@ -35,13 +35,13 @@ interface Given {
 /** An alias of an entity, or of an external group: then the login method says by it who is in the group. */
 function writeAlias(call: Call, given: Given, isOfGroup: boolean): Decision<IdentityFact> {
   const before = given.id === '' ? undefined : readAlias(call.state, given.id);
-  if (given.id !== '' && before?.isOfGroup !== isOfGroup)
+  if (given.id !== '' && before?.isGroupAlias !== isOfGroup)
     throw new LockstepError('invalid-input', `no alias has the id "${given.id}"`);
   const name = given.name === '' ? (before?.name ?? '') : given.name;
   const mountAccessor = given.mount_accessor === '' ? (before?.mountAccessor ?? '') : given.mount_accessor;
   if (name === '') throw new LockstepError('invalid-input', 'missing alias name');
   if (mountAccessor === '') throw new LockstepError('invalid-input', 'missing mount_accessor');
-  const known = aliasKnownAs(call.state, { mountAccessor, name, isOfGroup });
+  const known = aliasKnownAs(call.state, { mountAccessor, name, isGroupAlias: isOfGroup });
   const former = before ?? known;
   if (known !== undefined && known.id !== former?.id)
     throw new LockstepError('invalid-input', 'alias with combination of mount accessor and name already exists');
@@ -50,7 +50,7 @@ function writeAlias(call: Call, given: Given, isOfGroup: boolean): Decision<Iden
   const wantedId = given.canonical_id || given.entity_id || former?.ownerId;
   const isAlone = wantedId === undefined && !isOfGroup;
   const ownerId = wantedId ?? (isAlone ? generateUuid(call.random) : '');
-  if (!isAlone) requireOwner(call, { id: former?.id, ownerId, mountAccessor, isOfGroup });
+  if (!isAlone) requireOwner(call, { id: former?.id, ownerId, mountAccessor, isGroupAlias: isOfGroup });
   const alias: Alias = {
     id: former?.id ?? generateUuid(call.random),
     name,
@@ -63,7 +63,7 @@ function writeAlias(call: Call, given: Given, isOfGroup: boolean): Decision<Iden
         : requireMetadata('custom_metadata', given.custom_metadata),
     createdMs: former?.createdMs ?? call.now,
     updatedMs: call.now,
-    isOfGroup,
+    isGroupAlias: isOfGroup,
   };
   const reset = resetGroups(call, former, alias);
   return {
@@ -87,8 +87,8 @@ interface MembershipChanges {
  * Advancing the epoch takes one fact for any number of members. Record these facts before the alias's own.
  */
 function resetGroups(call: Call, before: Alias | undefined, after: Alias | undefined): MembershipChanges {
-  if (before?.isOfGroup === false) return leaveExternalGroups(call, before, after);
-  const ids = [...new Set([before, after].flatMap((alias) => (alias?.isOfGroup === true ? [alias.ownerId] : [])))];
+  if (before?.isGroupAlias === false) return leaveExternalGroups(call, before, after);
+  const ids = [...new Set([before, after].flatMap((alias) => (alias?.isGroupAlias === true ? [alias.ownerId] : [])))];
   const hasSameName = before !== undefined && after !== undefined && knownAsKey(before) === knownAsKey(after);
   const facts: IdentityFact[] = [];
   for (const group of ids.flatMap((id) => readGroup(call.state, id) ?? [])) {
@@ -129,8 +129,8 @@ function requireOwner(
     id,
     ownerId,
     mountAccessor,
-    isOfGroup,
-  }: Pick<Alias, 'ownerId' | 'mountAccessor' | 'isOfGroup'> & {
+    isGroupAlias: isOfGroup,
+  }: Pick<Alias, 'ownerId' | 'mountAccessor' | 'isGroupAlias'> & {
     readonly id: string | undefined;
   },
 ): void {
@@ -151,7 +151,7 @@ function requireOwner(
 function routesFor(at: string, isOfGroup: boolean): readonly Route<IdentityFact>[] {
   const found = (call: Call, id: string): Alias | undefined => {
     const alias = readAlias(call.state, id);
-    return alias?.isOfGroup === isOfGroup ? alias : undefined;
+    return alias?.isGroupAlias === isOfGroup ? alias : undefined;
   };
   return [
     ...[at, `${at}/id/:id`].map((path) =>

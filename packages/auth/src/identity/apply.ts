@@ -42,7 +42,7 @@ export function apply(state: WritableState, fact: IdentityFact, at: Pick<Applied
       return indexAliases(state, [fact.id], at);
     case 'aliasRemoved':
       return removeAlias(state, fact.id);
-    case 'aliasDescribed':
+    case 'aliasMetadataUpdated':
       return describeAlias(state, fact);
     case 'groupStored':
       return storeGroup(state, fact);
@@ -54,16 +54,16 @@ export function apply(state: WritableState, fact: IdentityFact, at: Pick<Applied
       return undefined;
     case 'oidcKeyStored':
       state.put(oidcKeyKey(fact.name), oidcKeyCodec.encode(fact));
-      state.wake(oidcKeyKey(fact.name), fact.rotatesMs);
+      state.wake(oidcKeyKey(fact.name), fact.nextRotationMs);
       return undefined;
-    case 'oidcKeyForgotten':
+    case 'oidcKeyDeleted':
       state.delete(oidcKeyKey(fact.name));
       state.wake(oidcKeyKey(fact.name), undefined);
       return undefined;
     case 'oidcRoleStored':
       state.put(oidcRoleKey(fact.name), oidcRoleCodec.encode(fact));
       return undefined;
-    case 'oidcRoleForgotten':
+    case 'oidcRoleDeleted':
       state.delete(oidcRoleKey(fact.name));
       return undefined;
     case 'oidcConfigStored':
@@ -152,7 +152,7 @@ function dropAlias(state: WritableState, id: string): void {
   state.delete(aliasKey(id));
 }
 
-function own(state: WritableState, { id, ownerId, isOfGroup }: Alias): void {
+function own(state: WritableState, { id, ownerId, isGroupAlias: isOfGroup }: Alias): void {
   if (isOfGroup) {
     const owner = read(state, groupKey(ownerId), groupCodec);
     if (owner !== undefined) state.put(groupKey(ownerId), groupCodec.encode({ ...owner, aliasId: id }));
@@ -163,7 +163,7 @@ function own(state: WritableState, { id, ownerId, isOfGroup }: Alias): void {
     state.put(entityKey(ownerId), entityCodec.encode({ ...owner, aliasIds: [...owner.aliasIds, id] }));
 }
 
-function disown(state: WritableState, { id, ownerId, isOfGroup }: Alias): void {
+function disown(state: WritableState, { id, ownerId, isGroupAlias: isOfGroup }: Alias): void {
   if (isOfGroup) {
     const owner = read(state, groupKey(ownerId), groupCodec);
     if (owner !== undefined) state.put(groupKey(ownerId), groupCodec.encode({ ...owner, aliasId: '' }));

@@ -34,7 +34,11 @@ function meant(call: Call, by: Named, isOfGroup: boolean): string | undefined {
       'invalid-input',
       'id, name, alias_id, or alias_name with alias_mount_accessor must be given',
     );
-  return aliasKnownAs(call.state, { name: by.alias_name, mountAccessor: by.alias_mount_accessor, isOfGroup })?.ownerId;
+  return aliasKnownAs(call.state, {
+    name: by.alias_name,
+    mountAccessor: by.alias_mount_accessor,
+    isGroupAlias: isOfGroup,
+  })?.ownerId;
 }
 
 export const identity: Engine = defineEngine<IdentityFact>({

@@ -57,7 +57,7 @@ export interface Alias {
   readonly customMetadata: readonly Pair[];
   readonly createdMs: number;
   readonly updatedMs: number;
-  readonly isOfGroup: boolean;
+  readonly isGroupAlias: boolean;
 }
 export const aliasCodec: wire.MessageCodec<Alias> = wire.message({
   id: wire.text(1),
@@ -68,7 +68,7 @@ export const aliasCodec: wire.MessageCodec<Alias> = wire.message({
   customMetadata: wire.repeatedEmbed(6, pairCodec),
   createdMs: wire.uint(7),
   updatedMs: wire.uint(8),
-  isOfGroup: wire.bool(9),
+  isGroupAlias: wire.bool(9),
 });
 
 /** A group. Memberships are stored with the members, so that a request finds its groups with point reads. */
@@ -114,12 +114,12 @@ export const membersChangedCodec: wire.MessageCodec<MembersChanged> = wire.messa
 });
 
 /** Updates an alias's metadata at login. With concurrent logins, the last one wins. */
-export interface AliasDescribed {
+export interface AliasMetadataUpdated {
   readonly id: string;
   readonly metadata: readonly Pair[];
   readonly updatedMs: number;
 }
-export const aliasDescribedCodec: wire.MessageCodec<AliasDescribed> = wire.message({
+export const aliasMetadataUpdatedCodec: wire.MessageCodec<AliasMetadataUpdated> = wire.message({
   id: wire.text(1),
   metadata: wire.repeatedEmbed(2, pairCodec),
   updatedMs: wire.uint(3),
@@ -150,7 +150,7 @@ export interface OidcKey {
   readonly allowedClientIds: readonly string[];
   readonly rotationSeconds: number;
   readonly verificationSeconds: number;
-  readonly rotatesMs: number;
+  readonly nextRotationMs: number;
   /** The retired versions, the signing version, and the next version, which is published before it signs. */
   readonly versions: readonly OidcKeyVersion[];
 }
@@ -160,14 +160,14 @@ export const oidcKeyCodec: wire.MessageCodec<OidcKey> = wire.message({
   allowedClientIds: wire.repeatedText(3),
   rotationSeconds: wire.uint(4),
   verificationSeconds: wire.uint(5),
-  rotatesMs: wire.uint(6),
+  nextRotationMs: wire.uint(6),
   versions: wire.repeatedEmbed(7, oidcKeyVersionCodec),
 });
 
-export interface OidcKeyForgotten {
+export interface OidcKeyDeleted {
   readonly name: string;
 }
-export const oidcKeyForgottenCodec: wire.MessageCodec<OidcKeyForgotten> = wire.message({
+export const oidcKeyDeletedCodec: wire.MessageCodec<OidcKeyDeleted> = wire.message({
   name: wire.text(1),
 });
 
@@ -188,10 +188,10 @@ export const oidcRoleCodec: wire.MessageCodec<OidcRole> = wire.message({
   ttlSeconds: wire.uint(5),
 });
 
-export interface OidcRoleForgotten {
+export interface OidcRoleDeleted {
   readonly name: string;
 }
-export const oidcRoleForgottenCodec: wire.MessageCodec<OidcRoleForgotten> = wire.message({
+export const oidcRoleDeletedCodec: wire.MessageCodec<OidcRoleDeleted> = wire.message({
   name: wire.text(1),
 });
 
@@ -212,11 +212,11 @@ export type IdentityFact =
   | ({ readonly type: 'groupStored' } & Group)
   | ({ readonly type: 'groupRemoved' } & Removed)
   | ({ readonly type: 'membersChanged' } & MembersChanged)
-  | ({ readonly type: 'aliasDescribed' } & AliasDescribed)
+  | ({ readonly type: 'aliasMetadataUpdated' } & AliasMetadataUpdated)
   | ({ readonly type: 'oidcKeyStored' } & OidcKey)
-  | ({ readonly type: 'oidcKeyForgotten' } & OidcKeyForgotten)
+  | ({ readonly type: 'oidcKeyDeleted' } & OidcKeyDeleted)
   | ({ readonly type: 'oidcRoleStored' } & OidcRole)
-  | ({ readonly type: 'oidcRoleForgotten' } & OidcRoleForgotten)
+  | ({ readonly type: 'oidcRoleDeleted' } & OidcRoleDeleted)
   | ({ readonly type: 'oidcConfigStored' } & OidcConfig);
 export const identityFacts: wire.Codec<IdentityFact> = wire.facts({
   entityStored: [1, entityCodec],
@@ -226,11 +226,11 @@ export const identityFacts: wire.Codec<IdentityFact> = wire.facts({
   groupStored: [5, groupCodec],
   groupRemoved: [6, removedCodec],
   membersChanged: [7, membersChangedCodec],
-  aliasDescribed: [8, aliasDescribedCodec],
+  aliasMetadataUpdated: [8, aliasMetadataUpdatedCodec],
   oidcKeyStored: [9, oidcKeyCodec],
-  oidcKeyForgotten: [10, oidcKeyForgottenCodec],
+  oidcKeyDeleted: [10, oidcKeyDeletedCodec],
   oidcRoleStored: [11, oidcRoleCodec],
-  oidcRoleForgotten: [12, oidcRoleForgottenCodec],
+  oidcRoleDeleted: [12, oidcRoleDeletedCodec],
   oidcConfigStored: [13, oidcConfigCodec],
 });
 

@@ -30,9 +30,9 @@ export function groupNameKey(name: string): string {
 export function knownAsKey(by: {
   readonly mountAccessor: string;
   readonly name: string;
-  readonly isOfGroup: boolean;
+  readonly isGroupAlias: boolean;
 }): string {
-  return `${by.isOfGroup ? 'group' : 'entity'}-known-as/${by.mountAccessor}/${by.name}`;
+  return `${by.isGroupAlias ? 'group' : 'entity'}-known-as/${by.mountAccessor}/${by.name}`;
 }
 
 /** Holds the id of an alias whose name has capitals, under the name in lower case. Written since fact version 4. */

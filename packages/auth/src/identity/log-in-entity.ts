@@ -30,20 +30,20 @@ export function logInEntity(of: {
   if (login.alias === undefined) return { entityId: '', facts: [], keys: [] };
   const { name } = login.alias;
   const metadata = pairsOf(login.alias.metadata);
-  const known = aliasKnownAs(state, { mountAccessor, name, isOfGroup: false });
+  const known = aliasKnownAs(state, { mountAccessor, name, isGroupAlias: false });
   const entityId = known?.ownerId ?? generateUuid(random);
   const facts: IdentityFact[] = [];
   if (known === undefined) facts.push(...newcomer({ entityId, mountAccessor, name, metadata, now, random }));
   else if (readEntity(state, entityId)?.isDisabled === true) throw new LockstepError('denied', 'permission denied');
   else if (JSON.stringify(known.metadata) !== JSON.stringify(metadata))
-    facts.push({ type: 'aliasDescribed', id: known.id, metadata, updatedMs: now });
+    facts.push({ type: 'aliasMetadataUpdated', id: known.id, metadata, updatedMs: now });
   facts.push(...groupChanges(state, { mountAccessor, groups: login.groups, entityId }));
   // A concurrent alias change must not admit the entity to the group's new epoch.
   const groupKeys = facts.flatMap((fact) => (fact.type === 'membersChanged' ? [groupKey(fact.groupId)] : []));
   return {
     entityId,
     facts,
-    keys: [...aliasLookupKeys({ mountAccessor, name, isOfGroup: false }), membershipsKey(entityId), ...groupKeys],
+    keys: [...aliasLookupKeys({ mountAccessor, name, isGroupAlias: false }), membershipsKey(entityId), ...groupKeys],
   };
 }
 
@@ -58,7 +58,7 @@ function newcomer(of: {
   const { entityId, mountAccessor, name, metadata, now, random } = of;
   const times = { createdMs: now, updatedMs: now };
   const entity = { name: `entity_${random(8).toString('hex')}`, metadata: [], policies: [], isDisabled: false };
-  const alias = { name, mountAccessor, ownerId: entityId, metadata, customMetadata: [], isOfGroup: false };
+  const alias = { name, mountAccessor, ownerId: entityId, metadata, customMetadata: [], isGroupAlias: false };
   return [
     { type: 'entityStored', id: entityId, ...entity, ...times, mergedIds: [], aliasIds: [] },
     { type: 'aliasStored', id: generateUuid(random), ...alias, ...times },
@@ -72,7 +72,7 @@ export function groupChanges(
 ): readonly IdentityFact[] {
   const { mountAccessor, entityId } = of;
   const named = [...new Set(of.groups)]
-    .flatMap((name) => aliasKnownAs(state, { mountAccessor, name, isOfGroup: true }) ?? [])
+    .flatMap((name) => aliasKnownAs(state, { mountAccessor, name, isGroupAlias: true }) ?? [])
     // Earlier versions left replaced aliases in the state.
     .filter(({ id, ownerId }) => readGroup(state, ownerId)?.aliasId === id)
     .map(({ ownerId }) => ownerId);

@@ -1,6 +1,6 @@
 import type { WritableState } from '@lockstep/contract/state';
 import { roleKey } from '../roles/role-name.ts';
-import { agreedLoginCodec, jwtConfigCodec, type JwtFact, jwtRoleCodec } from './facts.generated.ts';
+import { confirmedLoginCodec, jwtConfigCodec, type JwtFact, jwtRoleCodec } from './facts.generated.ts';
 import { agreedKey, configKey } from './keys.ts';
 
 export function apply(state: WritableState, fact: JwtFact): undefined {
@@ -14,11 +14,11 @@ export function apply(state: WritableState, fact: JwtFact): undefined {
     case 'roleDeleted':
       state.delete(roleKey(fact.name));
       return undefined;
-    case 'loginAgreed':
-      state.put(agreedKey(fact.id), agreedLoginCodec.encode(fact));
+    case 'loginConfirmed':
+      state.put(agreedKey(fact.id), confirmedLoginCodec.encode(fact));
       state.wake(agreedKey(fact.id), fact.expiresMs);
       return undefined;
-    case 'agreedLoginEnded':
+    case 'confirmedLoginDeleted':
       state.delete(agreedKey(fact.id));
       state.wake(agreedKey(fact.id), undefined);
       return undefined;

@@ -33,7 +33,7 @@ export async function endFlow(call: Call, fields: CallbackValues): Promise<Decis
   const login = loginByClaims(role, claims);
   if (!isDirect) return { expects, reply: {}, login: grantLogin(role, login) };
   const kept = { id: flow.id, login: jwtLoginCodec.encode(login), expiresMs: call.now + flowMsMax };
-  return { facts: [{ type: 'loginAgreed', ...kept }], expects, reply: tellUser };
+  return { facts: [{ type: 'loginConfirmed', ...kept }], expects, reply: tellUser };
 }
 
 /** The flow of a state that we gave out, for a mount that is configured for it. */

@@ -70,13 +70,13 @@ export interface JwtRole {
   readonly maxAgeSeconds: number;
   readonly terms: StoredTokenTerms | undefined;
   /** Fields that were last written under their old names. */
-  readonly oldNames: readonly string[];
+  readonly legacyFieldNames: readonly string[];
   /** `client`, `direct` or `device`. Empty means `client`. */
   readonly callbackMode: string;
   /** 0 is the usual. */
   readonly pollSeconds: number;
   /** Its policies have claims in their names, as `repo-{{.repository}}`. */
-  readonly fillsInPolicies: boolean;
+  readonly usesPolicyTemplates: boolean;
 }
 export const jwtRoleCodec: wire.MessageCodec<JwtRole> = wire.message({
   name: wire.text(1),
@@ -96,10 +96,10 @@ export const jwtRoleCodec: wire.MessageCodec<JwtRole> = wire.message({
   redirectUris: wire.repeatedText(15),
   maxAgeSeconds: wire.uint(16),
   terms: wire.embed(17, storedTokenTermsCodec),
-  oldNames: wire.repeatedText(18),
+  legacyFieldNames: wire.repeatedText(18),
   callbackMode: wire.text(19),
   pollSeconds: wire.uint(20),
-  fillsInPolicies: wire.bool(21),
+  usesPolicyTemplates: wire.bool(21),
 });
 
 export interface RoleDeleted {
@@ -110,23 +110,23 @@ export const roleDeletedCodec: wire.MessageCodec<RoleDeleted> = wire.message({
 });
 
 /** A user has agreed to it; its client will ask for it. */
-export interface AgreedLogin {
+export interface ConfirmedLogin {
   readonly id: string;
   /** A JwtLogin. */
   readonly login: Uint8Array;
   readonly expiresMs: number;
 }
-export const agreedLoginCodec: wire.MessageCodec<AgreedLogin> = wire.message({
+export const confirmedLoginCodec: wire.MessageCodec<ConfirmedLogin> = wire.message({
   id: wire.text(1),
   login: wire.bytes(2),
   expiresMs: wire.uint(3),
 });
 
 /** The client has collected the login, or the login has expired. */
-export interface AgreedLoginEnded {
+export interface ConfirmedLoginDeleted {
   readonly id: string;
 }
-export const agreedLoginEndedCodec: wire.MessageCodec<AgreedLoginEnded> = wire.message({
+export const confirmedLoginDeletedCodec: wire.MessageCodec<ConfirmedLoginDeleted> = wire.message({
   id: wire.text(1),
 });
 
@@ -134,14 +134,14 @@ export type JwtFact =
   | ({ readonly type: 'configWritten' } & JwtConfig)
   | ({ readonly type: 'roleWritten' } & JwtRole)
   | ({ readonly type: 'roleDeleted' } & RoleDeleted)
-  | ({ readonly type: 'loginAgreed' } & AgreedLogin)
-  | ({ readonly type: 'agreedLoginEnded' } & AgreedLoginEnded);
+  | ({ readonly type: 'loginConfirmed' } & ConfirmedLogin)
+  | ({ readonly type: 'confirmedLoginDeleted' } & ConfirmedLoginDeleted);
 export const jwtFacts: wire.Codec<JwtFact> = wire.facts({
   configWritten: [1, jwtConfigCodec],
   roleWritten: [2, jwtRoleCodec],
   roleDeleted: [3, roleDeletedCodec],
-  loginAgreed: [4, agreedLoginCodec],
-  agreedLoginEnded: [5, agreedLoginEndedCodec],
+  loginConfirmed: [4, confirmedLoginCodec],
+  confirmedLoginDeleted: [5, confirmedLoginDeletedCodec],
 });
 
 export interface MetadataPair {

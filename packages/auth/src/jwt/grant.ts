@@ -17,8 +17,8 @@ export function loginByClaims(role: JwtRole, claims: JsonObject): JwtLogin {
     user,
     groups,
     metadata: mappedClaims(role, claims),
-    policies: role.fillsInPolicies ? filledPolicies(role.terms?.policies ?? [], claims) : [],
-    policyTemplates: role.fillsInPolicies ? (role.terms?.policies ?? []) : [],
+    policies: role.usesPolicyTemplates ? filledPolicies(role.terms?.policies ?? [], claims) : [],
+    policyTemplates: role.usesPolicyTemplates ? (role.terms?.policies ?? []) : [],
   };
 }
 
@@ -34,7 +34,7 @@ export function grantLogin(role: JwtRole, login: JwtLogin): LoginGrant {
     groups: login.groups,
     displayName: login.user,
     metadata,
-    terms: role.fillsInPolicies ? { ...terms, policies: login.policies } : terms,
+    terms: role.usesPolicyTemplates ? { ...terms, policies: login.policies } : terms,
     payload: jwtLoginCodec.encode(login),
     allowsAddedPolicies: true,
   };

@@ -2,7 +2,7 @@ import { type Call, type Decision, observe } from '@lockstep/contract/engine';
 import { predatesRollback } from '@lockstep/contract/rollback';
 import { provenClaims, requireFlow, unknownFlow } from './callback.ts';
 import { pending } from './exchange-code.ts';
-import { agreedLoginCodec, type JwtFact, jwtLoginCodec } from './facts.generated.ts';
+import { confirmedLoginCodec, type JwtFact, jwtLoginCodec } from './facts.generated.ts';
 import { grantLogin, loginByClaims } from './grant.ts';
 import { agreedKey } from './keys.ts';
 import { roles } from './write-role.ts';
@@ -24,14 +24,14 @@ export async function pollFlow(
   const found = roles.find(call.state, flow.roleName);
   if (found === undefined) throw unknownFlow();
   return {
-    facts: [{ type: 'agreedLoginEnded', id: flow.id }],
+    facts: [{ type: 'confirmedLoginDeleted', id: flow.id }],
     expects: [found.unchanged, unchanged],
     reply: {},
-    login: grantLogin(found.role, jwtLoginCodec.decode(agreedLoginCodec.decode(value).login)),
+    login: grantLogin(found.role, jwtLoginCodec.decode(confirmedLoginCodec.decode(value).login)),
   };
 }
 
 /** A login that nobody has fetched in time. */
 export function forgetAgreed(key: string): Decision<JwtFact> {
-  return { facts: [{ type: 'agreedLoginEnded', id: key.slice(agreedKey('').length) }], reply: {} };
+  return { facts: [{ type: 'confirmedLoginDeleted', id: key.slice(agreedKey('').length) }], reply: {} };
 }

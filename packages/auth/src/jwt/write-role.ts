@@ -22,7 +22,7 @@ export function writeRole(call: Call, fields: RoleValues): Decision<JwtFact> {
   const before = found?.role ?? newRole;
   const leeway = (given: number | undefined, former: number | undefined): number | undefined =>
     given === undefined ? former : given === switchedOff ? undefined : given;
-  const fillsInPolicies = fields.token_policies_template_claims ?? before.fillsInPolicies;
+  const fillsInPolicies = fields.token_policies_template_claims ?? before.usesPolicyTemplates;
   const role: JwtRole = {
     name: found?.role.name ?? fields.name,
     kind: fields.role_type ?? before.kind,
@@ -42,9 +42,9 @@ export function writeRole(call: Call, fields: RoleValues): Decision<JwtFact> {
     callbackMode: fields.callback_mode ?? before.callbackMode,
     pollSeconds: fields.poll_interval ?? before.pollSeconds,
     maxAgeSeconds: fields.max_age ?? before.maxAgeSeconds,
-    terms: termsOf(restoredTerms(before.terms), fields, { fillsInPolicies }),
-    oldNames: oldNamesUsed(before.oldNames, fields),
-    fillsInPolicies,
+    terms: termsOf(restoredTerms(before.terms), fields, { usesPolicyTemplates: fillsInPolicies }),
+    legacyFieldNames: oldNamesUsed(before.legacyFieldNames, fields),
+    usesPolicyTemplates: fillsInPolicies,
   };
   requireBounds(role);
   return {
@@ -67,7 +67,7 @@ const newRole: JwtRole = {
 function termsOf(
   before: TokenTerms,
   fields: FieldValues<typeof roleFields>,
-  { fillsInPolicies }: Pick<JwtRole, 'fillsInPolicies'>,
+  { usesPolicyTemplates: fillsInPolicies }: Pick<JwtRole, 'usesPolicyTemplates'>,
 ): TokenTerms {
   const given = underNewNames(fields);
   const names = given.token_policies ?? before.policies;
@@ -142,9 +142,9 @@ export function roleReply(role: JwtRole): JsonObject {
     ...(role.pollSeconds === 0 ? {} : { poll_interval: role.pollSeconds }),
     max_age: role.maxAgeSeconds,
     oauth2_metadata: null,
-    token_policies_template_claims: role.fillsInPolicies,
+    token_policies_template_claims: role.usesPolicyTemplates,
     verbose_oidc_logging: false,
-    ...termsReplyWithOldNames(restoredTerms(role.terms), role.oldNames),
+    ...termsReplyWithOldNames(restoredTerms(role.terms), role.legacyFieldNames),
   };
 }
 

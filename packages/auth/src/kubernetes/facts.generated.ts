@@ -39,7 +39,7 @@ export interface KubernetesRole {
   readonly aliasNameSource: string;
   readonly terms: StoredTokenTerms | undefined;
   /** Fields that were last written under their old names. */
-  readonly oldNames: readonly string[];
+  readonly legacyFieldNames: readonly string[];
 }
 export const kubernetesRoleCodec: wire.MessageCodec<KubernetesRole> = wire.message({
   name: wire.text(1),
@@ -49,7 +49,7 @@ export const kubernetesRoleCodec: wire.MessageCodec<KubernetesRole> = wire.messa
   audience: wire.text(5),
   aliasNameSource: wire.text(6),
   terms: wire.embed(7, storedTokenTermsCodec),
-  oldNames: wire.repeatedText(8),
+  legacyFieldNames: wire.repeatedText(8),
 });
 
 export interface RoleDeleted {

@@ -56,7 +56,7 @@ export function writeRole(call: Call, fields: FieldValues<typeof roleFields>): D
     audience: fields.audience ?? before?.audience ?? '',
     aliasNameSource: fields.alias_name_source ?? before?.aliasNameSource ?? 'serviceaccount_uid',
     terms: changedTerms(restoredTerms(before?.terms), underNewNames(fields)),
-    oldNames: oldNamesUsed(before?.oldNames ?? [], fields),
+    legacyFieldNames: oldNamesUsed(before?.legacyFieldNames ?? [], fields),
   };
   requireBounds(role);
   return {
@@ -90,6 +90,6 @@ export function roleReply(role: KubernetesRole): JsonObject {
     bound_service_account_names: role.accountNames,
     bound_service_account_namespaces: role.namespaces.length === 0 ? null : role.namespaces,
     bound_service_account_namespace_selector: role.namespaceSelector,
-    ...termsReplyWithOldNames(restoredTerms(role.terms), role.oldNames),
+    ...termsReplyWithOldNames(restoredTerms(role.terms), role.legacyFieldNames),
   };
 }

@@ -11,13 +11,13 @@ export function apply(state: WritableState, fact: LdapFact): undefined {
     case 'userWritten':
       state.put(userPrefix + fact.name, ldapUserCodec.encode(fact));
       return undefined;
-    case 'userForgotten':
+    case 'userDeleted':
       state.delete(userPrefix + fact.name);
       return undefined;
     case 'groupWritten':
       state.put(groupPrefix + fact.name, ldapGroupCodec.encode(fact));
       return undefined;
-    case 'groupForgotten':
+    case 'groupDeleted':
       state.delete(groupPrefix + fact.name);
       return undefined;
     case 'loginFailed':
@@ -25,7 +25,7 @@ export function apply(state: WritableState, fact: LdapFact): undefined {
       // Any name may be tried: none is remembered for longer than it counts.
       state.wake(failuresKey(fact.name), fact.atMs + Math.max(fact.lockedMs, fact.resetMs));
       return undefined;
-    case 'failuresForgiven':
+    case 'failuresReset':
       state.delete(failuresKey(fact.name));
       state.wake(failuresKey(fact.name), undefined);
       return undefined;

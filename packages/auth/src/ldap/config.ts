@@ -48,12 +48,12 @@ export function writeConfig(call: Call, given: GivenConfig): Decision<LdapFact> 
     bindDn: given.binddn ?? before.bindDn,
     bindPassword: given.bindpass ?? before.bindPassword,
     discoversDn: given.discoverdn ?? before.discoversDn,
-    searchesGroupsAsNobody: given.anonymous_group_search ?? before.searchesGroupsAsNobody,
-    authority: given.certificate ?? before.authority,
+    anonymousGroupSearch: given.anonymous_group_search ?? before.anonymousGroupSearch,
+    caCertificate: given.certificate ?? before.caCertificate,
     clientCertificate: given.client_tls_cert ?? before.clientCertificate,
     clientKey: given.client_tls_key ?? before.clientKey,
     startsTls: given.starttls ?? before.startsTls,
-    trustsAnyServer: given.insecure_tls ?? before.trustsAnyServer,
+    insecureTls: given.insecure_tls ?? before.insecureTls,
     tlsMin: given.tls_min_version ?? before.tlsMin,
     tlsMax: given.tls_max_version ?? before.tlsMax,
     connectSeconds: given.connection_timeout ?? before.connectSeconds,
@@ -62,7 +62,7 @@ export function writeConfig(call: Call, given: GivenConfig): Decision<LdapFact> 
     isPagingDisabled: pageSize === -1 && call.factVersion >= 3,
     dereferences: given.dereference_aliases ?? before.dereferences,
     isCaseSensitive: given.case_sensitive_names ?? before.isCaseSensitive,
-    typedNameIsAlias: given.username_as_alias ?? before.typedNameIsAlias,
+    usernameAsAlias: given.username_as_alias ?? before.usernameAsAlias,
     terms: changedTerms(restoredTerms(before.terms), given),
   };
   requireConsistent(config);
@@ -89,7 +89,7 @@ function requireConsistent(config: LdapConfig): void {
     ['request_timeout', config.requestSeconds] as const,
   ])
     if (seconds < 1 || seconds > secondsMax) throw fieldError(name, `must be from 1s to ${secondsMax}s`);
-  checkTlsCertificates(config.authority, 'certificate');
+  checkTlsCertificates(config.caCertificate, 'certificate');
   checkTlsCertificates(config.clientCertificate, 'client_tls_cert');
   checkTlsKey(config.clientKey, 'client_tls_key');
   if ((config.clientCertificate === '') !== (config.clientKey === ''))
@@ -105,10 +105,10 @@ function isReadable({ urls, startsTls }: LdapConfig): boolean {
 export function readConfig(call: Call): Decision<LdapFact> {
   const { config } = findConfig(call);
   const data: JsonObject = {
-    anonymous_group_search: config.searchesGroupsAsNobody,
+    anonymous_group_search: config.anonymousGroupSearch,
     binddn: config.bindDn,
     case_sensitive_names: config.isCaseSensitive,
-    certificate: config.authority,
+    certificate: config.caCertificate,
     connection_timeout: config.connectSeconds,
     deny_null_bind: true,
     dereference_aliases: config.dereferences,
@@ -116,7 +116,7 @@ export function readConfig(call: Call): Decision<LdapFact> {
     groupattr: config.groupAttribute,
     groupdn: config.groupDn,
     groupfilter: config.groupFilter,
-    insecure_tls: config.trustsAnyServer,
+    insecure_tls: config.insecureTls,
     max_page_size: writtenPageSize(config),
     request_timeout: config.requestSeconds,
     starttls: config.startsTls,
@@ -129,7 +129,7 @@ export function readConfig(call: Call): Decision<LdapFact> {
     userattr: config.userAttribute,
     userdn: config.userDn,
     userfilter: config.userFilter,
-    username_as_alias: config.typedNameIsAlias,
+    username_as_alias: config.usernameAsAlias,
     ...termsReply(restoredTerms(config.terms)),
   };
   return { reply: { data } };

@@ -68,10 +68,10 @@ function clientOf(config: LdapConfig, url: string): Client {
 function tlsOptions(config: LdapConfig, url: string): ConnectionOptions {
   return {
     host: new URL(url).hostname.replace(/^\[(.*)\]$/, '$1'),
-    rejectUnauthorized: !config.trustsAnyServer,
+    rejectUnauthorized: !config.insecureTls,
     minVersion: secureVersions[config.tlsMin] ?? 'TLSv1.2',
     maxVersion: secureVersions[config.tlsMax] ?? 'TLSv1.3',
-    ...(config.authority === '' ? {} : { ca: config.authority }),
+    ...(config.caCertificate === '' ? {} : { ca: config.caCertificate }),
     ...(config.clientKey === '' ? {} : { cert: config.clientCertificate, key: config.clientKey }),
   };
 }

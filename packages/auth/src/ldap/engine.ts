@@ -41,7 +41,7 @@ export const ldap: Engine = defineEngine<LdapFact>({
   /** Wrong passwords count no longer. */
   due: async (call, key) =>
     await Promise.resolve({
-      facts: [{ type: 'failuresForgiven', name: key.slice(failuresPrefix.length) }],
+      facts: [{ type: 'failuresReset', name: key.slice(failuresPrefix.length) }],
       expects: [unchanged(call.state, key)],
       reply: {},
     }),

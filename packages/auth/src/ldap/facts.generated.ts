@@ -20,13 +20,13 @@ export interface LdapConfig {
   readonly bindPassword: string;
   /** Searches for users with an anonymous bind. */
   readonly discoversDn: boolean;
-  readonly searchesGroupsAsNobody: boolean;
+  readonly anonymousGroupSearch: boolean;
   /** PEM. */
-  readonly authority: string;
+  readonly caCertificate: string;
   readonly clientCertificate: string;
   readonly clientKey: string;
   readonly startsTls: boolean;
-  readonly trustsAnyServer: boolean;
+  readonly insecureTls: boolean;
   /** tls10, tls11, tls12 or tls13. */
   readonly tlsMin: string;
   readonly tlsMax: string;
@@ -38,7 +38,7 @@ export interface LdapConfig {
   readonly dereferences: string;
   readonly isCaseSensitive: boolean;
   /** Uses the login name as the alias, instead of the name in the directory. */
-  readonly typedNameIsAlias: boolean;
+  readonly usernameAsAlias: boolean;
   readonly terms: StoredTokenTerms | undefined;
   /** The page size was written as -1. It acts like 0, but Terraform must read back what it wrote. Since fact version 3. */
   readonly isPagingDisabled: boolean;
@@ -55,12 +55,12 @@ export const ldapConfigCodec: wire.MessageCodec<LdapConfig> = wire.message({
   bindDn: wire.text(9),
   bindPassword: wire.text(10),
   discoversDn: wire.bool(11),
-  searchesGroupsAsNobody: wire.bool(12),
-  authority: wire.text(13),
+  anonymousGroupSearch: wire.bool(12),
+  caCertificate: wire.text(13),
   clientCertificate: wire.text(14),
   clientKey: wire.text(15),
   startsTls: wire.bool(16),
-  trustsAnyServer: wire.bool(17),
+  insecureTls: wire.bool(17),
   tlsMin: wire.text(18),
   tlsMax: wire.text(19),
   connectSeconds: wire.uint(20),
@@ -68,7 +68,7 @@ export const ldapConfigCodec: wire.MessageCodec<LdapConfig> = wire.message({
   pageSize: wire.uint(22),
   dereferences: wire.text(23),
   isCaseSensitive: wire.bool(24),
-  typedNameIsAlias: wire.bool(25),
+  usernameAsAlias: wire.bool(25),
   terms: wire.embed(26, storedTokenTermsCodec),
   isPagingDisabled: wire.bool(27),
 });
@@ -85,10 +85,10 @@ export const ldapUserCodec: wire.MessageCodec<LdapUser> = wire.message({
   groups: wire.repeatedText(3),
 });
 
-export interface UserForgotten {
+export interface UserDeleted {
   readonly name: string;
 }
-export const userForgottenCodec: wire.MessageCodec<UserForgotten> = wire.message({
+export const userDeletedCodec: wire.MessageCodec<UserDeleted> = wire.message({
   name: wire.text(1),
 });
 
@@ -102,34 +102,34 @@ export const ldapGroupCodec: wire.MessageCodec<LdapGroup> = wire.message({
   policies: wire.repeatedText(2),
 });
 
-export interface GroupForgotten {
+export interface GroupDeleted {
   readonly name: string;
 }
-export const groupForgottenCodec: wire.MessageCodec<GroupForgotten> = wire.message({
+export const groupDeletedCodec: wire.MessageCodec<GroupDeleted> = wire.message({
   name: wire.text(1),
 });
 
-export interface FailuresForgiven {
+export interface FailuresReset {
   readonly name: string;
 }
-export const failuresForgivenCodec: wire.MessageCodec<FailuresForgiven> = wire.message({
+export const failuresResetCodec: wire.MessageCodec<FailuresReset> = wire.message({
   name: wire.text(1),
 });
 
 export type LdapFact =
   | ({ readonly type: 'configWritten' } & LdapConfig)
   | ({ readonly type: 'userWritten' } & LdapUser)
-  | ({ readonly type: 'userForgotten' } & UserForgotten)
+  | ({ readonly type: 'userDeleted' } & UserDeleted)
   | ({ readonly type: 'groupWritten' } & LdapGroup)
-  | ({ readonly type: 'groupForgotten' } & GroupForgotten)
+  | ({ readonly type: 'groupDeleted' } & GroupDeleted)
   | ({ readonly type: 'loginFailed' } & FailedLogin)
-  | ({ readonly type: 'failuresForgiven' } & FailuresForgiven);
+  | ({ readonly type: 'failuresReset' } & FailuresReset);
 export const ldapFacts: wire.Codec<LdapFact> = wire.facts({
   configWritten: [1, ldapConfigCodec],
   userWritten: [2, ldapUserCodec],
-  userForgotten: [3, userForgottenCodec],
+  userDeleted: [3, userDeletedCodec],
   groupWritten: [4, ldapGroupCodec],
-  groupForgotten: [5, groupForgottenCodec],
+  groupDeleted: [5, groupDeletedCodec],
   loginFailed: [6, failedLoginCodec],
-  failuresForgiven: [7, failuresForgivenCodec],
+  failuresReset: [7, failuresResetCodec],
 });

@@ -105,7 +105,7 @@ async function personOf(
   const typed = config.isCaseSensitive ? name : name.toLowerCase();
   return {
     dn: entry.dn,
-    alias: config.typedNameIsAlias ? typed : (known ?? typed),
+    alias: config.usernameAsAlias ? typed : (known ?? typed),
     groups: await groupsOf(directory, config, { name, dn: entry.dn }),
   };
 }
@@ -116,7 +116,7 @@ async function groupsOf(
   { name, dn }: { readonly name: string; readonly dn: string },
 ): Promise<readonly string[]> {
   if (config.groupDn === '' || config.groupFilter === '') return [];
-  if (config.searchesGroupsAsNobody) await directory.bind('', '');
+  if (config.anonymousGroupSearch) await directory.bind('', '');
   const { searchEntries } = await directory.search(config.groupDn, {
     scope: 'sub',
     filter: renderFilter(config.groupFilter, { UserDN: dn, Username: name }),

@@ -43,7 +43,7 @@ export async function logIn(
   if (person === undefined) return { facts: [{ type: 'loginFailed', ...failedNow(call, name) }], refusal, reply: {} };
   const { login, expects } = grantOf(call, config, { name: username, person });
   return {
-    facts: hasFailed(call.state, name) ? [{ type: 'failuresForgiven', name }] : [],
+    facts: hasFailed(call.state, name) ? [{ type: 'failuresReset', name }] : [],
     expects: [sameConfig, unchanged(call.state, failuresKey(name)), ...expects],
     reply: {},
     login,

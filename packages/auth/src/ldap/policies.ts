@@ -113,7 +113,7 @@ export const policyRoutes: readonly Route<LdapFact>[] = [
     path: 'users/:name*',
     summary: 'Forget that; he can still log in',
     fields: named,
-    handle: (call, { name }) => ({ facts: [{ type: 'userForgotten', name: spelled(call, name) }], reply: {} }),
+    handle: (call, { name }) => ({ facts: [{ type: 'userDeleted', name: spelled(call, name) }], reply: {} }),
   }),
   route({
     operation: 'write',
@@ -134,7 +134,7 @@ export const policyRoutes: readonly Route<LdapFact>[] = [
     path: 'groups/:name*',
     summary: 'Forget that',
     fields: named,
-    handle: (call, { name }) => ({ facts: [{ type: 'groupForgotten', name: spelled(call, name) }], reply: {} }),
+    handle: (call, { name }) => ({ facts: [{ type: 'groupDeleted', name: spelled(call, name) }], reply: {} }),
   }),
   ...[
     { path: 'users', summary: 'List those who get something besides', prefix: userPrefix },

@@ -12,6 +12,6 @@ export async function lockedUsers(call: Pick<Call, 'mount' | 'now' | 'state'>): 
 
 /** For each kind of mount that locks people out, the fact that lets somebody in again. */
 export const forgivenFacts: { readonly [kind: string]: (name: string) => Uint8Array } = {
-  ldap: (name) => ldapFacts.encode({ type: 'failuresForgiven', name }),
-  userpass: (name) => userpassFacts.encode({ type: 'failuresForgiven', name }),
+  ldap: (name) => ldapFacts.encode({ type: 'failuresReset', name }),
+  userpass: (name) => userpassFacts.encode({ type: 'failuresReset', name }),
 };

@@ -19,7 +19,7 @@ import { decodeTokenRecord, encodeTokenRecord, releasedRecord, type TokenRecord 
 /** Returns, for an issued token, what a repeat of the request needs to supersede it. */
 export function apply(state: WritableState, fact: TokenFact): JsonObject | undefined {
   switch (fact.type) {
-    case 'tokenSaltDrawn':
+    case 'tokenSaltGenerated':
       // The first one stays: with another, no token would be found again.
       if (state.get(saltKey) === undefined) state.put(saltKey, fact.salt);
       return undefined;
@@ -31,10 +31,10 @@ export function apply(state: WritableState, fact: TokenFact): JsonObject | undef
       return revoke(state, fact);
     case 'tokenUsed':
       return spend(state, fact.id);
-    case 'tokenHeld':
+    case 'tokenDependentAdded':
       if (aliveRecord(state, fact.id) !== undefined) state.put(heldKey(fact.id), emptyValue);
       return undefined;
-    case 'dependentsGone':
+    case 'dependentsCleanedUp':
       for (const id of fact.ids) state.delete(endedKey(id));
       return undefined;
     case 'roleStored':
@@ -77,7 +77,7 @@ function renew(
   );
 }
 
-function revoke(state: WritableState, revoked: { readonly id: string; readonly releasesChildren: boolean }): undefined {
+function revoke(state: WritableState, revoked: { readonly id: string; readonly orphansChildren: boolean }): undefined {
   const record = aliveRecord(state, revoked.id);
   if (record === undefined) return;
   state.delete(accessorKey(record.accessor));
@@ -86,14 +86,14 @@ function revoke(state: WritableState, revoked: { readonly id: string; readonly r
   if (record.isIndexed) unindex(state, record, revoked);
   // Without its record a token's descendants are dead too: they ask for it. A released one leaves a mark for them, without an end,
   // since theirs has none; it is rare (needs sudo) and small.
-  if (revoked.releasesChildren) state.put(tokenKey(record.id), encodeTokenRecord(releasedRecord(record)));
+  if (revoked.orphansChildren) state.put(tokenKey(record.id), encodeTokenRecord(releasedRecord(record)));
   else state.delete(tokenKey(record.id));
 }
 
 function unindex(
   state: WritableState,
   { id, parentId, loginMount }: TokenRecord,
-  { releasesChildren }: { readonly releasesChildren: boolean },
+  { orphansChildren: releasesChildren }: { readonly orphansChildren: boolean },
 ): void {
   if (loginMount !== '') state.delete(loginPrefix(loginMount) + id);
   if (parentId !== '') state.delete(childPrefix(parentId) + id);

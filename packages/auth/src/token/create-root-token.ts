@@ -41,6 +41,6 @@ export function createRootToken(made: {
   });
   return {
     token,
-    facts: made.salt === undefined ? [tokenFacts.encode({ type: 'tokenSaltDrawn', salt }), issued] : [issued],
+    facts: made.salt === undefined ? [tokenFacts.encode({ type: 'tokenSaltGenerated', salt }), issued] : [issued],
   };
 }

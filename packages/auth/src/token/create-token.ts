@@ -127,7 +127,7 @@ function createService(
   requireFree(call, { id, superseded });
   return {
     facts: [
-      ...superseded.map((old): TokenFact => ({ type: 'tokenRevoked', id: old, releasesChildren: false })),
+      ...superseded.map((old): TokenFact => ({ type: 'tokenRevoked', id: old, orphansChildren: false })),
       { type: 'tokenIssued', ...issued },
     ],
     expects: superseded.includes(id) ? [] : [{ kind: 'absent', key: tokenKey(id) }],
@@ -171,7 +171,7 @@ function withRole(
         : bound_cidrs,
     type: terms.kind === 'batch' || (terms.kind === 'default-batch' && type === '') ? 'batch' : type,
     no_parent: role.isOrphan,
-    no_default_policy: request.no_default_policy || terms.leavesDefaultPolicyOut,
+    no_default_policy: request.no_default_policy || terms.noDefaultPolicy,
     renewable: request.renewable && role.isRenewable,
     period: terms.periodSeconds > 0 ? terms.periodSeconds : request.period,
     explicit_max_ttl: explicit.length === 0 ? 0 : Math.min(...explicit),

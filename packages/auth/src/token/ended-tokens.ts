@@ -53,7 +53,7 @@ export async function deadTokens(
 
 function forgetting(state: ReadableState, ids: readonly string[]): Pick<EndedTokens, 'facts' | 'expects'> {
   return {
-    facts: ids.map((id) => tokenFacts.encode({ type: 'tokenRevoked', id, releasesChildren: false })),
+    facts: ids.map((id) => tokenFacts.encode({ type: 'tokenRevoked', id, orphansChildren: false })),
     expects: ids.map((id) => unchanged(state, tokenKey(id))),
   };
 }

@@ -591,7 +591,7 @@ describe('what is kept', () => {
     const ids = kept()
       .filter((key) => key.startsWith(endedPrefix))
       .map((key) => key.slice(endedPrefix.length));
-    store.tried.record({ facts: [tokenFacts.encode({ type: 'dependentsGone', ids })], reply: {} });
+    store.tried.record({ facts: [tokenFacts.encode({ type: 'dependentsCleanedUp', ids })], reply: {} });
     expect(kept()).toEqual([saltKey]);
   });
 });
@@ -632,11 +632,11 @@ describe('apply', () => {
       expiresMs: fc.constantFrom(1000, 2000),
       renewedMs: fc.constant(1),
     }),
-    fc.record({ type: fc.constant('tokenRevoked' as const), id, releasesChildren: fc.boolean() }),
+    fc.record({ type: fc.constant('tokenRevoked' as const), id, orphansChildren: fc.boolean() }),
     fc.record({ type: fc.constant('tokenUsed' as const), id }),
-    fc.record({ type: fc.constant('tokenHeld' as const), id }),
+    fc.record({ type: fc.constant('tokenDependentAdded' as const), id }),
     fc.record({
-      type: fc.constant('tokenSaltDrawn' as const),
+      type: fc.constant('tokenSaltGenerated' as const),
       salt: fc.constantFrom(Buffer.from('one'), Buffer.from('two')),
     }),
   );
@@ -668,7 +668,7 @@ describe('apply', () => {
       fc.property(fc.array(fact, { maxLength: 10 }), fc.array(fact, { maxLength: 10 }), (before, after) => {
         const state = new MemoryState();
         const quiet = after.filter((each) => each.type !== 'tokenIssued');
-        fold(state, [...before, { type: 'tokenRevoked', id: 'a', releasesChildren: false }, ...quiet]);
+        fold(state, [...before, { type: 'tokenRevoked', id: 'a', orphansChildren: false }, ...quiet]);
         expect(isTokenAlive(state.readable, 'a', 0)).toBe(false);
       }),
     );
@@ -677,8 +677,8 @@ describe('apply', () => {
   it('the first salt stays', () => {
     const state = new MemoryState();
     fold(state, [
-      { type: 'tokenSaltDrawn', salt: Buffer.from('one') },
-      { type: 'tokenSaltDrawn', salt: Buffer.from('two') },
+      { type: 'tokenSaltGenerated', salt: Buffer.from('one') },
+      { type: 'tokenSaltGenerated', salt: Buffer.from('two') },
     ]);
     expect(Buffer.from(state.readable.get(saltKey) ?? []).toString()).toBe('one');
   });

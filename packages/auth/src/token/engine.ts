@@ -163,7 +163,7 @@ const revoking = (host: TokenHost): readonly Route<TokenFact>[] => [
     summary: "Revoke the caller's token and all that it issued",
     allowedWhenDiskFull: true,
     fields: {},
-    handle: (call) => revokeToken(requireCaller(call, host), { releasesChildren: false }),
+    handle: (call) => revokeToken(requireCaller(call, host), { orphansChildren: false }),
   }),
   route({
     operation: 'write',
@@ -171,7 +171,7 @@ const revoking = (host: TokenHost): readonly Route<TokenFact>[] => [
     summary: 'Revoke a token and all that it issued',
     allowedWhenDiskFull: true,
     fields: { token },
-    handle: (call, fields) => revokeToken(findNamed(call, fields.token, host), { releasesChildren: false }),
+    handle: (call, fields) => revokeToken(findNamed(call, fields.token, host), { orphansChildren: false }),
   }),
   route({
     operation: 'write',
@@ -182,7 +182,7 @@ const revoking = (host: TokenHost): readonly Route<TokenFact>[] => [
     handle: (call, fields) =>
       revokeToken(
         findByAccessor(call, fields.accessor),
-        { releasesChildren: false },
+        { orphansChildren: false },
         'No token found with this accessor',
       ),
   }),
@@ -193,7 +193,7 @@ const revoking = (host: TokenHost): readonly Route<TokenFact>[] => [
     allowedWhenDiskFull: true,
     fields: { token },
     needsSudo: true,
-    handle: (call, fields) => revokeToken(findNamed(call, fields.token, host), { releasesChildren: true }),
+    handle: (call, fields) => revokeToken(findNamed(call, fields.token, host), { orphansChildren: true }),
   }),
 ];
 

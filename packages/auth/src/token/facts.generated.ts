@@ -3,11 +3,11 @@ import * as wire from '@lockstep/contract/wire';
 import { type StoredTokenTerms, storedTokenTermsCodec } from '@lockstep/contract/token-terms.generated';
 
 /** Recorded once, when the cluster is initialized. */
-export interface TokenSaltDrawn {
+export interface TokenSaltGenerated {
   /** Secret: 32 random bytes. */
   readonly salt: Uint8Array;
 }
-export const tokenSaltDrawnCodec: wire.MessageCodec<TokenSaltDrawn> = wire.message({
+export const tokenSaltGeneratedCodec: wire.MessageCodec<TokenSaltGenerated> = wire.message({
   salt: wire.bytes(1),
 });
 
@@ -101,11 +101,11 @@ export const tokenRenewedCodec: wire.MessageCodec<TokenRenewed> = wire.message({
 /** Also revokes all descendants, unless the children are orphaned. */
 export interface TokenRevoked {
   readonly id: string;
-  readonly releasesChildren: boolean;
+  readonly orphansChildren: boolean;
 }
 export const tokenRevokedCodec: wire.MessageCodec<TokenRevoked> = wire.message({
   id: wire.text(1),
-  releasesChildren: wire.bool(2),
+  orphansChildren: wire.bool(2),
 });
 
 /** Consumes one use of a limited-use token. */
@@ -117,18 +117,18 @@ export const tokenUsedCodec: wire.MessageCodec<TokenUsed> = wire.message({
 });
 
 /** The token has a lease or cubbyhole data, which must be cleaned up when the token ends. */
-export interface TokenHeld {
+export interface TokenDependentAdded {
   readonly id: string;
 }
-export const tokenHeldCodec: wire.MessageCodec<TokenHeld> = wire.message({
+export const tokenDependentAddedCodec: wire.MessageCodec<TokenDependentAdded> = wire.message({
   id: wire.text(1),
 });
 
 /** Nothing depends on these any more, which have ended. */
-export interface DependentsGone {
+export interface DependentsCleanedUp {
   readonly ids: readonly string[];
 }
-export const dependentsGoneCodec: wire.MessageCodec<DependentsGone> = wire.message({
+export const dependentsCleanedUpCodec: wire.MessageCodec<DependentsCleanedUp> = wire.message({
   ids: wire.repeatedText(1),
 });
 
@@ -167,23 +167,23 @@ export const roleRemovedCodec: wire.MessageCodec<RoleRemoved> = wire.message({
 });
 
 export type TokenFact =
-  | ({ readonly type: 'tokenSaltDrawn' } & TokenSaltDrawn)
+  | ({ readonly type: 'tokenSaltGenerated' } & TokenSaltGenerated)
   | ({ readonly type: 'tokenIssued' } & IssuedToken)
   | ({ readonly type: 'tokenRenewed' } & TokenRenewed)
   | ({ readonly type: 'tokenRevoked' } & TokenRevoked)
   | ({ readonly type: 'tokenUsed' } & TokenUsed)
-  | ({ readonly type: 'tokenHeld' } & TokenHeld)
-  | ({ readonly type: 'dependentsGone' } & DependentsGone)
+  | ({ readonly type: 'tokenDependentAdded' } & TokenDependentAdded)
+  | ({ readonly type: 'dependentsCleanedUp' } & DependentsCleanedUp)
   | ({ readonly type: 'roleStored' } & TokenRole)
   | ({ readonly type: 'roleRemoved' } & RoleRemoved);
 export const tokenFacts: wire.Codec<TokenFact> = wire.facts({
-  tokenSaltDrawn: [1, tokenSaltDrawnCodec],
+  tokenSaltGenerated: [1, tokenSaltGeneratedCodec],
   tokenIssued: [2, issuedTokenCodec],
   tokenRenewed: [3, tokenRenewedCodec],
   tokenRevoked: [4, tokenRevokedCodec],
   tokenUsed: [5, tokenUsedCodec],
-  tokenHeld: [6, tokenHeldCodec],
-  dependentsGone: [7, dependentsGoneCodec],
+  tokenDependentAdded: [6, tokenDependentAddedCodec],
+  dependentsCleanedUp: [7, dependentsCleanedUpCodec],
   roleStored: [8, tokenRoleCodec],
   roleRemoved: [9, roleRemovedCodec],
 });

@@ -108,7 +108,7 @@ export function lifeOf({ terms }: Pick<LoginGrant, 'terms'>): {
 
 function policiesOfLogin({ terms }: LoginGrant): readonly string[] {
   const named = terms.policies.map((name) => name.toLowerCase());
-  const policies = new Set(terms.leavesDefaultPolicyOut ? named : [...named, 'default']);
+  const policies = new Set(terms.noDefaultPolicy ? named : [...named, 'default']);
   if (policies.has('root')) throw new LockstepError('failed-precondition', 'auth methods cannot create root tokens');
   if (policies.size > policiesPerTokenMax)
     throw new LockstepError('failed-precondition', `a token has at most ${policiesPerTokenMax} policies`);

@@ -15,7 +15,7 @@ export function apply(state: WritableState, fact: UserpassFact): undefined {
     case 'loginFailed':
       countFailure(state, fact);
       return undefined;
-    case 'failuresForgiven':
+    case 'failuresReset':
       state.delete(failuresKey(fact.name));
       return undefined;
     default:

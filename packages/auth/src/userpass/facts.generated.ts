@@ -11,14 +11,14 @@ export interface User {
   /** Argon2id or bcrypt, in the form that names both and their costs. */
   readonly passwordHash: string;
   readonly terms: StoredTokenTerms | undefined;
-  readonly oldNames: readonly string[];
+  readonly legacyFieldNames: readonly string[];
 }
 export const userCodec: wire.MessageCodec<User> = wire.message({
   name: wire.text(1),
   uid: wire.text(2),
   passwordHash: wire.text(3),
   terms: wire.embed(4, storedTokenTermsCodec),
-  oldNames: wire.repeatedText(5),
+  legacyFieldNames: wire.repeatedText(5),
 });
 
 export interface UserRemoved {
@@ -29,10 +29,10 @@ export const userRemovedCodec: wire.MessageCodec<UserRemoved> = wire.message({
 });
 
 /** Resets the failure count, as after a successful login. */
-export interface FailuresForgiven {
+export interface FailuresReset {
   readonly name: string;
 }
-export const failuresForgivenCodec: wire.MessageCodec<FailuresForgiven> = wire.message({
+export const failuresResetCodec: wire.MessageCodec<FailuresReset> = wire.message({
   name: wire.text(1),
 });
 
@@ -40,10 +40,10 @@ export type UserpassFact =
   | ({ readonly type: 'userStored' } & User)
   | ({ readonly type: 'userRemoved' } & UserRemoved)
   | ({ readonly type: 'loginFailed' } & FailedLogin)
-  | ({ readonly type: 'failuresForgiven' } & FailuresForgiven);
+  | ({ readonly type: 'failuresReset' } & FailuresReset);
 export const userpassFacts: wire.Codec<UserpassFact> = wire.facts({
   userStored: [1, userCodec],
   userRemoved: [2, userRemovedCodec],
   loginFailed: [3, failedLoginCodec],
-  failuresForgiven: [4, failuresForgivenCodec],
+  failuresReset: [4, failuresResetCodec],
 });

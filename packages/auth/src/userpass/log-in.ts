@@ -25,11 +25,11 @@ export async function logIn(
   const isRight = await call.offload<boolean>({ module: worker, exportName: 'verifyPassword', argument });
   // Nothing is changed by it. It is recorded for the time that it takes, or the quick answers would tell which users there are.
   if (found === undefined || isOut)
-    return { facts: [{ type: 'failuresForgiven', name: '' }], refusal: refused(), reply: {} };
+    return { facts: [{ type: 'failuresReset', name: '' }], refusal: refused(), reply: {} };
   if (!isRight)
     return { facts: [{ type: 'loginFailed', ...failedNow(call, found.role.name) }], refusal: refused(), reply: {} };
   return {
-    facts: hadFailed ? [{ type: 'failuresForgiven', name: found.role.name }] : [],
+    facts: hadFailed ? [{ type: 'failuresReset', name: found.role.name }] : [],
     expects: [found.unchanged, failures],
     reply: {},
     login: grantOf(found.role),

@@ -53,7 +53,7 @@ export async function writeUser(call: Call, fields: Given): Promise<Decision<Use
     uid: before?.uid ?? call.random(8).toString('hex'),
     passwordHash,
     terms: changedTerms(restoredTerms(before?.terms), underNewNames(fields)),
-    oldNames: oldNamesUsed(before?.oldNames ?? [], fields),
+    legacyFieldNames: oldNamesUsed(before?.legacyFieldNames ?? [], fields),
   };
   return {
     facts: [{ type: 'userStored', ...stored }],
@@ -92,5 +92,5 @@ async function hashOf(call: Call, fields: Pick<Given, 'password' | 'password_has
 
 export function readUser(call: Call, name: string): { readonly reply: { readonly data: JsonObject } } {
   const { role } = users.require(call.state, name);
-  return { reply: { data: termsReplyWithOldNames(restoredTerms(role.terms), role.oldNames) } };
+  return { reply: { data: termsReplyWithOldNames(restoredTerms(role.terms), role.legacyFieldNames) } };
 }

@@ -15,7 +15,7 @@ export function rotateRoot(call: Call, { name }: { readonly name: string }): Dec
   requireRotatable(connection);
   const begun: readonly DatabaseFact[] =
     connection.nextPassword === undefined
-      ? [{ type: 'rootPasswordDrawn', connection: name, password: drawn(call, connection) }]
+      ? [{ type: 'rootPasswordGenerated', connection: name, password: drawn(call, connection) }]
       : [];
   return { facts: begun, expects: [unchanged], reply: {}, effect: (during) => finishRootRotation(during, name) };
 }

@@ -64,7 +64,7 @@ export async function writeConnection(
 }
 
 function markDrawn(call: Call): DatabaseFact {
-  return { type: 'markDrawn', key: call.random(markKeyBytes) };
+  return { type: 'markerKeyGenerated', key: call.random(markKeyBytes) };
 }
 
 function mergedDetails(before: Connection | undefined, given: JsonObject): JsonObject {

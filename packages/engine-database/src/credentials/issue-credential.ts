@@ -29,7 +29,7 @@ export async function issueCredential(
       );
       const given = typeof named === 'string' ? named : username;
       return {
-        facts: given === username ? [] : [{ type: 'userNamed', username, given }],
+        facts: given === username ? [] : [{ type: 'userRenamed', username, actualUsername: given }],
         reply: { data: { username: given, ...drawn.reply() } },
       };
     },

@@ -14,7 +14,7 @@ import { isMarked } from './marks.ts';
  */
 export function sweepOrphans(call: Call, name: string): Decision<DatabaseFact> {
   if (findConnection(call.state, name) === undefined) return { reply: {} };
-  return { facts: [{ type: 'sweepBegun', connection: name }], reply: {}, effect: (during) => find(during, name) };
+  return { facts: [{ type: 'sweepStarted', connection: name }], reply: {}, effect: (during) => find(during, name) };
 }
 
 async function find(call: Call, name: string): Promise<Decision<DatabaseFact>> {

@@ -46,7 +46,7 @@ export async function tryRole(
         const steps = await runSteps(during, { database, statements, trial: { role, account, drawn, expiresMs } });
         const given = account.username;
         return {
-          facts: given === username ? [] : [{ type: 'userNamed', username, given }],
+          facts: given === username ? [] : [{ type: 'userRenamed', username, actualUsername: given }],
           reply: { data: { username: given, fits: steps.every((step) => step['error'] === ''), steps } },
         };
       } finally {

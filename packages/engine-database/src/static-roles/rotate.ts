@@ -48,7 +48,7 @@ export async function rotate(call: Call, name: string): Promise<Decision<Databas
   if (found.role.next !== undefined) return { reply: {}, effect };
   const credential = await drawNext(call, found.role);
   return {
-    facts: [{ type: 'staticCredentialDrawn', role: name, credential }],
+    facts: [{ type: 'staticCredentialGenerated', role: name, credential }],
     expects: [found.unchanged],
     reply: {},
     effect,

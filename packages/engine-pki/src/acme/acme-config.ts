@@ -70,7 +70,7 @@ function configReply(config: AcmeConfig): JsonObject {
     enabled: config.isEnabled,
     allowed_issuers: config.allowedIssuers,
     allowed_roles: config.allowedRoles,
-    allow_role_ext_key_usage: config.takesRolePurposes,
+    allow_role_ext_key_usage: config.allowsRoleExtKeyUsage,
     default_directory_policy: config.defaultPolicy,
     dns_resolver: config.dnsResolver,
     eab_policy: config.eabPolicy,
@@ -84,7 +84,7 @@ export function writeAcmeConfig(call: Call, values: AcmeConfigValues): Decision<
     isEnabled: values.enabled ?? before.isEnabled,
     allowedIssuers: values.allowed_issuers ?? before.allowedIssuers,
     allowedRoles: values.allowed_roles ?? before.allowedRoles,
-    takesRolePurposes: values.allow_role_ext_key_usage ?? before.takesRolePurposes,
+    allowsRoleExtKeyUsage: values.allow_role_ext_key_usage ?? before.allowsRoleExtKeyUsage,
     defaultPolicy: values.default_directory_policy ?? before.defaultPolicy,
     dnsResolver: values.dns_resolver ?? before.dnsResolver,
     eabPolicy: values.eab_policy ?? before.eabPolicy,
@@ -145,7 +145,7 @@ export async function makeBinding(call: Call, values: DirectoryInPath): Promise<
   const directory = directoryPath(values);
   return {
     isSecret: true,
-    facts: [{ type: 'acmeBindingMade', id, binding: { key, createdMs: call.now, directory } }],
+    facts: [{ type: 'acmeBindingCreated', id, binding: { key, createdMs: call.now, directory } }],
     reply: {
       data: {
         id,

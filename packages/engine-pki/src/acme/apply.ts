@@ -22,7 +22,7 @@ export function applyAcme(state: WritableState, happened: AcmeFact, _at: Applied
     case 'acmeConfigured':
       assert(happened.config !== undefined, 'a configured ACME has its settings');
       return put(state, key.acmeConfigKey, acmeConfigCodec.encode(happened.config));
-    case 'acmeBindingMade':
+    case 'acmeBindingCreated':
       assert(happened.binding !== undefined, 'a binding has its key');
       return put(state, key.bindingKey(happened.id), acmeBindingCodec.encode(happened.binding));
     case 'acmeBindingDeleted':
@@ -34,17 +34,17 @@ export function applyAcme(state: WritableState, happened: AcmeFact, _at: Applied
       return putOrder(state, happened.id, happened.order);
     case 'acmeAuthorizationChanged':
       assert(happened.authorization !== undefined, 'an authorization has its fields');
-      state.wake(key.authorizationKey(happened.id), happened.tryAtMs === 0 ? undefined : happened.tryAtMs);
+      state.wake(key.authorizationKey(happened.id), happened.nextAttemptMs === 0 ? undefined : happened.nextAttemptMs);
       return put(state, key.authorizationKey(happened.id), acmeAuthorizationCodec.encode(happened.authorization));
-    case 'acmeNonceSpent':
+    case 'acmeNonceConsumed':
       state.wake(key.spentHourKey(happened.hour), (happened.hour + 1) * 3600_000);
       return put(state, key.spentNonceKey(happened.hour, happened.nonce), emptyValue);
-    case 'acmeNoncesForgotten':
+    case 'acmeNoncesDeleted':
       for (const nonce of happened.nonces) state.delete(key.spentNonceKey(happened.hour, nonce));
       return undefined;
-    case 'acmeOrderForgotten':
+    case 'acmeOrderDeleted':
       return forgetOrder(state, happened.id);
-    case 'acmeAccountsForgotten':
+    case 'acmeAccountsDeleted':
       for (const id of happened.ids) forgetAccount(state, id);
       return undefined;
     default:
@@ -74,8 +74,8 @@ function putOrder(state: WritableState, id: string, order: AcmeOrder | undefined
   state.put(key.orderOfAccountKey(order.accountId, id), emptyValue);
   if (order.serial !== '') state.put(key.ordererKey(order.serial), idBytes.encode(order.accountId));
   // Orders of before this was kept name no time to be forgotten at.
-  if (order.forgottenMs !== 0) state.put(key.accountUsedKey(order.accountId), counterValue(order.createdMs));
-  state.wake(key.orderKey(id), order.forgottenMs === 0 ? order.expiresMs + orderKeptMs : order.forgottenMs);
+  if (order.deleteAtMs !== 0) state.put(key.accountUsedKey(order.accountId), counterValue(order.createdMs));
+  state.wake(key.orderKey(id), order.deleteAtMs === 0 ? order.expiresMs + orderKeptMs : order.deleteAtMs);
   return put(state, key.orderKey(id), acmeOrderCodec.encode(order));
 }
 

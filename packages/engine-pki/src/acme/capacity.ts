@@ -43,7 +43,7 @@ export async function reserveOrder(call: Call, accountId: string): Promise<Evict
   if (evicted === undefined || ownerOf(evicted) === accountId)
     throw new AcmeProblem('rateLimited', `there are ${ordersMax} orders already`);
   const id = evicted.slice(evicted.indexOf('/') + 1);
-  return { facts: [{ type: 'acmeOrderForgotten', id }], expects: [unchanged(call.state, orderKey(id))] };
+  return { facts: [{ type: 'acmeOrderDeleted', id }], expects: [unchanged(call.state, orderKey(id))] };
 }
 
 /** Makes room for one anonymous account. Evicts only anonymous accounts that never got a certificate, or throws `rateLimited`. */
@@ -62,7 +62,7 @@ export async function reserveAccount(call: Call, accountId: string): Promise<Evi
   });
   if (evicted === undefined) throw new AcmeProblem('rateLimited', `there are ${accountsMax} accounts already`);
   return {
-    facts: [{ type: 'acmeAccountsForgotten', ids: [evicted] }],
+    facts: [{ type: 'acmeAccountsDeleted', ids: [evicted] }],
     expects: [unchanged(state, accountKey(evicted)), { kind: 'absent', key: accountUsedKey(evicted) }],
   };
 }

@@ -31,7 +31,7 @@ export function takeChallenge(asked: AcmeAsked, account: KnownAccount, values: C
   return {
     headers,
     body: challengeReply(directory, { id, kind }, taken),
-    facts: [{ type: 'acmeAuthorizationChanged', id, authorization: taken, tryAtMs: call.now }],
+    facts: [{ type: 'acmeAuthorizationChanged', id, authorization: taken, nextAttemptMs: call.now }],
     expects: [unchanged(call.state, authorizationKey(id))],
   };
 }
@@ -45,19 +45,19 @@ export async function lookAtChallenge(call: Call, key: string): Promise<Decision
   if (before?.status !== 'pending' || stored === undefined) return { reply: {} };
   const { thumbprint } = acmeAccountCodec.decode(stored);
   const problem = before.expiresMs <= call.now ? expired : await lookedAt(call, before, thumbprint);
-  const tries = before.tries + 1;
+  const tries = before.attempts + 1;
   const isOver = problem === undefined || problem === expired || tries >= challengeTriesMax;
   const after: AcmeAuthorization = {
     ...before,
-    tries,
+    attempts: tries,
     status: problem === undefined ? 'valid' : isOver ? 'invalid' : 'pending',
     validatedMs: problem === undefined ? call.now : undefined,
     errorType: problem?.type ?? '',
     errorDetail: problem?.detail ?? '',
   };
-  const tryAtMs = isOver ? 0 : call.now + challengePauseMs * 2 ** before.tries;
+  const tryAtMs = isOver ? 0 : call.now + challengePauseMs * 2 ** before.attempts;
   return {
-    facts: [{ type: 'acmeAuthorizationChanged', id, authorization: after, tryAtMs }],
+    facts: [{ type: 'acmeAuthorizationChanged', id, authorization: after, nextAttemptMs: tryAtMs }],
     expects: [expect],
     reply: {},
   };

@@ -68,7 +68,7 @@ function roleFor(call: Call, config: AcmeConfig, asked: string | undefined): Fou
     if (found.profile.role.no_store)
       return malformed('role stores no certificates (no_store), and so has none to hand out');
     const { role } = found.profile;
-    return { ...found, profile: roleProfile(shortLived(config.takesRolePurposes ? role : forServers(role))) };
+    return { ...found, profile: roleProfile(shortLived(config.allowsRoleExtKeyUsage ? role : forServers(role))) };
   } catch (cause) {
     if (cause instanceof LockstepError) return malformed('role does not exist');
     throw cause;

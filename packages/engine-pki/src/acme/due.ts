@@ -8,7 +8,7 @@ import { forgottenNoncesMax } from './limits.ts';
 export async function doAcmeWork(call: Call, key: string): Promise<Decision<PkiFact>> {
   if (key.startsWith(authorizationPrefix)) return await lookAtChallenge(call, key);
   if (key.startsWith(orderPrefix))
-    return { facts: [{ type: 'acmeOrderForgotten', id: key.slice(orderPrefix.length) }], reply: {} };
+    return { facts: [{ type: 'acmeOrderDeleted', id: key.slice(orderPrefix.length) }], reply: {} };
   return await forgetNonces(call, Number(key.slice(key.lastIndexOf('/') + 1)));
 }
 
@@ -18,5 +18,5 @@ async function forgetNonces(call: Call, hour: number): Promise<Decision<PkiFact>
   const keys = await call.state.keys({ prefix, limit: forgottenNoncesMax });
   if (keys.length === 0) return { reply: {} };
   const nonces = keys.map((key) => key.slice(prefix.length));
-  return { facts: [{ type: 'acmeNoncesForgotten', hour, nonces }], reply: {} };
+  return { facts: [{ type: 'acmeNoncesDeleted', hour, nonces }], reply: {} };
 }

@@ -34,7 +34,7 @@ export function finalizeOrder(asked: AcmeAsked, account: KnownAccount, { order_i
   const decision = issued(asked, known, csr);
   const fact = decision.facts?.find((each) => each.type === 'certificateIssued');
   if (fact === undefined) throw new Error('invariant broken: a certificate by ACME is stored');
-  const done = { ...order, serial: fact.serial, forgottenMs: call.now + finishedOrderKeptMs };
+  const done = { ...order, serial: fact.serial, deleteAtMs: call.now + finishedOrderKeptMs };
   return {
     headers: { Location: `${directory.url}/order/${id}` },
     body: orderReply(directory, { id, order: done, status: 'valid' }),

@@ -43,5 +43,5 @@ export function takeNonce(
   const isExpired = endsMs < call.now || endsMs - nonceLifeMs < call.cluster.rollback().timeMs;
   if (isExpired || call.state.get(key) !== undefined || bytes.toString('base64url') !== nonce)
     throw new AcmeProblem('badNonce', 'the nonce is not known, has ended or was used');
-  return { fact: { type: 'acmeNonceSpent', nonce, hour }, expect: { kind: 'absent', key } };
+  return { fact: { type: 'acmeNonceConsumed', nonce, hour }, expect: { kind: 'absent', key } };
 }

@@ -39,7 +39,7 @@ export async function newOrder(asked: AcmeAsked, { id: accountId }: KnownAccount
     serial: '',
     directory: directory.path,
     createdMs: call.now,
-    forgottenMs: 0,
+    deleteAtMs: 0,
   };
   return {
     status: 201,
@@ -111,7 +111,7 @@ function newAuthorization(
     expiresMs,
     token: call.random(32).toString('base64url'),
   };
-  return { id, fact: { type: 'acmeAuthorizationChanged', id, authorization, tryAtMs: 0 } };
+  return { id, fact: { type: 'acmeAuthorizationChanged', id, authorization, nextAttemptMs: 0 } };
 }
 
 export interface KnownOrder {
@@ -188,7 +188,7 @@ export function changeAuthorization(
   const changed = { ...authorization, status: 'deactivated' };
   return {
     body: authorizationReply(directory, id, changed),
-    facts: [{ type: 'acmeAuthorizationChanged', id, authorization: changed, tryAtMs: 0 }],
+    facts: [{ type: 'acmeAuthorizationChanged', id, authorization: changed, nextAttemptMs: 0 }],
     expects: [unchanged(call.state, authorizationKey(id))],
   };
 }

@@ -8,7 +8,7 @@ import { publicPartOf } from '@lockstep/x509/import-key';
 import type { PublicKey } from '@lockstep/x509/public-key';
 import { authoritiesKey, authorityKeyKey, authorityKeyPrefix, issuerPrefix } from '../keys.ts';
 import { chainLinksMax, issuersMax } from '../limits.ts';
-import { type AuthorityKey, authorityKeyCodec, type Issuer, type PkiFact } from '../facts.generated.ts';
+import { type CaKey, caKeyCodec, type Issuer, type PkiFact } from '../facts.generated.ts';
 import { issuerOfId, type ParsedIssuer, parseIssuerRecord } from './load-issuer.ts';
 
 export interface KnownIssuer {
@@ -18,7 +18,7 @@ export interface KnownIssuer {
 
 export interface KnownKey {
   readonly id: string;
-  readonly record: AuthorityKey;
+  readonly record: CaKey;
   readonly publicKey: PublicKey;
 }
 
@@ -30,7 +30,7 @@ export interface Authorities {
 }
 
 const parseKey = memoise((bytes): Omit<KnownKey, 'id'> => {
-  const record = authorityKeyCodec.decode(bytes);
+  const record = caKeyCodec.decode(bytes);
   return { record, publicKey: publicPartOf(record.pkcs8, 'key') };
 });
 

@@ -13,7 +13,7 @@ import { typeOf } from '../certificates/issue-certificate.ts';
 import type { FormatValues } from '../certificates/issue-fields.ts';
 import { authorityKeyKey, authorityKeyPrefix, defaultKeyKey } from '../keys.ts';
 import { issuersMax } from '../limits.ts';
-import { type AuthorityKey, authorityKeyCodec, type PkiFact } from '../facts.generated.ts';
+import { type CaKey, caKeyCodec, type PkiFact } from '../facts.generated.ts';
 import { checkName } from '../roles/names-in-paths.ts';
 import type { KeyValues } from './authority-fields.ts';
 import { findIssuer } from './load-issuer.ts';
@@ -42,7 +42,7 @@ export async function newKey(call: Call, values: Omit<KeyValues, 'key_ref'>): Pr
   await checkKeyName(call.state, name);
   const spec = keySpec(typeOf(values.key_type), values.key_bits);
   const pair = await generateKey(call, spec);
-  const record: AuthorityKey = { name, type: spec.type, bits: spec.bits, pkcs8: pair.pkcs8 };
+  const record: CaKey = { name, type: spec.type, bits: spec.bits, pkcs8: pair.pkcs8 };
   const id = generateUuid(call.random);
   const isFirst = call.state.get(defaultKeyKey) === undefined;
   return {
@@ -56,7 +56,7 @@ export async function newKey(call: Call, values: Omit<KeyValues, 'key_ref'>): Pr
   };
 }
 
-const chosen = (keyId: string): PkiFact => ({ type: 'defaultKeyChosen', keyId });
+const chosen = (keyId: string): PkiFact => ({ type: 'defaultKeySet', keyId });
 
 function existingKey(state: ReadableState, { id, record }: FoundKey): ChosenKey {
   return {
@@ -72,14 +72,14 @@ function existingKey(state: ReadableState, { id, record }: FoundKey): ChosenKey 
 
 export interface FoundKey {
   readonly id: string;
-  readonly record: AuthorityKey;
+  readonly record: CaKey;
 }
 
 /** By `default`, id or name. Refuses where there is none, in Vault's words. */
 export async function findKey(state: ReadableState, ref: string): Promise<FoundKey> {
   const id = ref === 'default' ? defaultKeyId(state) : ref;
   const bytes = id === undefined ? undefined : state.get(authorityKeyKey(id));
-  if (id !== undefined && bytes !== undefined) return { id, record: authorityKeyCodec.decode(bytes) };
+  if (id !== undefined && bytes !== undefined) return { id, record: caKeyCodec.decode(bytes) };
   const named = ref === 'default' ? undefined : (await allKeys(state)).find(({ record }) => record.name === ref);
   if (named !== undefined) return named;
   const reason =
@@ -97,9 +97,7 @@ export async function allKeys(state: ReadableState): Promise<readonly FoundKey[]
   const keys = await state.keys({ prefix: authorityKeyPrefix, limit: issuersMax });
   return keys.flatMap((key) => {
     const bytes = state.get(key);
-    return bytes === undefined
-      ? []
-      : [{ id: key.slice(authorityKeyPrefix.length), record: authorityKeyCodec.decode(bytes) }];
+    return bytes === undefined ? [] : [{ id: key.slice(authorityKeyPrefix.length), record: caKeyCodec.decode(bytes) }];
   });
 }
 

@@ -73,7 +73,7 @@ export async function rotateRoot(call: Call, values: RootValues): Promise<Decisi
 /** The first issuer is the default one, and each latest where the mount says so. */
 export function defaultFacts(call: Pick<Call, 'state'>, issuerId: string): readonly PkiFact[] {
   const isTaken = call.state.get(defaultIssuerKey) !== undefined && call.state.get(followsLatestKey) === undefined;
-  return isTaken ? [] : [{ type: 'defaultIssuerChosen', issuerId }];
+  return isTaken ? [] : [{ type: 'defaultIssuerSet', issuerId }];
 }
 
 export function newIssuer(parts: Pick<Issuer, 'name' | 'keyId' | 'certificate'>): Issuer {

@@ -11,7 +11,7 @@ import { parseUntrustedPublicKey } from '@lockstep/x509/untrusted-key';
 import { generateUuid } from '@lockstep/contract/uuid';
 import { defaultKeyKey } from '../keys.ts';
 import { bundleTextMax, issuersMax } from '../limits.ts';
-import type { AuthorityKey, Issuer, PkiFact } from '../facts.generated.ts';
+import type { CaKey, Issuer, PkiFact } from '../facts.generated.ts';
 import { allAuthorities, type Authorities, issuerFacts, refuseMoreThan } from './all-authorities.ts';
 import { urlWarnings, replyWith } from './authority-certificate.ts';
 import { checkKeyName } from './authority-key.ts';
@@ -62,7 +62,7 @@ interface ImportedKey {
   readonly id: string;
   readonly publicKey: PublicKey;
   /** Absent where the mount had it before. */
-  readonly added: AuthorityKey | undefined;
+  readonly added: CaKey | undefined;
 }
 
 interface ImportedIssuer {
@@ -100,7 +100,7 @@ async function importBlocks(call: Call, blocks: readonly PemBlock[]): Promise<De
       key === undefined ? [] : [{ type: 'keyAdded', keyId: id, key }],
     ),
     ...(firstKey !== undefined && call.state.get(defaultKeyKey) === undefined
-      ? [{ type: 'defaultKeyChosen', keyId: firstKey.id } as const]
+      ? [{ type: 'defaultKeySet', keyId: firstKey.id } as const]
       : []),
     ...linked.map(({ id, issuer }): PkiFact => ({ type: 'issuerUpdated', issuerId: id, issuer: issuer.record })),
     ...(await issuerFacts(known, added)),

@@ -10,7 +10,7 @@ import { type SigningKey, signingKey } from '@lockstep/x509/sign-der';
 import { idOf } from '../apply.ts';
 import { authorityKeyKey, clusterKey, defaultIssuerKey, issuerKey, issuerNameKey, urlsKey } from '../keys.ts';
 import {
-  authorityKeyCodec,
+  caKeyCodec,
   clusterAddressCodec,
   type Issuer,
   issuerCodec,
@@ -64,7 +64,7 @@ export function parseIssuerRecord(record: Issuer): ParsedIssuer {
 }
 
 const parseIssuer = memoise((bytes): ParsedIssuer => parseIssuerRecord(issuerCodec.decode(bytes)));
-const parseKey = memoise((bytes): SigningKey => signingKey(authorityKeyCodec.decode(bytes)));
+const parseKey = memoise((bytes): SigningKey => signingKey(caKeyCodec.decode(bytes)));
 const parseUrls = memoise((bytes): { readonly record: StoredUrls; readonly extensions: Buffer | undefined } => {
   const record = storedUrlsCodec.decode(bytes);
   return { record, extensions: record.isTemplated ? undefined : encoded(record) };

@@ -20,7 +20,7 @@ export interface Edition {
  */
 export function completeEdition(config: CrlConfig, entries: RevokedEntries, nowMs: number): Edition {
   const settings = settingsOf(config);
-  if (!settings.isRebuiltByTime) return everything(config, entries, nowMs);
+  if (!settings.autoRebuild) return everything(config, entries, nowMs);
   const lifeSeconds = Math.max(config.expirySeconds - settings.graceSeconds, crlEpochSeconds);
   return upTo(config, entries, since(config, nowMs, lifeSeconds));
 }

@@ -44,7 +44,7 @@ export function revocation(call: Call, revoked: CertificateRevoked): Decision<Pk
   const authority = issuerOfId(state, revoked.issuerId);
   if (authority?.certificate.serial === revoked.serial)
     throw new LockstepError('invalid-input', `adding issuer (id: ${revoked.issuerId}) to its own CRL is not allowed`);
-  const { takesExpired } = settingsOf(crlConfigOf(state.get(crlConfigKey)));
+  const { allowsExpiredRevocation: takesExpired } = settingsOf(crlConfigOf(state.get(crlConfigKey)));
   if (revoked.notAfterSeconds * 1000 < call.now && !takesExpired)
     return {
       reply: {

@@ -56,7 +56,7 @@ function chooseIssuer(call: Call, ref: string, follows: boolean | undefined): De
   const warning = `the issuer ${id} has no key in this mount: nothing can be issued by default`;
   return {
     facts: [
-      { type: 'defaultIssuerChosen', issuerId: id },
+      { type: 'defaultIssuerSet', issuerId: id },
       ...(follows === undefined ? [] : [{ type: 'issuersConfigured', followsLatest: follows } as const]),
     ],
     expects,
@@ -81,7 +81,7 @@ export function readKeysConfig(call: Call): Decision<PkiFact> {
 export async function writeKeysConfig(call: Call, values: KeysConfig): Promise<Decision<PkiFact>> {
   const { id } = await findKey(call.state, values.default);
   return {
-    facts: [{ type: 'defaultKeyChosen', keyId: id }],
+    facts: [{ type: 'defaultKeySet', keyId: id }],
     expects: [unchanged(call.state, authorityKeyKey(id))],
     reply: { data: { default: id } },
   };

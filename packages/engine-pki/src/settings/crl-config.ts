@@ -50,11 +50,11 @@ export function writeCrlConfig(call: Call, values: CrlConfigValues): Decision<Pk
     isDisabled: values.disable ?? old.isDisabled,
     isOcspDisabled: values.ocsp_disable ?? old.isOcspDisabled,
     ocspExpirySeconds: values.ocsp_expiry ?? old.ocspExpirySeconds,
-    isRebuiltByTime: values.auto_rebuild ?? old.isRebuiltByTime,
+    autoRebuild: values.auto_rebuild ?? old.autoRebuild,
     graceSeconds: values.auto_rebuild_grace_period ?? old.graceSeconds,
     hasDeltas: values.enable_delta ?? old.hasDeltas,
     deltaSeconds: values.delta_rebuild_interval ?? old.deltaSeconds,
-    takesExpired: values.allow_expired_cert_revocation ?? old.takesExpired,
+    allowsExpiredRevocation: values.allow_expired_cert_revocation ?? old.allowsExpiredRevocation,
   };
   const expirySeconds = values.expiry ?? before.expirySeconds;
   checkSettings(expirySeconds, settings);
@@ -71,9 +71,9 @@ function checkSettings(expirySeconds: number, settings: CrlSettings): void {
     throw new LockstepError('invalid-input', rule);
   };
   if (expirySeconds < crlExpirySecondsMin) throw fieldError('expiry', `must be at least ${crlExpirySecondsMin}s`);
-  if (settings.hasDeltas && !settings.isRebuiltByTime)
+  if (settings.hasDeltas && !settings.autoRebuild)
     refuse('Delta CRLs cannot be enabled when auto rebuilding is disabled as the complete CRL is always regenerated!');
-  if (settings.isRebuiltByTime && graceSeconds >= expirySeconds)
+  if (settings.autoRebuild && graceSeconds >= expirySeconds)
     refuse(
       `CRL auto-rebuilding grace period (${shortDuration(graceSeconds)}) must be strictly shorter than CRL expiry (${shortDuration(expirySeconds)}) value when auto-rebuilding of CRLs is enabled`,
     );
@@ -92,11 +92,11 @@ export function settingsOf({ settings }: Pick<CrlConfig, 'settings'>): CrlSettin
       isDisabled: false,
       isOcspDisabled: false,
       ocspExpirySeconds: ocspExpirySecondsDefault,
-      isRebuiltByTime: false,
+      autoRebuild: false,
       graceSeconds: crlGraceSecondsDefault,
       hasDeltas: false,
       deltaSeconds: deltaSecondsDefault,
-      takesExpired: false,
+      allowsExpiredRevocation: false,
     }
   );
 }
@@ -109,11 +109,11 @@ function crlReply(config: CrlConfig): JsonObject {
     disable: settings.isDisabled,
     ocsp_disable: settings.isOcspDisabled,
     ocsp_expiry: shortDuration(settings.ocspExpirySeconds),
-    auto_rebuild: settings.isRebuiltByTime,
+    auto_rebuild: settings.autoRebuild,
     auto_rebuild_grace_period: shortDuration(settings.graceSeconds),
     enable_delta: settings.hasDeltas,
     delta_rebuild_interval: shortDuration(settings.deltaSeconds),
-    allow_expired_cert_revocation: settings.takesExpired,
+    allow_expired_cert_revocation: settings.allowsExpiredRevocation,
   };
 }
 

@@ -6,7 +6,7 @@ import { findIssuer } from '../issuers/load-issuer.ts';
 import { accountPrefix } from '../acme/keys.ts';
 import { certificateKey, crlConfigKey, duePrefix, inventoryPrefix, tailOf } from '../keys.ts';
 import { crlEpochSeconds, tidySkipsMax } from '../limits.ts';
-import { certificateCodec, type PkiFact, type TidyWork } from '../facts.generated.ts';
+import { certificateCodec, type PkiFact, type TidyOptions } from '../facts.generated.ts';
 import { unusedAccounts } from './unused-accounts.ts';
 
 export interface ExpiredPage {
@@ -20,7 +20,7 @@ export interface ExpiredPage {
 }
 
 /** Looks at one page of certificates, or after them of accounts, at most, from `from` on. Skips to the next issuer and role where the rest of one is still good. */
-export async function nextPage(call: Call, from: string, work: TidyWork): Promise<ExpiredPage> {
+export async function nextPage(call: Call, from: string, work: TidyOptions): Promise<ExpiredPage> {
   if (from.startsWith(accountPrefix)) return { expired: [], revoked: [], ...(await unusedAccounts(call, from, work)) };
   const expired: string[] = [];
   const revoked: string[] = [];
@@ -59,7 +59,7 @@ const groupOf = (key: string): string => key.split('/').slice(0, -2).join('/');
 const after = (group: string): string => `${group}0`;
 
 /** A revoked certificate must have been in a list of a later time than its end (RFC 5280 §3.3): longer than any list's life. */
-function endsBefore(call: Call, work: TidyWork): { readonly expired: number; readonly revoked: number } {
+function endsBefore(call: Call, work: TidyOptions): { readonly expired: number; readonly revoked: number } {
   const now = Math.floor(call.now / 1000);
   const { expirySeconds } = crlConfigOf(call.state.get(crlConfigKey));
   const listed = expirySeconds + 2 * crlEpochSeconds;
@@ -69,7 +69,7 @@ function endsBefore(call: Call, work: TidyWork): { readonly expired: number; rea
 /** The default issuer stays: without it the mount would answer nothing. */
 export async function expiredIssuers(
   call: Call,
-  work: TidyWork,
+  work: TidyOptions,
 ): Promise<{ readonly facts: readonly PkiFact[]; readonly expects: readonly Expect[]; readonly count: number }> {
   const { issuers, unchanged } = await allAuthorities(call.state);
   const chosen = findIssuer(call.state, 'default')?.id;

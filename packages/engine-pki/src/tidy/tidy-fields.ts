@@ -4,7 +4,7 @@ import { booleanField, durationField, type FieldSpec, integerField } from '@lock
 import type { JsonObject } from '@lockstep/contract/json';
 import { aliasField } from '@lockstep/contract/canonical';
 import { tidyPageDefault, tidyPageMax } from '../limits.ts';
-import type { TidyWork } from '../facts.generated.ts';
+import type { TidyOptions } from '../facts.generated.ts';
 
 export interface TidyValues {
   readonly tidy_cert_store: boolean | undefined;
@@ -44,7 +44,7 @@ export const tidyFields: { readonly [K in keyof TidyValues]: FieldSpec<TidyValue
 };
 
 /** Vault's defaults. */
-export const usualWork: TidyWork = {
+export const usualWork: TidyOptions = {
   certificates: false,
   revokedCertificates: false,
   expiredIssuers: false,
@@ -57,7 +57,7 @@ export const usualWork: TidyWork = {
   pauseSeconds: 0,
 };
 
-export function workOf(before: TidyWork, values: TidyValues): TidyWork {
+export function workOf(before: TidyOptions, values: TidyValues): TidyOptions {
   for (const name of ['safety_buffer', 'revoked_safety_buffer', 'issuer_safety_buffer'] as const)
     if (values[name] === 0) throw fieldError(name, 'must be greater than zero');
   return {
@@ -74,14 +74,14 @@ export function workOf(before: TidyWork, values: TidyValues): TidyWork {
   };
 }
 
-export const hasWork = (work: TidyWork): boolean =>
+export const hasWork = (work: TidyOptions): boolean =>
   work.certificates || work.revokedCertificates || work.expiredIssuers || work.acme;
 
 /** Named where nothing was chosen, in Vault's words. */
 export const operations =
   'Enable at least one tidy operation to be run (tidy_cert_store / tidy_revoked_certs / tidy_invalid_certs / tidy_revoked_cert_issuer_associations / tidy_expired_issuers / tidy_move_legacy_ca_bundle / tidy_acme).';
 
-export function workReply(work: TidyWork): JsonObject {
+export function workReply(work: TidyOptions): JsonObject {
   return {
     tidy_cert_store: work.certificates,
     tidy_revoked_certs: work.revokedCertificates,

@@ -13,7 +13,7 @@ import {
   type PkiFact,
   type TidyRun,
   tidyRunCodec,
-  type TidyWork,
+  type TidyOptions,
 } from '../facts.generated.ts';
 import { expiredIssuers, nextPage } from './expired.ts';
 import { hasWork, operations, type TidyValues, tidyFields, usualWork, workOf, workReply } from './tidy-fields.ts';
@@ -33,10 +33,10 @@ export function startTidy(call: Call, values: TidyValues): Decision<PkiFact> {
   };
 }
 
-const begun = (work: TidyWork, startedMs: number): TidyRun => ({
+const begun = (work: TidyOptions, startedMs: number): TidyRun => ({
   ...tidyRunCodec.initial,
   state: 'running',
-  work,
+  options: work,
   startedMs,
 });
 
@@ -48,7 +48,7 @@ function lastRun(state: ReadableState): TidyRun | undefined {
 function settingsOf(state: ReadableState): AutoTidy {
   const stored = state.get(autoTidyKey);
   return stored === undefined
-    ? { isEnabled: false, intervalSeconds: 12 * 3600, work: usualWork }
+    ? { isEnabled: false, intervalSeconds: 12 * 3600, options: usualWork }
     : autoTidyCodec.decode(stored);
 }
 
@@ -56,14 +56,14 @@ function settingsOf(state: ReadableState): AutoTidy {
 export async function advanceTidy(call: Call): Promise<Decision<PkiFact>> {
   const expects = [unchanged(call.state, tidyKey)];
   const run = lastRun(call.state);
-  if (run?.state !== 'running' || run.work === undefined) {
-    const { isEnabled, work } = settingsOf(call.state);
+  if (run?.state !== 'running' || run.options === undefined) {
+    const { isEnabled, options: work } = settingsOf(call.state);
     if (!isEnabled || work === undefined) return { reply: {} };
     return { facts: [{ type: 'tidyAdvanced', run: begun(work, call.now), serials: [] }], expects, reply: {} };
   }
-  const page = await nextPage(call, run.next, run.work);
+  const page = await nextPage(call, run.next, run.options);
   const isLast = page.next === undefined;
-  const issuers = isLast && run.work.expiredIssuers ? await expiredIssuers(call, run.work) : undefined;
+  const issuers = isLast && run.options.expiredIssuers ? await expiredIssuers(call, run.options) : undefined;
   const after: TidyRun = {
     ...run,
     state: isLast ? 'finished' : 'running',
@@ -78,7 +78,7 @@ export async function advanceTidy(call: Call): Promise<Decision<PkiFact>> {
   return {
     facts: [
       ...(issuers?.facts ?? []),
-      ...(page.accounts.length === 0 ? [] : [{ type: 'acmeAccountsForgotten', ids: page.accounts } as const]),
+      ...(page.accounts.length === 0 ? [] : [{ type: 'acmeAccountsDeleted', ids: page.accounts } as const]),
       { type: 'tidyAdvanced', run: after, serials },
     ],
     expects: [...expects, ...(issuers?.expects ?? [])],
@@ -104,7 +104,7 @@ export function readTidyStatus(call: Call): Decision<PkiFact> {
 
 function statusReply(run: TidyRun | undefined): JsonObject {
   const state = run === undefined ? 'Inactive' : `${run.state.charAt(0).toUpperCase()}${run.state.slice(1)}`;
-  const work = workReply(run?.work ?? usualWork);
+  const work = workReply(run?.options ?? usualWork);
   const nothingChosen = Object.fromEntries(Object.keys(work).map((name) => [name, null]));
   return {
     ...(run === undefined ? nothingChosen : work),
@@ -145,11 +145,11 @@ export function readAutoTidy(call: Call): Decision<PkiFact> {
 
 export function writeAutoTidy(call: Call, values: AutoTidyValues): Decision<PkiFact> {
   const before = settingsOf(call.state);
-  const work = workOf(before.work ?? usualWork, values);
+  const work = workOf(before.options ?? usualWork, values);
   const settings: AutoTidy = {
     isEnabled: values.enabled ?? before.isEnabled,
     intervalSeconds: values.interval_duration ?? before.intervalSeconds,
-    work,
+    options: work,
   };
   if (settings.intervalSeconds < tidyIntervalMin)
     throw new LockstepError('invalid-input', `interval_duration must be at least ${tidyIntervalMin}s`);
@@ -162,7 +162,7 @@ export function writeAutoTidy(call: Call, values: AutoTidyValues): Decision<PkiF
   };
 }
 
-function autoReply({ isEnabled, intervalSeconds, work }: AutoTidy): JsonObject {
+function autoReply({ isEnabled, intervalSeconds, options: work }: AutoTidy): JsonObject {
   return {
     ...workReply(work ?? usualWork),
     enabled: isEnabled,

@@ -2,13 +2,13 @@ import { readCounter } from '@lockstep/contract/counter';
 import type { Call } from '@lockstep/contract/engine';
 import { accountPrefix, accountUsedKey, ordersOfAccount } from '../acme/keys.ts';
 import { acmeTtlSecondsMax } from '../acme/limits.ts';
-import { acmeAccountCodec, type TidyWork } from '../facts.generated.ts';
+import { acmeAccountCodec, type TidyOptions } from '../facts.generated.ts';
 
 /** One page of accounts: those without orders whose last certificate, if they had any, has ended for as long as the tidy says. */
 export async function unusedAccounts(
   { state, now }: Pick<Call, 'state' | 'now'>,
   from: string,
-  { pageSize, acmeSafetySeconds }: Pick<TidyWork, 'pageSize' | 'acmeSafetySeconds'>,
+  { pageSize, acmeSafetySeconds }: Pick<TidyOptions, 'pageSize' | 'acmeSafetySeconds'>,
 ): Promise<{ readonly accounts: readonly string[]; readonly next: string | undefined }> {
   const keys = await state.keys({ prefix: accountPrefix, from, limit: pageSize });
   const accounts: string[] = [];

@@ -21,17 +21,17 @@ export function apply(state: WritableState, fact: AuditFact): undefined {
       state.put(devicesKey, storedDevicesCodec.encode({ devices }));
       return undefined;
     }
-    case 'headsTold': {
+    case 'chainHeadsReported': {
       const heads = fact.heads.reduce(withHead, readHeads(state, fact.node));
       state.put(headsKey(fact.node), storedHeadsCodec.encode({ heads: heads.slice(-chainsKept) }));
       return undefined;
     }
-    case 'headerShown': {
+    case 'auditedHeaderSet': {
       const others = readHeaders(state).filter(({ name }) => name !== fact.name);
       state.put(headersKey, storedHeadersCodec.encode({ headers: [...others, fact] }));
       return undefined;
     }
-    case 'headerForgotten': {
+    case 'auditedHeaderDeleted': {
       const headers = readHeaders(state).filter(({ name }) => name !== fact.name);
       state.put(headersKey, storedHeadersCodec.encode({ headers }));
       return undefined;

@@ -77,7 +77,7 @@ function headerRoutes(): readonly Route<AuditFact>[] {
         if (readHeaders(call.state).filter((other) => other.name !== name).length >= shownHeadersMax)
           throw new LockstepError('invalid-input', `at most ${shownHeadersMax} headers are shown`);
         return {
-          facts: [{ type: 'headerShown', name, isHidden: fields.hmac || isCredential(name) }],
+          facts: [{ type: 'auditedHeaderSet', name, isHashed: fields.hmac || isCredential(name) }],
           expects: [unchanged(call.state, headersKey)],
           reply: {},
         };
@@ -92,7 +92,7 @@ function headerRoutes(): readonly Route<AuditFact>[] {
       handle: (call, fields) => {
         const name = fields.header.toLowerCase();
         const isThere = readHeaders(call.state).some((other) => other.name === name);
-        return { facts: isThere ? [{ type: 'headerForgotten', name }] : [], reply: {} };
+        return { facts: isThere ? [{ type: 'auditedHeaderDeleted', name }] : [], reply: {} };
       },
     }),
   ];
@@ -104,5 +104,5 @@ function isCredential(name: string): boolean {
 }
 
 function headersReply(call: Call): JsonObject {
-  return Object.fromEntries(readHeaders(call.state).map(({ name, isHidden }) => [name, { hmac: isHidden }]));
+  return Object.fromEntries(readHeaders(call.state).map(({ name, isHashed }) => [name, { hmac: isHashed }]));
 }

@@ -54,46 +54,46 @@ export const chainHeadCodec: wire.MessageCodec<ChainHead> = wire.message({
 });
 
 /** The newest lines that a node's devices held. */
-export interface HeadsTold {
+export interface ChainHeadsReported {
   readonly node: number;
   readonly heads: readonly ChainHead[];
 }
-export const headsToldCodec: wire.MessageCodec<HeadsTold> = wire.message({
+export const chainHeadsReportedCodec: wire.MessageCodec<ChainHeadsReported> = wire.message({
   node: wire.uint(1),
   heads: wire.repeatedEmbed(2, chainHeadCodec),
 });
 
 /** A header of requests that the audit shows. */
-export interface ShownHeader {
+export interface AuditHeaderConfig {
   /** In lower case. */
   readonly name: string;
   /** Its values are shown as fingerprints. */
-  readonly isHidden: boolean;
+  readonly isHashed: boolean;
 }
-export const shownHeaderCodec: wire.MessageCodec<ShownHeader> = wire.message({
+export const auditHeaderConfigCodec: wire.MessageCodec<AuditHeaderConfig> = wire.message({
   name: wire.text(1),
-  isHidden: wire.bool(2),
+  isHashed: wire.bool(2),
 });
 
-export interface HeaderForgotten {
+export interface AuditedHeaderDeleted {
   readonly name: string;
 }
-export const headerForgottenCodec: wire.MessageCodec<HeaderForgotten> = wire.message({
+export const auditedHeaderDeletedCodec: wire.MessageCodec<AuditedHeaderDeleted> = wire.message({
   name: wire.text(1),
 });
 
 export type AuditFact =
   | ({ readonly type: 'deviceEnabled' } & DeviceRecord)
   | ({ readonly type: 'deviceDisabled' } & DeviceDisabled)
-  | ({ readonly type: 'headsTold' } & HeadsTold)
-  | ({ readonly type: 'headerShown' } & ShownHeader)
-  | ({ readonly type: 'headerForgotten' } & HeaderForgotten);
+  | ({ readonly type: 'chainHeadsReported' } & ChainHeadsReported)
+  | ({ readonly type: 'auditedHeaderSet' } & AuditHeaderConfig)
+  | ({ readonly type: 'auditedHeaderDeleted' } & AuditedHeaderDeleted);
 export const auditFacts: wire.Codec<AuditFact> = wire.facts({
   deviceEnabled: [1, deviceRecordCodec],
   deviceDisabled: [2, deviceDisabledCodec],
-  headsTold: [3, headsToldCodec],
-  headerShown: [4, shownHeaderCodec],
-  headerForgotten: [5, headerForgottenCodec],
+  chainHeadsReported: [3, chainHeadsReportedCodec],
+  auditedHeaderSet: [4, auditHeaderConfigCodec],
+  auditedHeaderDeleted: [5, auditedHeaderDeletedCodec],
 });
 
 export interface StoredDevices {
@@ -104,10 +104,10 @@ export const storedDevicesCodec: wire.MessageCodec<StoredDevices> = wire.message
 });
 
 export interface StoredHeaders {
-  readonly headers: readonly ShownHeader[];
+  readonly headers: readonly AuditHeaderConfig[];
 }
 export const storedHeadersCodec: wire.MessageCodec<StoredHeaders> = wire.message({
-  headers: wire.repeatedEmbed(1, shownHeaderCodec),
+  headers: wire.repeatedEmbed(1, auditHeaderConfigCodec),
 });
 
 /** The heads of one node's chains, the oldest first. */

@@ -2,7 +2,7 @@ import { memoise, type ReadableState } from '@lockstep/contract/state';
 import {
   type ChainHead,
   type DeviceRecord,
-  type ShownHeader,
+  type AuditHeaderConfig,
   storedDevicesCodec,
   storedHeadersCodec,
   storedHeadsCodec,
@@ -31,7 +31,7 @@ export function readDevices(state: Readable): readonly DeviceRecord[] {
   return stored === undefined ? none : parseDevices(stored);
 }
 
-export function readHeaders(state: Readable): readonly ShownHeader[] {
+export function readHeaders(state: Readable): readonly AuditHeaderConfig[] {
   const stored = state.get(headersKey);
   return stored === undefined ? none : parseHeaders(stored);
 }

@@ -64,7 +64,7 @@ export const cubbyhole: Engine = defineEngine<CubbyholeFact>({
         if (fields.path === '') throw new LockstepError('invalid-input', 'path must not be empty');
         if (Object.keys(fields.value).length === 0) throw new LockstepError('invalid-input', 'missing data fields');
         const value = Buffer.from(JSON.stringify(fields.value));
-        return { facts: [{ type: 'valueKept', tokenId: ownerOf(call), path: fields.path, value }], reply: {} };
+        return { facts: [{ type: 'valueStored', tokenId: ownerOf(call), path: fields.path, value }], reply: {} };
       },
     }),
     route({
@@ -73,7 +73,7 @@ export const cubbyhole: Engine = defineEngine<CubbyholeFact>({
       summary: 'Drop a value',
       fields: { path },
       handle: (call, fields) => ({
-        facts: [{ type: 'valueDropped', tokenId: ownerOf(call), path: fields.path }],
+        facts: [{ type: 'valueDeleted', tokenId: ownerOf(call), path: fields.path }],
         reply: {},
       }),
     }),
@@ -83,10 +83,10 @@ export const cubbyhole: Engine = defineEngine<CubbyholeFact>({
 
 function apply(state: WritableState, fact: CubbyholeFact): undefined {
   switch (fact.type) {
-    case 'valueKept':
+    case 'valueStored':
       state.put(cubbyholePrefix(fact.tokenId) + fact.path, fact.value);
       return undefined;
-    case 'valueDropped':
+    case 'valueDeleted':
       state.delete(cubbyholePrefix(fact.tokenId) + fact.path);
       return undefined;
     case 'cubbyholesCleared':

@@ -6,10 +6,10 @@ import { type ForwardedMount, type ForwardingFact, oldVaultCodec, storedMountsCo
 
 export function apply(state: WritableState, fact: ForwardingFact): JsonObject | undefined {
   switch (fact.type) {
-    case 'oldVaultNamed':
+    case 'oldVaultConfigured':
       state.put(oldVaultKey, oldVaultCodec.encode(fact));
       return undefined;
-    case 'oldVaultForgotten':
+    case 'oldVaultRemoved':
       for (const { path } of readForwarded(state)) {
         state.wake(holdEndsKey(path), undefined);
         endJournal(state, path);
@@ -26,7 +26,7 @@ export function apply(state: WritableState, fact: ForwardingFact): JsonObject | 
       return putMounts(state, others(state, fact.path));
     case 'journalStarted':
       return startJournal(state, fact.mount, fact.id);
-    case 'writeNoted':
+    case 'writeJournaled':
       appendToJournal(state, fact.mount, fact.path);
       return { forwarded: isForwarded(state, fact.mount) };
     case 'journalEnded':

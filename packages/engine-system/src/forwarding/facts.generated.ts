@@ -21,9 +21,9 @@ export const oldVaultCodec: wire.MessageCodec<OldVault> = wire.message({
   isTrusted: wire.bool(5),
 });
 
-export interface OldVaultForgotten {
+export interface OldVaultRemoved {
 }
-export const oldVaultForgottenCodec: wire.MessageCodec<OldVaultForgotten> = wire.message({
+export const oldVaultRemovedCodec: wire.MessageCodec<OldVaultRemoved> = wire.message({
 });
 
 export interface ForwardedMount {
@@ -58,12 +58,12 @@ export const journalStartedCodec: wire.MessageCodec<JournalStarted> = wire.messa
 });
 
 /** The old Vault has responded to a forwarded write to `path`, which is relative to the mount. */
-export interface WriteNoted {
+export interface WriteJournaled {
   readonly mount: string;
   /** Relative to the mount. */
   readonly path: string;
 }
-export const writeNotedCodec: wire.MessageCodec<WriteNoted> = wire.message({
+export const writeJournaledCodec: wire.MessageCodec<WriteJournaled> = wire.message({
   mount: wire.text(1),
   path: wire.text(2),
 });
@@ -76,20 +76,20 @@ export const journalEndedCodec: wire.MessageCodec<JournalEnded> = wire.message({
 });
 
 export type ForwardingFact =
-  | ({ readonly type: 'oldVaultNamed' } & OldVault)
-  | ({ readonly type: 'oldVaultForgotten' } & OldVaultForgotten)
+  | ({ readonly type: 'oldVaultConfigured' } & OldVault)
+  | ({ readonly type: 'oldVaultRemoved' } & OldVaultRemoved)
   | ({ readonly type: 'mountForwarded' } & ForwardedMount)
   | ({ readonly type: 'mountMoved' } & MountMoved)
   | ({ readonly type: 'journalStarted' } & JournalStarted)
-  | ({ readonly type: 'writeNoted' } & WriteNoted)
+  | ({ readonly type: 'writeJournaled' } & WriteJournaled)
   | ({ readonly type: 'journalEnded' } & JournalEnded);
 export const forwardingFacts: wire.Codec<ForwardingFact> = wire.facts({
-  oldVaultNamed: [1, oldVaultCodec],
-  oldVaultForgotten: [2, oldVaultForgottenCodec],
+  oldVaultConfigured: [1, oldVaultCodec],
+  oldVaultRemoved: [2, oldVaultRemovedCodec],
   mountForwarded: [3, forwardedMountCodec],
   mountMoved: [4, mountMovedCodec],
   journalStarted: [5, journalStartedCodec],
-  writeNoted: [6, writeNotedCodec],
+  writeJournaled: [6, writeJournaledCodec],
   journalEnded: [7, journalEndedCodec],
 });
 

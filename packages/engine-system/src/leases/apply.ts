@@ -8,14 +8,14 @@ import { countKey, heldPrefix, leaseKey, totalKey } from './keys.ts';
 /** Returns, for a lease that is made, what a repeat of the request needs to take it back. */
 export function apply(state: WritableState, fact: LeaseFact, at: AppliedAt): JsonObject | undefined {
   switch (fact.type) {
-    case 'leaseMade':
+    case 'leaseCreated':
       return make(state, fact);
     case 'leaseRenewed':
       return renew(state, fact);
-    case 'leasesEnding':
+    case 'leaseRevocationsStarted':
       for (const id of fact.ids) beginEnd(state, id, at);
       return undefined;
-    case 'leasesEnded':
+    case 'leasesDeleted':
       for (const id of fact.ids) end(state, id);
       return undefined;
     default:
@@ -33,7 +33,7 @@ function make(state: WritableState, made: Lease): JsonObject {
 
 function renew(state: WritableState, renewed: Pick<Lease, 'id' | 'expiresMs' | 'renewedMs' | 'payload'>): undefined {
   const known = read(state, renewed.id);
-  if (known === undefined || known.isEnding) return;
+  if (known === undefined || known.isRevoking) return;
   const { expiresMs, renewedMs, payload } = renewed;
   store(state, { ...known, expiresMs, renewedMs, payload });
   state.wake(leaseKey(known.id), expiresMs);
@@ -41,8 +41,8 @@ function renew(state: WritableState, renewed: Pick<Lease, 'id' | 'expiresMs' | '
 
 function beginEnd(state: WritableState, id: string, at: AppliedAt): void {
   const known = read(state, id);
-  if (known === undefined || known.isEnding) return;
-  store(state, { ...known, isEnding: true });
+  if (known === undefined || known.isRevoking) return;
+  store(state, { ...known, isRevoking: true });
   state.wake(leaseKey(id), at.timeMs);
 }
 

@@ -20,9 +20,9 @@ export interface Lease {
   /** 0 is never. */
   readonly renewedMs: number;
   /** It is being taken back, and good for nothing any more. */
-  readonly isEnding: boolean;
+  readonly isRevoking: boolean;
   /** The limit for renewals, or 0. Ends a batch token's lease with the token, which has no record. */
-  readonly latestMs: number;
+  readonly maxExpiresMs: number;
 }
 export const leaseCodec: wire.MessageCodec<Lease> = wire.message({
   id: wire.text(1),
@@ -35,8 +35,8 @@ export const leaseCodec: wire.MessageCodec<Lease> = wire.message({
   isRenewable: wire.bool(8),
   payload: wire.bytes(9),
   renewedMs: wire.uint(10),
-  isEnding: wire.bool(11),
-  latestMs: wire.uint(12),
+  isRevoking: wire.bool(11),
+  maxExpiresMs: wire.uint(12),
 });
 
 export interface LeaseRenewed {
@@ -53,30 +53,30 @@ export const leaseRenewedCodec: wire.MessageCodec<LeaseRenewed> = wire.message({
 });
 
 /** They are to be taken back now, whatever time they had left. */
-export interface LeasesEnding {
+export interface LeaseRevocationsStarted {
   readonly ids: readonly string[];
 }
-export const leasesEndingCodec: wire.MessageCodec<LeasesEnding> = wire.message({
+export const leaseRevocationsStartedCodec: wire.MessageCodec<LeaseRevocationsStarted> = wire.message({
   ids: wire.repeatedText(1),
 });
 
 /** They were taken back, or were given up by force. */
-export interface LeasesEnded {
+export interface LeasesDeleted {
   readonly ids: readonly string[];
 }
-export const leasesEndedCodec: wire.MessageCodec<LeasesEnded> = wire.message({
+export const leasesDeletedCodec: wire.MessageCodec<LeasesDeleted> = wire.message({
   ids: wire.repeatedText(1),
 });
 
 export type LeaseFact =
   /** Recorded first, so that no external credential exists without a lease. */
-  | ({ readonly type: 'leaseMade' } & Lease)
+  | ({ readonly type: 'leaseCreated' } & Lease)
   | ({ readonly type: 'leaseRenewed' } & LeaseRenewed)
-  | ({ readonly type: 'leasesEnding' } & LeasesEnding)
-  | ({ readonly type: 'leasesEnded' } & LeasesEnded);
+  | ({ readonly type: 'leaseRevocationsStarted' } & LeaseRevocationsStarted)
+  | ({ readonly type: 'leasesDeleted' } & LeasesDeleted);
 export const leaseFacts: wire.Codec<LeaseFact> = wire.facts({
-  leaseMade: [1, leaseCodec],
+  leaseCreated: [1, leaseCodec],
   leaseRenewed: [2, leaseRenewedCodec],
-  leasesEnding: [3, leasesEndingCodec],
-  leasesEnded: [4, leasesEndedCodec],
+  leaseRevocationsStarted: [3, leaseRevocationsStartedCodec],
+  leasesDeleted: [4, leasesDeletedCodec],
 });

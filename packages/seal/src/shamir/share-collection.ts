@@ -2,7 +2,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { Secret } from '@lockstep/contract/secret';
 import { formatUuid } from '@lockstep/contract/uuid';
 import type { Random } from '../random.ts';
-import type { GuardedRootKey } from '@lockstep/contract/log.generated';
+import type { WrappedRootKey } from '@lockstep/contract/log.generated';
 import { combineShares } from './split-key.ts';
 import { parseShare, type Share } from './share.ts';
 
@@ -22,12 +22,12 @@ export type ShareOutcome =
 
 /** Collects the shares of one attempt to unseal. One attempt at a time; `reset` gives it up. */
 export class ShareCollection {
-  readonly #shareSet: Pick<GuardedRootKey, 'threshold' | 'setId'>;
+  readonly #shareSet: Pick<WrappedRootKey, 'threshold' | 'setId'>;
   readonly #random: Random;
   readonly #shares = new Map<number, Share>();
   #nonce = '';
 
-  constructor(shareSet: Pick<GuardedRootKey, 'threshold' | 'setId'>, random: Random) {
+  constructor(shareSet: Pick<WrappedRootKey, 'threshold' | 'setId'>, random: Random) {
     this.#shareSet = shareSet;
     this.#random = random;
   }

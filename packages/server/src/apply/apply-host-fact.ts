@@ -1,7 +1,7 @@
 import { MountId } from '@lockstep/contract/ids';
 import { mountOf } from '@lockstep/engine-system/mount-table';
 import { disabledKey } from '@lockstep/engine-system/keys';
-import { dueDeferredCodec, type HostFact } from './facts.generated.ts';
+import { jobDeferredCodec, type HostFact } from './facts.generated.ts';
 import { outsideCallsKey } from './outside-calls.ts';
 import { deferredKey, setWake, wakesAt } from '@lockstep/storage/wakes';
 import { forgetOutcome } from './idempotency.ts';
@@ -11,7 +11,7 @@ import type { EntryWriter } from '@lockstep/storage/state-db';
 /** Folds one of the host's own facts into the state. It alone reaches into other mounts, and only into those that are disabled. */
 export function applyHostFact(writer: EntryWriter, fact: HostFact): undefined {
   switch (fact.type) {
-    case 'outcomesForgotten':
+    case 'idempotencyRecordsExpired':
       for (const dueKey of fact.dueKeys) forgetOutcome(writer, dueKey);
       return undefined;
     case 'keysDropped': {
@@ -21,28 +21,28 @@ export function applyHostFact(writer: EntryWriter, fact: HostFact): undefined {
       for (const key of fact.keys) mount.delete(key);
       return undefined;
     }
-    case 'mountForgotten':
+    case 'mountPurged':
       writer.mount(rootMounts.system).delete(disabledKey(fact.mount));
       return undefined;
-    case 'dueDone': {
+    case 'jobCompleted': {
       const host = writer.mount(hostMount);
       // Woken for another time meanwhile: then that holds.
       if (wakesAt(host, fact) === fact.atMs) setWake(host, fact, undefined);
       host.delete(deferredKey(fact));
       return undefined;
     }
-    case 'dueDeferred': {
+    case 'jobDeferred': {
       const host = writer.mount(hostMount);
       // What isn't due any more was done, or taken back, by another.
       if (wakesAt(host, fact) === undefined) return undefined;
       setWake(host, fact, fact.atMs);
-      host.put(deferredKey(fact), dueDeferredCodec.encode(fact));
+      host.put(deferredKey(fact), jobDeferredCodec.encode(fact));
       return undefined;
     }
-    case 'happened':
+    case 'eventsPublished':
       // Kept for subscribers with all others of the entry: see `Machine`.
       return undefined;
-    case 'outsideCallsAllowed':
+    case 'externalCallsAllowed':
       writer.mount(hostMount).put(outsideCallsKey, Buffer.from(`${fact.clusterId}/${fact.restoredIndex}`));
       return undefined;
     default:

@@ -84,11 +84,11 @@ export function applyTransaction(
       return { kind: 'failed', mount: record.mount, cause };
     }
   }
-  if (transaction.remembered !== undefined) {
-    const isFirst = rememberOutcome(writer, transaction.remembered, results, at.timeMs);
+  if (transaction.idempotency !== undefined) {
+    const isFirst = rememberOutcome(writer, transaction.idempotency, results, at.timeMs);
     if (!isFirst) {
       writer.rollback();
-      return { kind: 'conflict', expect: { kind: 'absent', mount: hostMount, key: transaction.remembered.key } };
+      return { kind: 'conflict', expect: { kind: 'absent', mount: hostMount, key: transaction.idempotency.key } };
     }
   }
   writer.commit();
@@ -108,7 +108,7 @@ function hostsOwn(
   return {
     apply: (_state, bytes) => {
       const fact = hostFacts.decode(bytes);
-      if (fact.type === 'happened') so.events.push(...fact.events.map((one) => settled(one, so.results.at(-1))));
+      if (fact.type === 'eventsPublished') so.events.push(...fact.events.map((one) => settled(one, so.results.at(-1))));
       return applyHostFact(writer, fact);
     },
   };

@@ -14,7 +14,7 @@ import {
 export interface ControlEntry {
   /** Undefined where a restore leaves the one in force as it is. */
   readonly seal: SealConfiguration | undefined;
-  readonly founding: Uint8Array;
+  readonly bootstrap: Uint8Array;
   readonly restore: Restore | undefined;
   /** The cluster went on by force; says nothing about the seal. */
   readonly recovery?: Recovery | undefined;
@@ -23,10 +23,10 @@ export interface ControlEntry {
 /** The founding transactions are sealed before their place in the log is known; nothing else is sealed for place 0. */
 export const foundingPlace: { readonly index: LogIndex; readonly term: Term } = { index: LogIndex(0), term: Term(0) };
 
-export function encodeControlEntry({ seal, founding, restore, recovery }: ControlEntry): Buffer {
+export function encodeControlEntry({ seal, bootstrap: founding, restore, recovery }: ControlEntry): Buffer {
   return controlEntryCodec.encode({
     seal: seal === undefined ? new Uint8Array(0) : encodeSealConfiguration(seal),
-    founding,
+    bootstrap: founding,
     restore,
     recovery,
   });
@@ -34,11 +34,11 @@ export function encodeControlEntry({ seal, founding, restore, recovery }: Contro
 
 /** Refuses with `invalid-input` what is no control entry. */
 export function decodeControlEntry(input: Uint8Array): ControlEntry {
-  const { seal, founding, restore, recovery } = controlEntryCodec.decode(input);
+  const { seal, bootstrap: founding, restore, recovery } = controlEntryCodec.decode(input);
   if (restore !== undefined && !/^[0-9a-f]{64}$/.test(restore.savedId))
     throw new LockstepError('invalid-input', 'control entry: saved_id must be a hash in hexadecimal');
   const isKept = seal.length === 0 && (restore !== undefined || recovery !== undefined);
-  return { seal: isKept ? undefined : decodeSealConfiguration(seal), founding, restore, recovery };
+  return { seal: isKept ? undefined : decodeSealConfiguration(seal), bootstrap: founding, restore, recovery };
 }
 
 /** How the cluster is sealed, by the control record that a state keeps: that one always says. */

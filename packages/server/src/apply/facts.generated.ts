@@ -2,11 +2,11 @@
 import * as wire from '@lockstep/contract/wire';
 
 /** Deletes expired idempotency records, identified by their keys in the time index. */
-export interface OutcomesForgotten {
+export interface IdempotencyRecordsExpired {
   /** Keys of the index by time. */
   readonly dueKeys: readonly string[];
 }
-export const outcomesForgottenCodec: wire.MessageCodec<OutcomesForgotten> = wire.message({
+export const idempotencyRecordsExpiredCodec: wire.MessageCodec<IdempotencyRecordsExpired> = wire.message({
   dueKeys: wire.repeatedText(1),
 });
 
@@ -21,27 +21,27 @@ export const keysDroppedCodec: wire.MessageCodec<KeysDropped> = wire.message({
 });
 
 /** Nothing of that mount is left. */
-export interface MountForgotten {
+export interface MountPurged {
   readonly mount: string;
 }
-export const mountForgottenCodec: wire.MessageCodec<MountForgotten> = wire.message({
+export const mountPurgedCodec: wire.MessageCodec<MountPurged> = wire.message({
   mount: wire.text(1),
 });
 
 /** A key's work is done that was due at that time. */
-export interface DueDone {
+export interface JobCompleted {
   readonly mount: string;
   readonly key: string;
   readonly atMs: number;
 }
-export const dueDoneCodec: wire.MessageCodec<DueDone> = wire.message({
+export const jobCompletedCodec: wire.MessageCodec<JobCompleted> = wire.message({
   mount: wire.text(1),
   key: wire.text(2),
   atMs: wire.uint(3),
 });
 
 /** Work that was due and could not be done, and when it is due again. */
-export interface DueDeferred {
+export interface JobDeferred {
   readonly mount: string;
   readonly key: string;
   /** The time of the next attempt. */
@@ -51,7 +51,7 @@ export interface DueDeferred {
   readonly cause: string;
   readonly firstMs: number;
 }
-export const dueDeferredCodec: wire.MessageCodec<DueDeferred> = wire.message({
+export const jobDeferredCodec: wire.MessageCodec<JobDeferred> = wire.message({
   mount: wire.text(1),
   key: wire.text(2),
   atMs: wire.uint(3),
@@ -61,11 +61,11 @@ export const dueDeferredCodec: wire.MessageCodec<DueDeferred> = wire.message({
 });
 
 /** An operator allows changes to external systems after the restore or recovery at `restored_index`. */
-export interface OutsideCallsAllowed {
+export interface ExternalCallsAllowed {
   readonly restoredIndex: number;
   readonly clusterId: string;
 }
-export const outsideCallsAllowedCodec: wire.MessageCodec<OutsideCallsAllowed> = wire.message({
+export const externalCallsAllowedCodec: wire.MessageCodec<ExternalCallsAllowed> = wire.message({
   restoredIndex: wire.uint(1),
   clusterId: wire.text(2),
 });
@@ -104,29 +104,29 @@ export const eventRecordCodec: wire.MessageCodec<EventRecord> = wire.message({
 });
 
 /** What subscribers are told of the facts that come before it in the transaction. */
-export interface Happened {
+export interface EventsPublished {
   readonly events: readonly EventRecord[];
 }
-export const happenedCodec: wire.MessageCodec<Happened> = wire.message({
+export const eventsPublishedCodec: wire.MessageCodec<EventsPublished> = wire.message({
   events: wire.repeatedEmbed(1, eventRecordCodec),
 });
 
 export type HostFact =
-  | ({ readonly type: 'outcomesForgotten' } & OutcomesForgotten)
+  | ({ readonly type: 'idempotencyRecordsExpired' } & IdempotencyRecordsExpired)
   | ({ readonly type: 'keysDropped' } & KeysDropped)
-  | ({ readonly type: 'mountForgotten' } & MountForgotten)
-  | ({ readonly type: 'dueDone' } & DueDone)
-  | ({ readonly type: 'dueDeferred' } & DueDeferred)
-  | ({ readonly type: 'outsideCallsAllowed' } & OutsideCallsAllowed)
-  | ({ readonly type: 'happened' } & Happened);
+  | ({ readonly type: 'mountPurged' } & MountPurged)
+  | ({ readonly type: 'jobCompleted' } & JobCompleted)
+  | ({ readonly type: 'jobDeferred' } & JobDeferred)
+  | ({ readonly type: 'externalCallsAllowed' } & ExternalCallsAllowed)
+  | ({ readonly type: 'eventsPublished' } & EventsPublished);
 export const hostFacts: wire.Codec<HostFact> = wire.facts({
-  outcomesForgotten: [1, outcomesForgottenCodec],
+  idempotencyRecordsExpired: [1, idempotencyRecordsExpiredCodec],
   keysDropped: [2, keysDroppedCodec],
-  mountForgotten: [3, mountForgottenCodec],
-  dueDone: [4, dueDoneCodec],
-  dueDeferred: [5, dueDeferredCodec],
-  outsideCallsAllowed: [6, outsideCallsAllowedCodec],
-  happened: [7, happenedCodec],
+  mountPurged: [3, mountPurgedCodec],
+  jobCompleted: [4, jobCompletedCodec],
+  jobDeferred: [5, jobDeferredCodec],
+  externalCallsAllowed: [6, externalCallsAllowedCodec],
+  eventsPublished: [7, eventsPublishedCodec],
 });
 
 /** The events of one log entry, as a node keeps them for subscribers. */
@@ -151,8 +151,8 @@ export interface EventBlocks {
   readonly droppedIndex: number;
   readonly droppedCount: number;
   /** Earlier blocks came from a restored snapshot. Their indexes may belong to another cluster, so they are never served. */
-  readonly own: number;
-  /** The time of the restore that `own` refers to, or 0. */
+  readonly firstSinceRestore: number;
+  /** The time of the restore that `first_since_restore` refers to, or 0. */
   readonly restoredMs: number;
 }
 export const eventBlocksCodec: wire.MessageCodec<EventBlocks> = wire.message({
@@ -161,6 +161,6 @@ export const eventBlocksCodec: wire.MessageCodec<EventBlocks> = wire.message({
   bytes: wire.uint(3),
   droppedIndex: wire.uint(4),
   droppedCount: wire.uint(5),
-  own: wire.uint(6),
+  firstSinceRestore: wire.uint(6),
   restoredMs: wire.uint(7),
 });

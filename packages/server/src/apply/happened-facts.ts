@@ -20,7 +20,7 @@ export function happenedFacts(
     metadata: named(metadata),
     fromResult: named(fromResult),
   }));
-  return [{ mount: hostMount, factVersion, fact: hostFacts.encode({ type: 'happened', events: told }) }];
+  return [{ mount: hostMount, factVersion, fact: hostFacts.encode({ type: 'eventsPublished', events: told }) }];
 }
 
 function named(texts: Happening['metadata']): readonly NamedText[] {

@@ -6,7 +6,7 @@ import type { FactResult } from './apply-transaction.ts';
 import { idempotencyKeyLengthMax, rememberedMs } from '../limits.ts';
 import { hostMount } from '@lockstep/storage/mounts';
 import type { EntryWriter } from '@lockstep/storage/state-db';
-import { type Remembered, rememberedOutcomeCodec } from '@lockstep/contract/log.generated';
+import { type IdempotencyRequest, idempotencyRecordCodec } from '@lockstep/contract/log.generated';
 
 /** What an earlier request with the same key, token, path and body came to. */
 export interface RememberedOutcome {
@@ -53,7 +53,7 @@ export function recallOutcome(
 ): { readonly version: number; readonly outcome: RememberedOutcome | undefined } {
   const bytes = state.get(key);
   if (bytes === undefined) return { version: 0, outcome: undefined };
-  const stored = rememberedOutcomeCodec.decode(bytes);
+  const stored = idempotencyRecordCodec.decode(bytes);
   const version = state.version(key);
   if (stored.atMs + rememberedMs <= now) return { version, outcome: undefined };
   const results: FactResult[] = JSON.parse(stored.results).map((result: FactResult | null) => result ?? undefined);
@@ -63,12 +63,12 @@ export function recallOutcome(
 /** Apply's part: false when another request with the same key came first. */
 export function rememberOutcome(
   writer: EntryWriter,
-  remembered: Remembered,
+  remembered: IdempotencyRequest,
   results: readonly FactResult[],
   timeMs: TimeMs,
 ): boolean {
   if (writer.version(hostMount, remembered.key) !== remembered.supersedesVersion) return false;
-  const value = rememberedOutcomeCodec.encode({
+  const value = idempotencyRecordCodec.encode({
     atMs: timeMs,
     results: JSON.stringify(results.map((result) => result ?? null)),
     reply: remembered.reply,
@@ -100,7 +100,7 @@ export function forgetOutcome(writer: EntryWriter, key: string): void {
   host.delete(key);
   const outcome = key.slice(dueHeadLength);
   const stored = host.get(outcome);
-  if (stored !== undefined && rememberedOutcomeCodec.decode(stored).atMs + rememberedMs <= timeOfDue(key))
+  if (stored !== undefined && idempotencyRecordCodec.decode(stored).atMs + rememberedMs <= timeOfDue(key))
     host.delete(outcome);
 }
 

@@ -24,7 +24,15 @@ export interface EventPosition {
 
 const blocksKey = 'blocks';
 const blockKey = (number: number): string => `block/${String(number).padStart(15, '0')}`;
-const noBlocks: EventBlocks = { first: 0, next: 0, bytes: 0, droppedIndex: 0, droppedCount: 0, own: 0, restoredMs: 0 };
+const noBlocks: EventBlocks = {
+  first: 0,
+  next: 0,
+  bytes: 0,
+  droppedIndex: 0,
+  droppedCount: 0,
+  firstSinceRestore: 0,
+  restoredMs: 0,
+};
 const parseBlocks = memoise((bytes) => eventBlocksCodec.decode(bytes));
 const parseBlock = memoise((bytes) => eventBlockCodec.decode(bytes));
 
@@ -56,7 +64,7 @@ function dropFirst(state: Pick<WritableState, 'get' | 'delete'>, kept: EventBloc
   if (stored === undefined) throw new Error(`the block of events ${kept.first} is gone`);
   state.delete(key);
   const rest = { ...kept, first: kept.first + 1, bytes: kept.bytes - stored.length };
-  if (kept.first < kept.own) return rest;
+  if (kept.first < kept.firstSinceRestore) return rest;
   const { index, events } = eventBlockCodec.decode(stored);
   return { ...rest, droppedIndex: index, droppedCount: events.length };
 }
@@ -76,7 +84,7 @@ export function readBlocks(state: PointState, { restoredIndex, restoredMs }: Las
   const stored = state.get(blocksKey);
   const kept = stored === undefined ? noBlocks : parseBlocks(stored);
   if (kept.restoredMs === restoredMs) return kept;
-  return { ...kept, own: kept.next, droppedIndex: restoredIndex, droppedCount: 0, restoredMs };
+  return { ...kept, firstSinceRestore: kept.next, droppedIndex: restoredIndex, droppedCount: 0, restoredMs };
 }
 
 /** The earliest position after which all events are stored. */
@@ -99,7 +107,7 @@ function requireBlock(state: PointState, number: number): EventBlock {
 export function blockAfter(state: PointState, position: EventPosition, restore: LastRestore): EventBlock | undefined {
   const kept = readBlocks(state, restore);
   requireKept(kept, position);
-  let [low, high] = [Math.max(kept.first, kept.own), kept.next];
+  let [low, high] = [Math.max(kept.first, kept.firstSinceRestore), kept.next];
   // Most subscribers are up to date, or one block behind.
   if (high > low && isBehind(requireBlock(state, high - 1), position)) return undefined;
   if (high - 1 > low && isBehind(requireBlock(state, high - 2), position)) low = high - 1;

@@ -80,7 +80,7 @@ export class Machine implements StateMachine {
   readonly isFounding = (control: Uint8Array): boolean => {
     if (this.#keeper.isInitialized || this.isDamaged()) return false;
     try {
-      const { founding, restore, recovery } = decodeControlEntry(control);
+      const { bootstrap: founding, restore, recovery } = decodeControlEntry(control);
       return founding.length > 0 && restore === undefined && recovery === undefined;
     } catch {
       // Whatever a member has sent.
@@ -115,7 +115,7 @@ export class Machine implements StateMachine {
   }
 
   #takeControl(entry: CommittedEntry): void {
-    const { seal, founding } = decodeControlEntry(entry.data);
+    const { seal, bootstrap: founding } = decodeControlEntry(entry.data);
     // Two nodes, or two requests, may each have begun to initialize the cluster: the first in the log has done it.
     if (founding.length > 0 && this.#state.controlRecord !== undefined) return;
     // Of two changes that were made from the same one, the first in the log holds.
@@ -265,7 +265,7 @@ export class Machine implements StateMachine {
       case 'transactions':
         return this.#openTransactions(entry);
       case 'control': {
-        const { founding } = decodeControlEntry(entry.data);
+        const { bootstrap: founding } = decodeControlEntry(entry.data);
         if (founding.length === 0 || this.#isFounded()) return undefined;
         return this.#barrier.openEntry({ ...foundingPlace, sealed: founding });
       }

@@ -44,7 +44,7 @@ const record = (mount: MountId, fact: Uint8Array, factVersion = newestFactVersio
 function apply(writer: EntryWriter, facts: readonly FactRecord[]): TransactionResult {
   return applyTransaction(
     writer,
-    { expects: [], facts, remembered: undefined, restoredIndex: 0 },
+    { expects: [], facts, idempotency: undefined, restoredIndex: 0 },
     { index: LogIndex(7), timeMs: TimeMs(1), restoredIndex: 0 },
     (at, mount) => engineOfMount(mount, at.mount(rootMounts.system)),
   );

@@ -14,11 +14,11 @@ const recovery = (epoch: number): Recovery => ({
   lastIndex: 90 + epoch,
   lastTerm: 4,
   commit: 88,
-  leftBehind: [8, 9],
+  removedNodes: [8, 9],
 });
 
 test('a control entry says how a cluster went on, and nothing about the seal', () => {
-  const entry = { seal: undefined, founding: new Uint8Array(0), restore: undefined, recovery: recovery(1) };
+  const entry = { seal: undefined, bootstrap: new Uint8Array(0), restore: undefined, recovery: recovery(1) };
   expect(decodeControlEntry(encodeControlEntry(entry))).toEqual(entry);
   expect(() => decodeControlEntry(encodeControlEntry({ ...entry, recovery: undefined }))).toThrow();
 });

@@ -23,7 +23,7 @@ export function recoveriesReply(state: Pick<WritableState, 'get'>): Json[] {
     last_index: recovery.lastIndex,
     last_term: recovery.lastTerm,
     commit_index: recovery.commit,
-    left_behind: recovery.leftBehind.map(String),
+    left_behind: recovery.removedNodes.map(String),
   }));
 }
 

@@ -11,7 +11,7 @@ const whole: Transaction = {
     { kind: 'token-alive', tokenId: 'abc' },
   ],
   facts: [{ mount, factVersion: 1, fact: Buffer.from([1, 2, 3]) }],
-  remembered: { key: 'once/x', reply: '{"data":{}}', isFromResult: false, supersedesVersion: 9 },
+  idempotency: { key: 'once/x', reply: '{"data":{}}', isFromResult: false, supersedesVersion: 9 },
   restoredIndex: 2 ** 41,
 };
 
@@ -21,7 +21,7 @@ test('a transaction comes back whole', () => {
 });
 
 test('a transaction without an idempotency key remembers nothing', () => {
-  expect(decodeTransaction(encodeTransaction({ ...whole, remembered: undefined })).remembered).toBeUndefined();
+  expect(decodeTransaction(encodeTransaction({ ...whole, idempotency: undefined })).idempotency).toBeUndefined();
 });
 
 test('an expectation of an unknown kind refuses to decode, so that it is never taken to hold', () => {

@@ -1,6 +1,6 @@
 import type { Expect } from '@lockstep/contract/engine';
 import type { MountId } from '@lockstep/contract/ids';
-import { type Expect as ExpectWire, type Remembered, transactionCodec } from '@lockstep/contract/log.generated';
+import { type Expect as ExpectWire, type IdempotencyRequest, transactionCodec } from '@lockstep/contract/log.generated';
 
 import { OutdatedBuild } from './outdated-build.ts';
 
@@ -21,7 +21,7 @@ export interface FactRecord {
 export interface Transaction {
   readonly expects: readonly HostExpect[];
   readonly facts: readonly FactRecord[];
-  readonly remembered: Remembered | undefined;
+  readonly idempotency: IdempotencyRequest | undefined;
   /** Where the state that it was decided by was restored; 0 where it never was. It holds for no other. */
   readonly restoredIndex: number;
 }
@@ -72,7 +72,7 @@ export function encodeTransaction(transaction: Transaction): Buffer {
   return transactionCodec.encode({
     expects: transaction.expects.map(toWire),
     facts: transaction.facts,
-    remembered: transaction.remembered,
+    idempotency: transaction.idempotency,
     restoredIndex: transaction.restoredIndex,
   });
 }
@@ -82,7 +82,7 @@ export function decodeTransaction(input: Uint8Array): Transaction {
   return {
     expects: wire.expects.map(fromWire),
     facts: wire.facts.map((fact) => ({ mount: fact.mount as MountId, factVersion: fact.factVersion, fact: fact.fact })),
-    remembered: wire.remembered,
+    idempotency: wire.idempotency,
     restoredIndex: wire.restoredIndex,
   };
 }

@@ -48,7 +48,7 @@ export async function foundCluster(options: {
       ...versionLed({ get: () => undefined }, newestFactVersion),
       ...facts.map((fact) => ({ mount: rootMounts.token, factVersion: newestFactVersion, fact })),
     ],
-    remembered: undefined,
+    idempotency: undefined,
     restoredIndex: 0,
   });
   // A barrier of its own, so that this node stays sealed until the entry is committed.
@@ -59,7 +59,7 @@ export async function foundCluster(options: {
   const sealed = encoder.encode(foundingPlace, nowMs, [founding]);
   barrier.seal();
   return {
-    controlEntry: encodeControlEntry({ seal: configuration, founding: sealed, restore: undefined }),
+    controlEntry: encodeControlEntry({ seal: configuration, bootstrap: sealed, restore: undefined }),
     configuration,
     rootKey,
     shares,

@@ -2,7 +2,7 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import type { SecureContext } from 'node:tls';
 import { pooledRandom } from '@lockstep/seal/random';
 import { readAuthority } from '@lockstep/engine-system/cluster-state';
-import type { ClusterAuthority } from '@lockstep/engine-system/facts.generated';
+import type { ClusterCa } from '@lockstep/engine-system/facts.generated';
 import type { NodeConfig } from './config.ts';
 import { faultFields } from '../telemetry/log.ts';
 import { rootMounts } from '@lockstep/storage/mounts';
@@ -11,7 +11,7 @@ import { JoinContext, joinServerName } from '../features/cluster/join-context.ts
 import { IdentityFolder } from './bootstrap/node-identity.ts';
 
 /** The authority that a founder made for its cluster, as long as its key is on this disk: until it is in the state. */
-export function founderAuthorityOf(config: NodeConfig): () => ClusterAuthority | undefined {
+export function founderAuthorityOf(config: NodeConfig): () => ClusterCa | undefined {
   const folder = new IdentityFolder(config.dataDirectory);
   return () => {
     const keyPem = folder.readAuthorityKey();
@@ -27,7 +27,7 @@ export function founderAuthorityOf(config: NodeConfig): () => ClusterAuthority |
 export function joinContextOf(node: NodeContext): (serverName: string) => Promise<SecureContext | undefined> {
   const { config, keeper, host, wallMs, log } = node;
   const folder = new IdentityFolder(config.dataDirectory);
-  const authority = (): ClusterAuthority | undefined =>
+  const authority = (): ClusterCa | undefined =>
     keeper.isSealed ? undefined : readAuthority(host.state(rootMounts.system));
   const context = new JoinContext({ authority, name: config.node.name, random: pooledRandom(), wallMs });
   return async (serverName) => {

@@ -29,11 +29,11 @@ async function recordAbandoned(host: Host, lease: Lease, deadline: number): Prom
     const facts = [{ mount: host.mounts.lease, factVersion: host.factVersion, fact: leaseFacts.encode(fact) }];
     await host.recordFacts({ facts, expects }, deadline);
   };
-  await record({ type: 'leasesEnding', ids: [lease.id] }, []);
+  await record({ type: 'leaseRevocationsStarted', ids: [lease.id] }, []);
   if (readLease(host.state(host.mounts.lease), lease.id) !== undefined) return;
   // It was taken back while this node was still at it, and so too soon: it is leased once more, to be taken back again.
   const expiresMs = await host.confirmRead(deadline);
-  await record({ type: 'leaseMade', ...lease, expiresMs, isEnding: true }, [
+  await record({ type: 'leaseCreated', ...lease, expiresMs, isRevoking: true }, [
     { kind: 'absent', mount: host.mounts.lease, key: leaseKey(lease.id) },
   ]);
 }

@@ -14,7 +14,7 @@ import { isListing } from '@lockstep/contract/operation';
 import type { Reply } from '@lockstep/contract/engine';
 import { errorTable, LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
-import type { ShownHeader } from '@lockstep/engine-system/audit/facts.generated';
+import type { AuditHeaderConfig } from '@lockstep/engine-system/audit/facts.generated';
 import type { DoorReply, DoorRequest, RefusedRequest } from './door.ts';
 import type { SealKeeper } from '../apply/seal-keeper.ts';
 import { type Denial, Denials } from './denials.ts';
@@ -46,7 +46,7 @@ export type AuditLines = Pick<Devices, 'record' | 'failures' | 'waitingCount' | 
 export class AuditedRequests {
   readonly #lines: AuditLines;
   readonly #keeper: SealKeeper;
-  readonly #shownHeaders: () => readonly ShownHeader[];
+  readonly #shownHeaders: () => readonly AuditHeaderConfig[];
   /** Those that wrote their first line, of requests that a node answers by itself. */
   readonly #begun = new WeakMap<DoorRequest, AuditedRequestLines>();
   /** Whose token is known, also where the request goes no further. */
@@ -59,7 +59,7 @@ export class AuditedRequests {
     readonly lines: AuditLines;
     readonly keeper: SealKeeper;
     /** Headers of requests that operators want to see. */
-    readonly shownHeaders?: () => readonly ShownHeader[];
+    readonly shownHeaders?: () => readonly AuditHeaderConfig[];
   }) {
     this.#lines = parts.lines;
     this.#shownHeaders = parts.shownHeaders ?? (() => []);
@@ -220,11 +220,11 @@ function auditedRequest(
   };
 }
 
-function shownOf({ headerValues }: AskedOf, shown: readonly ShownHeader[]): readonly AuditedHeader[] {
+function shownOf({ headerValues }: AskedOf, shown: readonly AuditHeaderConfig[]): readonly AuditedHeader[] {
   if (headerValues === undefined) return [];
-  return shown.flatMap(({ name, isHidden }) => {
+  return shown.flatMap(({ name, isHashed }) => {
     const values = headerValues(name);
-    return values.length === 0 ? [] : [{ name, values, isHidden }];
+    return values.length === 0 ? [] : [{ name, values, isHashed }];
   });
 }
 

@@ -164,8 +164,8 @@ function leaseOf(
     isRenewable: grant.isRenewable,
     payload: grant.payload,
     renewedMs: 0,
-    isEnding: false,
-    latestMs,
+    isRevoking: false,
+    maxExpiresMs: latestMs,
   };
 }
 
@@ -184,7 +184,7 @@ function requireRoom(host: Host, { id, path }: MountView): readonly HostExpect[]
 
 function leaseRecords(host: Host, made: Lease): readonly FactRecord[] {
   const { factVersion } = host;
-  const record = { mount: host.mounts.lease, factVersion, fact: leaseFacts.encode({ type: 'leaseMade', ...made }) };
+  const record = { mount: host.mounts.lease, factVersion, fact: leaseFacts.encode({ type: 'leaseCreated', ...made }) };
   return [record, ...held(host, made.tokenId)];
 }
 
@@ -192,7 +192,7 @@ function leaseRecords(host: Host, made: Lease): readonly FactRecord[] {
 function held(host: Host, tokenId: string): readonly FactRecord[] {
   if (isBatch({ id: tokenId })) return [];
   if (host.state(host.mounts.token).get(heldKey(tokenId)) !== undefined) return [];
-  return [tokenRecord(host, { fact: tokenFacts.encode({ type: 'tokenHeld', id: tokenId }) })];
+  return [tokenRecord(host, { fact: tokenFacts.encode({ type: 'tokenDependentAdded', id: tokenId }) })];
 }
 
 /** Of a cubbyhole that is written to. */
@@ -225,10 +225,10 @@ export function supersededFacts(
     (results ?? []).map((result) => result?.[name]).filter((id) => typeof id === 'string');
   const { factVersion } = host;
   const leases = given('leaseId');
-  const ending = leaseFacts.encode({ type: 'leasesEnding', ids: leases });
+  const ending = leaseFacts.encode({ type: 'leaseRevocationsStarted', ids: leases });
   return [
     ...given('issuedTokenId').map((id) =>
-      tokenRecord(host, { fact: tokenFacts.encode({ type: 'tokenRevoked', id, releasesChildren: false }) }),
+      tokenRecord(host, { fact: tokenFacts.encode({ type: 'tokenRevoked', id, orphansChildren: false }) }),
     ),
     ...(leases.length === 0 ? [] : [{ mount: host.mounts.lease, factVersion, fact: ending }]),
   ];

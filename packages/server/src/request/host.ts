@@ -148,7 +148,7 @@ export class Host {
   ): Promise<readonly FactResult[]> {
     if (of.facts.length === 0) return [];
     const { restoredIndex } = this;
-    const transaction = encodeTransaction({ ...of, remembered: undefined, restoredIndex });
+    const transaction = encodeTransaction({ ...of, idempotency: undefined, restoredIndex });
     const recorded = await this.record(transaction, deadline, { allowedWhenDiskFull: true });
     if (recorded.kind === 'applied') return recorded.results;
     if (recorded.kind === 'unknown' || recorded.kind === 'failed')

@@ -19,7 +19,7 @@ import { tell } from './tell.ts';
 import { chargeFailure, type RequestProgress } from './token-uses.ts';
 import { encodeTransaction, type FactRecord, type HostExpect } from '../apply/transaction.ts';
 import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
-import type { Remembered } from '@lockstep/contract/log.generated';
+import type { IdempotencyRequest } from '@lockstep/contract/log.generated';
 import type { RequestTrace } from '../telemetry/tracing/request-trace.ts';
 import { deadlineOf } from '../apply/wait.ts';
 
@@ -249,7 +249,7 @@ function transactionOf({ admitted, decision, once, own }: Decided): Buffer {
     facts: [...facts, ...told, ...own.facts],
     // A request that changes nothing is safe to repeat, and its reply may contain a token, which must not be stored.
     // A refusal is decided again, because replaying its empty reply would report success.
-    remembered:
+    idempotency:
       once === undefined || decision.refusal !== undefined || (!own.changesMore && facts.length === 0)
         ? undefined
         : rememberedOf(once, { admitted, decision }),
@@ -260,7 +260,7 @@ function transactionOf({ admitted, decision, once, own }: Decided): Buffer {
 function rememberedOf(
   once: Once,
   made: { readonly admitted: Admitted; readonly decision: Decision<Uint8Array> },
-): Remembered {
+): IdempotencyRequest {
   const { admitted, decision } = made;
   const isStorable =
     admitted.route.onRepeat === 'replay' &&

@@ -56,7 +56,7 @@ export async function requireAlive(
   if (!host.holds(alive, now)) throw new LockstepError('denied', 'permission denied');
   if (leaseId === undefined) return;
   const kept = readLease(host.state(host.mounts.lease), leaseId);
-  if (kept === undefined || kept.isEnding || kept.expiresMs <= now)
+  if (kept === undefined || kept.isRevoking || kept.expiresMs <= now)
     throw new LockstepError('failed-precondition', 'the lease was revoked while the request was under way');
 }
 

@@ -18,7 +18,7 @@ export async function spendUse(host: Host, token: Token, deadline: number): Prom
   const { facts, expects } = host.tokenUse(token);
   if (facts.length === 0) return;
   const alive: HostExpect = { kind: 'token-alive', tokenId: token.id };
-  const transaction = encodeTransaction({ facts, expects: [...expects, alive], remembered: undefined, restoredIndex });
+  const transaction = encodeTransaction({ facts, expects: [...expects, alive], idempotency: undefined, restoredIndex });
   const { kind } = await host.record(transaction, deadline, { allowedWhenDiskFull: false });
   if (kind === 'applied') return;
   if (kind === 'conflict') throw new LockstepError('denied', 'permission denied');

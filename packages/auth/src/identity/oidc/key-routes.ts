@@ -42,13 +42,13 @@ async function writeKey(call: Call, given: Given): Promise<Decision<IdentityFact
     );
   const key =
     wanted.algorithm === before.algorithm
-      ? await withVersions(call, { ...wanted, rotatesMs: soonest(call, wanted) })
+      ? await withVersions(call, { ...wanted, nextRotationMs: soonest(call, wanted) })
       : await rotated(call, wanted, { verificationSeconds: wanted.verificationSeconds, all: true });
   return { facts: [{ type: 'oidcKeyStored', ...key }], expects: [found.unchanged], reply: {} };
 }
 
 /** A shorter period counts from now on. */
-function soonest(call: Call, { rotatesMs, rotationSeconds }: OidcKey): number {
+function soonest(call: Call, { nextRotationMs: rotatesMs, rotationSeconds }: OidcKey): number {
   return rotatesMs === 0 ? 0 : Math.min(rotatesMs, call.now + rotationSeconds * 1000);
 }
 
@@ -77,7 +77,7 @@ async function removeKey(call: Call, given: { readonly name: string }): Promise<
       `unable to delete key "${given.name}" because it is currently referenced by these roles: ${names}`,
     );
   }
-  return { facts: [{ type: 'oidcKeyForgotten', name: given.name }], expects: [unchanged], reply: {} };
+  return { facts: [{ type: 'oidcKeyDeleted', name: given.name }], expects: [unchanged], reply: {} };
 }
 
 export const keyRoutes: readonly Route<IdentityFact>[] = [

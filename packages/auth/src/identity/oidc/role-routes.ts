@@ -89,7 +89,7 @@ export const roleRoutes: readonly Route<IdentityFact>[] = [
     path: 'oidc/role/:name',
     summary: 'Remove a role; tokens that are out stay good until they end',
     fields: { name: roleNameField },
-    handle: (_call, given) => ({ facts: [{ type: 'oidcRoleForgotten', name: given.name }], reply: {} }),
+    handle: (_call, given) => ({ facts: [{ type: 'oidcRoleDeleted', name: given.name }], reply: {} }),
   }),
   route({
     operation: 'list',

@@ -17,7 +17,7 @@ const usual: OidcKey = {
   allowedClientIds: ['*'],
   rotationSeconds: daySeconds,
   verificationSeconds: daySeconds,
-  rotatesMs: 0,
+  nextRotationMs: 0,
   versions: [],
 };
 /** A key that is made without saying more. */
@@ -37,7 +37,11 @@ export function findKey(
 export async function withVersions(call: Call, key: OidcKey): Promise<OidcKey> {
   const versions = [...key.versions];
   while (versions.filter(isLive).length < 2) versions.push(await drawVersion(call, key.algorithm));
-  return { ...key, versions, rotatesMs: key.rotatesMs === 0 ? call.now + key.rotationSeconds * 1000 : key.rotatesMs };
+  return {
+    ...key,
+    versions,
+    nextRotationMs: key.nextRotationMs === 0 ? call.now + key.rotationSeconds * 1000 : key.nextRotationMs,
+  };
 }
 
 async function drawVersion(call: Call, algorithm: string): Promise<OidcKeyVersion> {
@@ -72,13 +76,13 @@ export async function rotated(
       'failed-precondition',
       `key "${key.name}" was rotated ${keyVersionsMax} times within its verification_ttl; try again later`,
     );
-  return await withVersions(call, { ...key, versions, rotatesMs: 0 });
+  return await withVersions(call, { ...key, versions, nextRotationMs: 0 });
 }
 
 /** When the time has come that `rotation_period` names. */
 export async function rotateDue(call: Call, stateKey: string): Promise<Decision<IdentityFact>> {
   const { key, unchanged } = findKey(call, stateKey.slice(oidcKeyPrefix.length));
-  if (key === undefined || key.rotatesMs > call.now) return { reply: {} };
+  if (key === undefined || key.nextRotationMs > call.now) return { reply: {} };
   const next = await rotated(call, key, { verificationSeconds: key.verificationSeconds, all: false });
   return { facts: [{ type: 'oidcKeyStored', ...next }], expects: [unchanged], reply: {} };
 }

@@ -10,7 +10,7 @@ export interface Webhook {
   /** PEM. Empty for the system's authorities. */
   readonly ca: string;
   readonly types: string;
-  readonly below: string;
+  readonly pathPrefix: string;
   readonly timeoutSeconds: number;
   readonly attemptsMax: number;
   /** The token policies and the entity of the last writer. They determine which events the webhook receives. */
@@ -23,7 +23,7 @@ export const webhookCodec: wire.MessageCodec<Webhook> = wire.message({
   key: wire.secretBytes(3),
   ca: wire.text(4),
   types: wire.text(5),
-  below: wire.text(6),
+  pathPrefix: wire.text(6),
   timeoutSeconds: wire.uint(7),
   attemptsMax: wire.uint(8),
   policies: wire.repeatedText(9),

@@ -28,7 +28,7 @@ test('new lines are told once, what was not recorded is told again, and without 
         const [record] = decodeTransaction(transaction).facts;
         expect(record?.mount).toBe(MountId('audit'));
         const fact = auditFacts.decode(record?.fact ?? new Uint8Array());
-        if (fact.type === 'headsTold') told.push(fact.heads[0]?.sequence ?? 0);
+        if (fact.type === 'chainHeadsReported') told.push(fact.heads[0]?.sequence ?? 0);
         return Promise.resolve({ kind: outcomes.shift(), reason: '', results: [] } as Recorded);
       },
     },

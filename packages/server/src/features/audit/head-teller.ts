@@ -66,9 +66,9 @@ export class HeadTeller {
       return { device, run, sequence, hash, timeMs };
     });
     const { factVersion, restoredIndex } = host;
-    const fact = auditFacts.encode({ type: 'headsTold', node, heads: told });
+    const fact = auditFacts.encode({ type: 'chainHeadsReported', node, heads: told });
     const facts = [{ mount: host.mounts.audit, factVersion, fact }];
-    const transaction = encodeTransaction({ facts, expects: [], remembered: undefined, restoredIndex });
+    const transaction = encodeTransaction({ facts, expects: [], idempotency: undefined, restoredIndex });
     const asked = { allowedWhenDiskFull: false };
     const { kind } = await host.record(transaction, performance.now() + requestDeadlineMs, asked);
     if (kind !== 'applied') return;

@@ -42,8 +42,8 @@ export async function dependentsOfEnded(host: Host): Promise<Swept> {
     if (children.length + held.length + values.length === 0) gone.push(id);
   }
   const tokens = [
-    ...revoked.map((id) => tokenFacts.encode({ type: 'tokenRevoked', id, releasesChildren: false })),
-    ...(gone.length === 0 ? [] : [tokenFacts.encode({ type: 'dependentsGone', ids: gone })]),
+    ...revoked.map((id) => tokenFacts.encode({ type: 'tokenRevoked', id, orphansChildren: false })),
+    ...(gone.length === 0 ? [] : [tokenFacts.encode({ type: 'dependentsCleanedUp', ids: gone })]),
   ];
   return {
     facts: [
@@ -87,16 +87,16 @@ export async function closingMount(
     const mount = mountOf(host.state(host.mounts.system), closing.id);
     // Another node was faster.
     if (mount === undefined) return { facts: [], keys: 0, next: '' };
-    const fact: SystemFact = { type: changesOthers(mount) ? 'mountLeft' : 'mountDisabled', id: closing.id };
+    const fact: SystemFact = { type: changesOthers(mount) ? 'mountDetached' : 'mountDisabled', id: closing.id };
     return { facts: [{ mount: host.mounts.system, factVersion, fact: systemFacts.encode(fact) }], keys: 1, next: '' };
   }
   const ids = count === 0 ? [] : await leaseIds(leases, { prefix: closing.path, after, limit: sweepKeysMax });
   const own = ids.filter((id) => {
     const lease = readLease(leases, id);
-    return lease?.mount === closing.id && !lease.isEnding;
+    return lease?.mount === closing.id && !lease.isRevoking;
   });
   const revoked = logins.map((key) =>
-    tokenFacts.encode({ type: 'tokenRevoked', id: key.slice(prefix.length), releasesChildren: false }),
+    tokenFacts.encode({ type: 'tokenRevoked', id: key.slice(prefix.length), orphansChildren: false }),
   );
   return {
     facts: [...revoked.map((fact) => ({ mount: host.mounts.token, factVersion, fact })), ...ending(host, own)],
@@ -138,6 +138,6 @@ function cleared(host: Host, keys: readonly string[]): readonly FactRecord[] {
 
 export function ending(host: Host, ids: readonly string[]): readonly FactRecord[] {
   if (ids.length === 0) return [];
-  const fact = leaseFacts.encode({ type: 'leasesEnding', ids });
+  const fact = leaseFacts.encode({ type: 'leaseRevocationsStarted', ids });
   return [{ mount: host.mounts.lease, factVersion: host.factVersion, fact }];
 }

@@ -36,7 +36,7 @@ async function formerLogins(host: Host, moved: MountRecord, after: string): Prom
     facts: ids.map((id) => ({
       mount: host.mounts.token,
       factVersion,
-      fact: tokenFacts.encode({ type: 'tokenRevoked', id, releasesChildren: false }),
+      fact: tokenFacts.encode({ type: 'tokenRevoked', id, orphansChildren: false }),
     })),
     keys: keys.length,
     next: keys.length < sweepKeysMax ? leasePrefix : (keys.at(-1) ?? ''),
@@ -49,10 +49,10 @@ async function formerLeases(host: Host, moved: MountRecord, after: string): Prom
   const ids = await leaseIds(leases, { prefix: moved.movedFrom, after: walked, limit: sweepKeysMax });
   const own = ids.filter((id) => {
     const lease = readLease(leases, id);
-    return lease?.mount === moved.id && !lease.isEnding;
+    return lease?.mount === moved.id && !lease.isRevoking;
   });
   const isLast = ids.length < sweepKeysMax;
-  const settled: SystemFact = { type: 'mountSettled', id: moved.id };
+  const settled: SystemFact = { type: 'remountCompleted', id: moved.id };
   const done = { mount: host.mounts.system, factVersion: host.factVersion, fact: systemFacts.encode(settled) };
   return {
     facts: [...ending(host, own), ...(isLast ? [done] : [])],

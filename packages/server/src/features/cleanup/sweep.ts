@@ -78,7 +78,7 @@ export async function sweep(
       passed();
       continue;
     }
-    const transaction = encodeTransaction({ facts, expects, remembered: undefined, restoredIndex });
+    const transaction = encodeTransaction({ facts, expects, idempotency: undefined, restoredIndex });
     const recorded = await host.record(transaction, deadline, { allowedWhenDiskFull: true });
     // A conflict, or a leader that was lost: it is found again in the next round.
     if (recorded.kind !== 'applied') continue;
@@ -92,7 +92,7 @@ export async function sweep(
 async function outcomes(host: Host, now: number): Promise<Sweeping> {
   const dueKeys = await overdueOutcomes(host.state(hostMount), now, sweepKeysMax);
   return {
-    facts: dueKeys.length === 0 ? [] : [hostFact(host, { type: 'outcomesForgotten', dueKeys })],
+    facts: dueKeys.length === 0 ? [] : [hostFact(host, { type: 'idempotencyRecordsExpired', dueKeys })],
     expects: [],
     keys: dueKeys.length,
   };
@@ -114,7 +114,7 @@ async function disabledMount(host: Host): Promise<Sweeping> {
   const keys = await host.state(MountId(mount)).keys({ prefix: '', limit: sweepKeysMax });
   const dropped: readonly HostFact[] = keys.length === 0 ? [] : [{ type: 'keysDropped', mount, keys }];
   const isLast = keys.length < sweepKeysMax;
-  const forgotten: readonly HostFact[] = isLast ? [{ type: 'mountForgotten', mount }] : [];
+  const forgotten: readonly HostFact[] = isLast ? [{ type: 'mountPurged', mount }] : [];
   return { facts: [...dropped, ...forgotten].map((fact) => hostFact(host, fact)), expects: [], keys: keys.length };
 }
 

@@ -1,5 +1,5 @@
 import type { Call } from '@lockstep/contract/engine';
-import type { ClusterAuthority } from '@lockstep/engine-system/facts.generated';
+import type { ClusterCa } from '@lockstep/engine-system/facts.generated';
 import { type Der, encode, explicit, integer, integerOfBytes, sequence, time } from '@lockstep/x509/der';
 import {
   authorityConstraints,
@@ -42,7 +42,7 @@ export async function makeAuthority(of: {
   readonly clusterId: string;
   readonly random: Random;
   readonly nowMs: number;
-}): Promise<ClusterAuthority> {
+}): Promise<ClusterCa> {
   const { clusterId, random, nowMs } = of;
   const key = await newNodeKey(random);
   const subject = nameOf(`Lockstep cluster ${clusterId.slice(0, 8)}`);
@@ -69,7 +69,7 @@ export interface NodeCertificateAsked {
 }
 
 /** A node's certificate, in DER. It is good for long: what ends a node's membership is its removal. */
-export function issueNodeCertificate(authority: ClusterAuthority, asked: NodeCertificateAsked): Buffer {
+export function issueNodeCertificate(authority: ClusterCa, asked: NodeCertificateAsked): Buffer {
   const { publicKey, nowMs, random } = asked;
   const issuer = parseCertificate(authority.certificate, 'the cluster’s authority');
   return certificateOf({

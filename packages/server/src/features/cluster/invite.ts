@@ -11,7 +11,7 @@ import { membersOf } from '@lockstep/core/raft/membership';
 import { readAuthority } from '@lockstep/engine-system/cluster-state';
 import { authorityKey, inviteKey, invitePrefix } from '@lockstep/engine-system/keys';
 import {
-  type ClusterAuthority,
+  type ClusterCa,
   type StoredInvite,
   storedInviteCodec,
   type SystemFact,
@@ -26,7 +26,7 @@ export interface InviteParts {
   readonly view: MembersView;
   readonly rules: ChangeRules;
   /** Makes the cluster's authority, or brings the one that its founder made. */
-  readonly newAuthority: (call: Call) => Promise<ClusterAuthority>;
+  readonly newAuthority: (call: Call) => Promise<ClusterCa>;
 }
 
 export interface InviteFields {
@@ -87,9 +87,9 @@ export async function recordInvite(
   const authority = known ?? (await parts.newAuthority(call));
   return {
     facts: [
-      ...(known === undefined ? [{ type: 'clusterAuthorityMade' as const, ...authority }] : []),
+      ...(known === undefined ? [{ type: 'clusterCaCreated' as const, ...authority }] : []),
       ...forgetting(invitesToForget(invites, call.now)),
-      { type: 'inviteMade', ...made },
+      { type: 'inviteCreated', ...made },
     ],
     // Two invitations at once must not make two authorities.
     expects: [unchanged(call.state, authorityKey), unchanged(call.state, inviteKey(made.id))],
@@ -108,7 +108,7 @@ export function invitesToForget(invites: readonly StoredInvite[], nowMs: number)
 }
 
 function forgetting(ids: readonly string[]): readonly SystemFact[] {
-  return ids.length === 0 ? [] : [{ type: 'invitesForgotten', ids }];
+  return ids.length === 0 ? [] : [{ type: 'invitesDeleted', ids }];
 }
 
 function isOpen({ use, expiresMs }: StoredInvite, nowMs: number): boolean {

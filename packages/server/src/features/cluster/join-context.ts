@@ -1,6 +1,6 @@
 import { createSecureContext, type SecureContext } from 'node:tls';
 import type { Call } from '@lockstep/contract/engine';
-import type { ClusterAuthority } from '@lockstep/engine-system/facts.generated';
+import type { ClusterCa } from '@lockstep/engine-system/facts.generated';
 import { pem } from '@lockstep/x509/pem';
 import { issueNodeCertificate, newNodeKey } from './authority.ts';
 
@@ -9,7 +9,7 @@ export const joinServerName = 'lockstep-join';
 
 export interface JoinContextParts {
   /** Undefined while nobody is invited, or this node is sealed. */
-  readonly authority: () => ClusterAuthority | undefined;
+  readonly authority: () => ClusterCa | undefined;
   readonly name: string;
   readonly random: Call['random'];
   readonly wallMs: () => number;
@@ -38,7 +38,7 @@ export class JoinContext {
     return context;
   }
 
-  async #make(authority: ClusterAuthority): Promise<SecureContext> {
+  async #make(authority: ClusterCa): Promise<SecureContext> {
     const { name, random, wallMs } = this.#parts;
     const key = await newNodeKey(random);
     const asked = { publicKey: key.publicKey, name, hosts: [joinServerName], nowMs: wallMs(), random };

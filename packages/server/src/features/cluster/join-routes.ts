@@ -2,7 +2,7 @@ import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type Route, routesOf } from '@lockstep/contract/engine';
 import { booleanField, durationField, type FieldSpec, integerField, textField } from '@lockstep/contract/fields';
 import { readInvite } from '@lockstep/engine-system/cluster-state';
-import type { ClusterAuthority, SystemFact } from '@lockstep/engine-system/facts.generated';
+import type { ClusterCa, SystemFact } from '@lockstep/engine-system/facts.generated';
 import { admitNewcomer, type AdmitParts } from './admit-newcomer.ts';
 import { askMembers } from './ask-leader.ts';
 import { makeAuthority } from './authority.ts';
@@ -16,7 +16,7 @@ import { inviteTtlSeconds, inviteTtlSecondsMax } from './limits.ts';
 export interface JoinRouteParts extends Omit<AdmitParts, 'failedJoins'> {
   readonly rules: () => ChangeParts['rules'];
   /** Of a node that founded its cluster, and whose authority is not in the state yet. */
-  readonly founderAuthority: () => ClusterAuthority | undefined;
+  readonly founderAuthority: () => ClusterCa | undefined;
   readonly gathering?: Gathering | undefined;
 }
 
@@ -77,7 +77,7 @@ function inviteRoutes(of: JoinRouteParts): readonly Route<SystemFact>[] {
       handle: (call, { id }) => {
         if (readInvite(call.state, id) === undefined)
           throw new LockstepError('not-found', `there is no invitation "${id}"`);
-        return { facts: [{ type: 'invitesForgotten', ids: [id] }], reply: {} };
+        return { facts: [{ type: 'invitesDeleted', ids: [id] }], reply: {} };
       },
     }),
   ];

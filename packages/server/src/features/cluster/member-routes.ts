@@ -68,7 +68,7 @@ function partsOf({ consensus, state, record }: MemberRouteParts): ChangeParts {
 
 function intentOf({ kind, node: member }: MembershipStep): readonly SystemFact[] {
   if (kind === 'update') return [];
-  return [{ type: 'memberIntended', node: member, isVoter: kind === 'add-voter', isGone: kind === 'remove' }];
+  return [{ type: 'memberIntentSet', node: member, isVoter: kind === 'add-voter', isRemoved: kind === 'remove' }];
 }
 
 function ownRoutes(of: MemberRouteParts): readonly Route<SystemFact>[] {

@@ -53,7 +53,7 @@ async function subscribe(node: SubscribeContext, request: DoorRequest): Promise<
   const after = values.after === '' ? newest(node) : positionIn(node, values.after);
   const subscription = node.subscriptions.open(
     request,
-    { types, below: values.path.replace(/^\/+|\/+$/g, '') },
+    { types, pathPrefix: values.path.replace(/^\/+|\/+$/g, '') },
     { after, nowMs: now },
   );
   return { kind: 'events', requestId: request.requestId, subscription };

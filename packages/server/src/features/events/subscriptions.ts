@@ -24,7 +24,7 @@ export interface Wanted {
   /** Their types; `*` stands for any text. */
   readonly types: string;
   /** A path: what is about it, or about something below it. Empty for all. */
-  readonly below: string;
+  readonly pathPrefix: string;
 }
 
 export interface SubscriptionParts {
@@ -149,7 +149,7 @@ interface Listening {
   readonly signal: AbortSignal;
 }
 
-export function isWanted({ types, below }: Wanted, happened: EventRecord): boolean {
+export function isWanted({ types, pathPrefix: below }: Wanted, happened: EventRecord): boolean {
   if (!matchesGlob(types, happened.type)) return false;
   if (below === '') return true;
   return [`${happened.mountPath}${happened.path}`, dataPathOf(happened)].some(

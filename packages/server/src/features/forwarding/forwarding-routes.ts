@@ -97,7 +97,7 @@ function vaultRoutes(host: Pick<Host, 'mayCallOutside'>): readonly Route<Forward
         };
         await requireVault(vault, call.signal);
         return {
-          facts: [{ type: 'oldVaultNamed', ...vault }],
+          facts: [{ type: 'oldVaultConfigured', ...vault }],
           expects: [unchanged(call.state, oldVaultKey)],
           reply: {},
         };
@@ -109,7 +109,7 @@ function vaultRoutes(host: Pick<Host, 'mayCallOutside'>): readonly Route<Forward
       summary: 'Forget the old Vault: nothing is forwarded, and its tokens are strangers',
       needsSudo: true,
       fields: {},
-      handle: () => ({ facts: [{ type: 'oldVaultForgotten' }], reply: {} }),
+      handle: () => ({ facts: [{ type: 'oldVaultRemoved' }], reply: {} }),
     }),
   ];
 }

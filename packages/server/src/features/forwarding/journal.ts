@@ -30,7 +30,7 @@ async function note(host: Host, mount: string, path: string): Promise<boolean> {
   await host.confirmRead(deadline);
   const state = host.state(host.mounts.forwarding);
   if (readJournal(state, mount) === undefined) return isForwarded(state, mount);
-  const fact = forwardingFacts.encode({ type: 'writeNoted', mount, path });
+  const fact = forwardingFacts.encode({ type: 'writeJournaled', mount, path });
   const facts = [{ mount: host.mounts.forwarding, factVersion: host.factVersion, fact }];
   const [result] = await host.recordFacts({ facts, expects: [] }, deadline);
   return result?.['forwarded'] === true;

@@ -19,7 +19,7 @@ export function lookUp(host: Host, call: Pick<Call, 'now'>, id: string): JsonObj
   const token = tokenOfLease(host, id, call.now);
   const lease = token ?? requireLease(host, id);
   const issuedMs = 'createdMs' in lease ? lease.createdMs : lease.issuedMs;
-  const isEnding = 'isEnding' in lease && lease.isEnding;
+  const isEnding = 'isRevoking' in lease && lease.isRevoking;
   const rfc3339 = (ms: number): string => new Date(ms).toISOString();
   return {
     id,

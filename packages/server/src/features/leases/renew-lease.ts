@@ -26,7 +26,7 @@ export async function renewLease(
     throw new LockstepError('invalid-input', 'tokens cannot be renewed through this endpoint');
   const lease = requireLease(host, of.id);
   const version = host.state(host.mounts.lease).version(leaseKey(lease.id));
-  if (lease.isEnding || lease.expiresMs <= call.now) throw new LockstepError('invalid-input', 'lease expired');
+  if (lease.isRevoking || lease.expiresMs <= call.now) throw new LockstepError('invalid-input', 'lease expired');
   const mount = mountedEngine(host.state(host.mounts.system), lease.mount);
   if (!lease.isRenewable || mount?.engine.renew === undefined)
     throw new LockstepError('invalid-input', 'lease is not renewable');
@@ -47,7 +47,7 @@ export async function renewLease(
     ageSeconds: Math.ceil((call.now - lease.issuedMs) / 1_000),
   });
   const longestMs = call.now + ttl.seconds * 1_000;
-  const expiresMs = lease.latestMs === 0 ? longestMs : Math.min(lease.latestMs, longestMs);
+  const expiresMs = lease.maxExpiresMs === 0 ? longestMs : Math.min(lease.maxExpiresMs, longestMs);
   if (ttl.seconds === 0) throw new LockstepError('invalid-input', 'past the max TTL, cannot renew');
   const { factVersion } = host;
   const renewed = leaseFacts.encode({

@@ -4,7 +4,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { leasePrefix } from '@lockstep/engine-system/leases/keys';
 import { countLeases } from '@lockstep/engine-system/leases/read-leases';
 import type { LeaseFact } from '@lockstep/engine-system/leases/facts.generated';
-import { dueDeferredCodec, hostFacts } from '../../apply/facts.generated.ts';
+import { jobDeferredCodec, hostFacts } from '../../apply/facts.generated.ts';
 import { deferredPrefix, dueKeys } from '@lockstep/storage/wakes';
 import { leasesAtOnceMax, requestDeadlineMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
@@ -62,7 +62,7 @@ export function resumeRoutes(host: Host): readonly Route<LeaseFact>[] {
         const isWaiting = !host.mayCallOutside();
         if (isWaiting && !fields.dry_run) {
           const { rollback, clusterId, factVersion } = host;
-          const fact = hostFacts.encode({ type: 'outsideCallsAllowed', restoredIndex: rollback.index, clusterId });
+          const fact = hostFacts.encode({ type: 'externalCallsAllowed', restoredIndex: rollback.index, clusterId });
           const facts = [{ mount: hostMount, factVersion, fact }];
           await host.recordFacts({ facts, expects: [] }, performance.now() + requestDeadlineMs);
         }
@@ -78,7 +78,7 @@ async function stuck(host: Host): Promise<JsonObject & { readonly lease_count: n
   const leases = keys.flatMap((key) => {
     const stored = state.get(key);
     if (stored === undefined) return [];
-    const { key: leaseKey, cause, attempts, atMs, firstMs } = dueDeferredCodec.decode(stored);
+    const { key: leaseKey, cause, attempts, atMs, firstMs } = jobDeferredCodec.decode(stored);
     return [
       {
         lease_id: leaseKey.slice(leasePrefix.length),

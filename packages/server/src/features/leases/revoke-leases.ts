@@ -25,7 +25,7 @@ export async function revokeLease(
   }
   const lease = readLease(host.state(host.mounts.lease), of.id);
   if (lease === undefined) return {};
-  await record(host, [{ type: 'leasesEnding', ids: [lease.id] }]);
+  await record(host, [{ type: 'leaseRevocationsStarted', ids: [lease.id] }]);
   if (!host.mayCallOutside()) {
     if (of.isSync) throw outsideCallsRefused();
     return { warnings: [outsideCallsRefused().message] };
@@ -50,12 +50,12 @@ export async function revokePrefix(
   if (prefix === '/') throw new LockstepError('invalid-input', 'prefix must be specified');
   // As in Vault, the prefix may be a whole lease id.
   if (of.isForced && readLease(host.state(host.mounts.lease), of.prefix) !== undefined)
-    await record(host, [{ type: 'leasesEnded', ids: [of.prefix] }]);
+    await record(host, [{ type: 'leasesDeleted', ids: [of.prefix] }]);
   else await revokeLease(host, { ...of, id: of.prefix });
   await revokeTokensBelow(host, prefix, of.call);
   // End all leases first: one database that is down must not leave the later ones alive.
   for await (const ids of leasePages(host, prefix, of.call))
-    await record(host, [{ type: of.isForced ? 'leasesEnded' : 'leasesEnding', ids }]);
+    await record(host, [{ type: of.isForced ? 'leasesDeleted' : 'leaseRevocationsStarted', ids }]);
   if (!of.isSync || of.isForced) return {};
   for await (const ids of leasePages(host, prefix, of.call))
     for (const id of ids) await revokeLease(host, { ...of, id });
@@ -69,7 +69,7 @@ export async function endLeasesOfToken(host: Host, tokenId: string): Promise<voi
     const keys = await host.state(host.mounts.lease).keys({ prefix, from, limit: leasesAtOnceMax });
     const last = keys.at(-1);
     if (last === undefined) return;
-    await record(host, [{ type: 'leasesEnding', ids: keys.map((key) => key.slice(prefix.length)) }]);
+    await record(host, [{ type: 'leaseRevocationsStarted', ids: keys.map((key) => key.slice(prefix.length)) }]);
     from = `${last}\0`;
   }
 }

@@ -17,7 +17,7 @@ export async function takeBack(
 ): Promise<readonly FactRecord[]> {
   const { lease, now, signal } = of;
   const { factVersion } = host;
-  const fact = leaseFacts.encode({ type: 'leasesEnded', ids: [lease.id] });
+  const fact = leaseFacts.encode({ type: 'leasesDeleted', ids: [lease.id] });
   const ended: FactRecord = { mount: host.mounts.lease, factVersion, fact };
   const mount = mountedEngine(host.state(host.mounts.system), lease.mount);
   // Nothing outside depends on what has no `revoke`: its time is all that it had.

@@ -103,7 +103,7 @@ export async function revokeTokens(host: Host, ids: readonly string[]): Promise<
   const facts = ids.map((id) => ({
     mount: host.mounts.token,
     factVersion,
-    fact: tokenFacts.encode({ type: 'tokenRevoked', id, releasesChildren: false }),
+    fact: tokenFacts.encode({ type: 'tokenRevoked', id, orphansChildren: false }),
   }));
   await host.recordFacts({ facts, expects: [] }, performance.now() + requestDeadlineMs);
 }

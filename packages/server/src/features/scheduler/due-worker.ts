@@ -23,7 +23,7 @@ import { happenedFacts } from '../../apply/happened-facts.ts';
 import { stuckLeaseFacts } from '../events/stuck-lease.ts';
 import { FairQueue } from './fair-queue.ts';
 import { leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
-import { dueDeferredCodec, type HostFact, hostFacts } from '../../apply/facts.generated.ts';
+import { jobDeferredCodec, type HostFact, hostFacts } from '../../apply/facts.generated.ts';
 import type { FactRecord, HostExpect } from '../../apply/transaction.ts';
 import { type DueKey, deferredKey, dueKeys } from '@lockstep/storage/wakes';
 
@@ -151,13 +151,13 @@ export class DueWorker {
     const mount = host.mounts.lease;
     const asRead: HostExpect = { kind: 'unchanged', mount, key: due.key, version: host.state(mount).version(due.key) };
     const lease = readLease(host.state(mount), due.key.slice(leasePrefix.length));
-    const isOver = lease !== undefined && (lease.isEnding || lease.expiresMs <= at.now);
+    const isOver = lease !== undefined && (lease.isRevoking || lease.expiresMs <= at.now);
     if (!isOver) return void (await host.recordFacts({ facts: [this.#done(due)], expects: [] }, at.deadline));
     if (!host.mayCallOutside()) return;
     const isOutside = mountedEngine(host.state(host.mounts.system), lease.mount)?.engine.revoke !== undefined;
-    const ending = leaseFacts.encode({ type: 'leasesEnding', ids: [lease.id] });
+    const ending = leaseFacts.encode({ type: 'leaseRevocationsStarted', ids: [lease.id] });
     const begun = { mount, factVersion: host.factVersion, fact: ending };
-    if (isOutside && !lease.isEnding && !(await this.#recordIf(asRead, [begun], at))) return;
+    if (isOutside && !lease.isRevoking && !(await this.#recordIf(asRead, [begun], at))) return;
     const facts = [this.#done(due), ...(await takeBack(host, { lease, ...at }))];
     if (isOutside) await host.recordFacts({ facts, expects: [] }, at.deadline);
     else await this.#recordIf(asRead, facts, at);
@@ -197,12 +197,12 @@ export class DueWorker {
   }
 
   #done({ mount, key, atMs }: DueKey): FactRecord {
-    return this.#fact({ type: 'dueDone', mount, key, atMs });
+    return this.#fact({ type: 'jobCompleted', mount, key, atMs });
   }
 
   async #defer({ mount, key }: DueKey, now: TimeMs, error: unknown): Promise<void> {
     const stored = this.#host.state(hostMount).get(deferredKey({ mount, key }));
-    const before = stored === undefined ? undefined : dueDeferredCodec.decode(stored);
+    const before = stored === undefined ? undefined : jobDeferredCodec.decode(stored);
     const attempts = (before?.attempts ?? 0) + 1;
     const waitMs = Math.min(dueRetryMsMax, 1_000 * 2 ** Math.min(attempts - 1, 20));
     const cause = (error instanceof LockstepError ? error.message : 'internal error: see the log').slice(
@@ -210,7 +210,7 @@ export class DueWorker {
       dueCauseLengthMax,
     );
     const fact: HostFact = {
-      type: 'dueDeferred',
+      type: 'jobDeferred',
       mount,
       key,
       atMs: now + waitMs,

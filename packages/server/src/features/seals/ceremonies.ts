@@ -5,7 +5,7 @@ import type { Secret } from '@lockstep/contract/secret';
 import type { PgpKey } from '@lockstep/seal/pgp-keys';
 import { shamirKind, sharesOf } from '@lockstep/seal/seal-configuration';
 import { systemFacts } from '@lockstep/engine-system/facts.generated';
-import type { GuardedRootKey } from '@lockstep/contract/log.generated';
+import type { WrappedRootKey } from '@lockstep/contract/log.generated';
 import { ceremonyIdleMs } from '../../limits.ts';
 import { changeConfiguration, type ConfigurationParts, rotateKeyring } from './change-configuration.ts';
 import { recordFacts, type RecordingHost, recordRootToken } from './record-root-token.ts';
@@ -181,7 +181,7 @@ export class Ceremonies {
     return (configuration && sharesOf(configuration)?.threshold) ?? 0;
   }
 
-  #shares(): GuardedRootKey {
+  #shares(): WrappedRootKey {
     const { configuration } = this.#parts.keeper;
     const shares = configuration === undefined ? undefined : sharesOf(configuration);
     if (shares === undefined)

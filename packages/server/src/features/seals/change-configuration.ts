@@ -23,7 +23,7 @@ export async function changeConfiguration(
 ): Promise<SealConfiguration> {
   for (let attempt = 1; attempt <= decisionAttemptsMax; attempt++) {
     const seal = await make();
-    const data = encodeControlEntry({ seal, founding: new Uint8Array(0), restore: undefined });
+    const data = encodeControlEntry({ seal, bootstrap: new Uint8Array(0), restore: undefined });
     await commitControl(parts, data, 'the change of the seals');
     if (parts.keeper.hasAdopted(seal)) return seal;
   }

@@ -3,7 +3,7 @@ import type { Secret } from '@lockstep/contract/secret';
 import type { Random } from '@lockstep/seal/random';
 import { guardRootKey } from '@lockstep/seal/root-key';
 import { type SealConfiguration, shamirKind } from '@lockstep/seal/seal-configuration';
-import type { GuardedRootKey } from '@lockstep/contract/log.generated';
+import type { WrappedRootKey } from '@lockstep/contract/log.generated';
 import { ceremonySealMs } from '../../limits.ts';
 import type { SealKeeper } from '../../apply/seal-keeper.ts';
 
@@ -11,7 +11,7 @@ import type { SealKeeper } from '../../apply/seal-keeper.ts';
 export async function guardedByAll(
   { seals, clusterId }: Pick<SealConfiguration, 'seals' | 'clusterId'>,
   by: { readonly keeper: Pick<SealKeeper, 'autoSeals'>; readonly rootKey: Secret; readonly random: Random },
-): Promise<readonly GuardedRootKey[]> {
+): Promise<readonly WrappedRootKey[]> {
   const { keeper, rootKey, random } = by;
   const signal = AbortSignal.timeout(ceremonySealMs);
   return await Promise.all(

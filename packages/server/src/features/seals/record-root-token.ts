@@ -30,7 +30,7 @@ export async function recordFacts(
   const transaction = encodeTransaction({
     expects: [],
     facts: facts.map((fact) => ({ mount, factVersion, fact })),
-    remembered: undefined,
+    idempotency: undefined,
     restoredIndex,
   });
   const { kind } = await host.record(transaction, performance.now() + requestDeadlineMs, {

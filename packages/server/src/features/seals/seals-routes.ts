@@ -8,7 +8,7 @@ import { freshKey } from '@lockstep/seal/keyring';
 import { openRootKey } from '@lockstep/seal/open-root-key';
 import { guardRootKey, splitRootKey } from '@lockstep/seal/root-key';
 import { type SealConfiguration, shamirKind, sharesOf } from '@lockstep/seal/seal-configuration';
-import type { GuardedRootKey } from '@lockstep/contract/log.generated';
+import type { WrappedRootKey } from '@lockstep/contract/log.generated';
 import { shareTexts } from '@lockstep/seal/shamir/share';
 import type { DoorReply, DoorRequest } from '../../request/door.ts';
 import { requestDeadlineMs } from '../../limits.ts';
@@ -78,7 +78,7 @@ async function add(node: SealContext, request: DoorRequest, name: string): Promi
   return {};
 }
 
-function sharesLast(a: GuardedRootKey, b: GuardedRootKey): number {
+function sharesLast(a: WrappedRootKey, b: WrappedRootKey): number {
   return Number(a.kind === shamirKind) - Number(b.kind === shamirKind);
 }
 
@@ -103,7 +103,7 @@ async function addShares(node: SealContext, request: DoorRequest): Promise<Reply
 /** One that is left must open the cluster, or nobody ever could. */
 async function remove(node: SealContext, name: string): Promise<Reply> {
   const { keeper, log, wallMs } = node;
-  const without = (inForce: SealConfiguration): readonly GuardedRootKey[] => {
+  const without = (inForce: SealConfiguration): readonly WrappedRootKey[] => {
     const left = inForce.seals.filter((seal) => seal.name !== name);
     if (left.length === inForce.seals.length)
       throw new LockstepError('not-found', `the cluster is not sealed by "${name}"`);

@@ -2,18 +2,18 @@ import { randomUUID } from 'node:crypto';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import type { Random } from '@lockstep/seal/random';
 import { unwrapWithKey } from '@lockstep/seal/root-key';
-import type { GuardedRootKey } from '@lockstep/contract/log.generated';
+import type { WrappedRootKey } from '@lockstep/contract/log.generated';
 import { ShareCollection } from '@lockstep/seal/shamir/share-collection';
 
 /** Collects the shares by which operators prove together that they may, for one purpose. */
 export class ShareQuorum {
   /** Names what the shares are given for, so that none is given for something else. */
   readonly nonce: string = randomUUID();
-  readonly guarded: GuardedRootKey;
+  readonly guarded: WrappedRootKey;
   readonly #clusterId: string;
   readonly #collection: ShareCollection;
 
-  constructor(of: { readonly clusterId: string; readonly guarded: GuardedRootKey; readonly random: Random }) {
+  constructor(of: { readonly clusterId: string; readonly guarded: WrappedRootKey; readonly random: Random }) {
     this.guarded = of.guarded;
     this.#clusterId = of.clusterId;
     this.#collection = new ShareCollection(of.guarded, of.random);

@@ -64,10 +64,10 @@ export async function wrapReply(
     depth: 0,
   });
   const value = Buffer.from(JSON.stringify(reply));
-  const kept = cubbyholeFacts.encode({ type: 'valueKept', tokenId: id, path: wrappedPath, value });
+  const kept = cubbyholeFacts.encode({ type: 'valueStored', tokenId: id, path: wrappedPath, value });
   const facts: readonly FactRecord[] = [
     { mount: host.mounts.token, factVersion, fact: issued },
-    { mount: host.mounts.token, factVersion, fact: tokenFacts.encode({ type: 'tokenHeld', id }) },
+    { mount: host.mounts.token, factVersion, fact: tokenFacts.encode({ type: 'tokenDependentAdded', id }) },
     { mount: host.mounts.cubbyhole, factVersion, fact: kept },
   ];
   await host.recordFacts({ facts, expects: [] }, of.deadline);

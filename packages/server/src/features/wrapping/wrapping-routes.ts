@@ -113,7 +113,7 @@ function requireWrapping(host: Host, call: Call, named: string): Wrapped {
 function unwrap(host: Host, call: Call, named: string): Decision<TokenFact> {
   const { found, reply } = requireWrapping(host, call, named);
   return {
-    facts: [{ type: 'tokenRevoked', id: found.id, releasesChildren: false }],
+    facts: [{ type: 'tokenRevoked', id: found.id, orphansChildren: false }],
     expects: [unchanged(call.state, tokenKey(found.id))],
     reply,
     isSecret: true,

@@ -60,7 +60,7 @@ const restore = (index: number): FoundDisk['controls'][number] => ({
   type: 'control',
   data: encodeControlEntry({
     seal: undefined,
-    founding: new Uint8Array(0),
+    bootstrap: new Uint8Array(0),
     restore: { savedId, timeMs: 1, versionOffset: 1 },
   }),
 });

@@ -74,7 +74,7 @@ export async function recoverNode(options: RecoverOptions): Promise<RecoveredNod
       const [refusal] = plan.refusals;
       if (refusal !== undefined) throw new LockstepError('failed-precondition', refusal);
       const recovery = recoveryOf(plan, options);
-      return encodeControlEntry({ seal: undefined, founding: new Uint8Array(0), restore: undefined, recovery });
+      return encodeControlEntry({ seal: undefined, bootstrap: new Uint8Array(0), restore: undefined, recovery });
     },
   });
   if (found.plan === undefined) throw new Error('invariant broken: a log was opened and nobody asked');
@@ -157,6 +157,6 @@ function recoveryOf({ forced, self }: RecoveryPlan, { nowMs, command, by }: Reco
     lastIndex,
     lastTerm,
     commit,
-    leftBehind: leftBehind.map((member) => member.node),
+    removedNodes: leftBehind.map((member) => member.node),
   };
 }

@@ -7,7 +7,7 @@ import type { Webhook } from '../../../apply/webhooks/facts.generated.ts';
 /** The current ACL of the client that wrote the webhook. Undefined if that client could not open the same subscription now. */
 export function webhookAcl(host: Host, webhook: Webhook): Acl | undefined {
   const acl = ownerAcl(host, webhook);
-  const given = { parameters: webhook.below === '' ? {} : { path: webhook.below }, wrapSeconds: undefined };
+  const given = { parameters: webhook.pathPrefix === '' ? {} : { path: webhook.pathPrefix }, wrapSeconds: undefined };
   return acl?.allows(`sys/events/subscribe/${webhook.types}`, 'read', given) === true ? acl : undefined;
 }
 

@@ -60,7 +60,7 @@ function replyOf(host: Host, webhook: Webhook, progress: Progress): JsonObject {
   return {
     url: webhook.url,
     event_types: webhook.types,
-    path: webhook.below,
+    path: webhook.pathPrefix,
     ca_cert: webhook.ca,
     timeout: webhook.timeoutSeconds,
     max_attempts: webhook.attemptsMax,

@@ -39,7 +39,7 @@ const defaults = {
   key: undefined,
   ca: '',
   types: '*',
-  below: '',
+  pathPrefix: '',
   timeoutSeconds: limits.timeoutSecondsDefault,
   attemptsMax: limits.attemptsDefault,
 };
@@ -79,14 +79,14 @@ function settingsOf(values: Values, before: Webhook | undefined): Omit<Webhook, 
     throw fieldError('timeout', `must be from 1s to ${limits.timeoutSecondsMax}s`);
   const types = values.event_types ?? kept.types;
   if (!/^[\w*/-]+$/.test(types)) throw fieldError('event_types', 'must be one pattern, such as kv-v2/*');
-  const below = values.path ?? kept.below;
-  if (/^\/|[/*]$/.test(below)) throw fieldError('path', 'must not start with "/" or end with "/" or "*"');
+  const pathPrefix = values.path ?? kept.pathPrefix;
+  if (/^\/|[/*]$/.test(pathPrefix)) throw fieldError('path', 'must not start with "/" or end with "/" or "*"');
   return {
     url: urlOf(values.url ?? kept.url),
     key,
     ca: checkTlsCertificates(values.ca_cert ?? kept.ca, 'ca_cert'),
     types,
-    below,
+    pathPrefix,
     timeoutSeconds,
     attemptsMax: values.max_attempts ?? kept.attemptsMax,
   };

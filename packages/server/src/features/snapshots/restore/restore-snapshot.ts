@@ -227,7 +227,7 @@ export class Restorer {
     const timeMs = await logTimeMs();
     this.#requireReady();
     const restore = { savedId: id, timeMs, versionOffset: this.#versionOffset(saved) };
-    const data = encodeControlEntry({ seal, founding: new Uint8Array(0), restore });
+    const data = encodeControlEntry({ seal, bootstrap: new Uint8Array(0), restore });
     const unknown = new LockstepError(
       'outcome-unknown',
       'the restore was ordered and not confirmed: it may or may not happen; look at the cluster before trying again',

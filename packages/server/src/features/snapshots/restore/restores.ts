@@ -155,7 +155,7 @@ export class Restores {
     const inForce = seal ?? (before === undefined ? undefined : sealInForce(before));
     if (inForce === undefined)
       throw new LockstepError('failed-precondition', 'a restore without keys needs a cluster that is initialized');
-    return encodeControlEntry({ seal: inForce, founding: new Uint8Array(0), restore: undefined });
+    return encodeControlEntry({ seal: inForce, bootstrap: new Uint8Array(0), restore: undefined });
   }
 
   async #hold(id: string): Promise<boolean> {
