@@ -4,6 +4,7 @@ import { afterEach, expect, test } from 'vitest';
 import type { Client, ClientOptions } from './client.ts';
 import { openClient } from './grpc-client.ts';
 import { loadMethods } from './grpc-channel.ts';
+import { replyBytesMax } from './limits.ts';
 import { statusDetails } from './test-replies.fixture.ts';
 
 // Real grpc-js servers that speak our protos, each answering as its test says.
@@ -154,3 +155,14 @@ test('an unknown outcome is said to be one', async () => {
     message: 'it is OUTCOME_UNKNOWN',
   });
 });
+
+test('an oversized response leaves the outcome unknown, and an oversized request is refused', async () => {
+  const address = await node((_call, reply) => reply(null, { raw: Buffer.alloc(replyBytesMax) }));
+  const { request } = client([address], { idempotencyKeys: 'none', deadlineMs: 20_000 });
+  const aboveServerLimit = { value: 'x'.repeat(4 * 1024 * 1024) };
+  expect(await request('write', 'kv/a', aboveServerLimit)).toMatchObject({ kind: 'refused', code: 'too-large' });
+  expect(await request('write', 'kv/a', {})).toMatchObject({
+    kind: 'unknown',
+    message: expect.stringContaining('larger than'),
+  });
+}, 30_000);

@@ -3,6 +3,7 @@ import { caOf, parseAddress } from './addresses.ts';
 import { type Attempt, Attempts, type Sending } from './attempts.ts';
 import type { Applied, Client, ClientOptions, IssuedCertificate, JsonObject, Operation } from './client.ts';
 import { codeOf, fieldOf } from './error-code.ts';
+import { replyBytesMax } from './limits.ts';
 import { wrappedOf } from './wrapped.ts';
 import { deadlineIn, isConnected, loadMethods, type Method, openChannel } from './grpc-channel.ts';
 
@@ -104,14 +105,22 @@ function failed(fault: ServiceError, address: string): Attempt<never> {
 
 function withoutCode(fault: ServiceError, address: string): Attempt<never> {
   switch (fault.code) {
-    // grpc-js on the other side gives these before any handler has run.
+    // grpc-js on the other side gives this before any handler has run.
     case status.UNIMPLEMENTED:
       return { kind: 'refused', code: 'unsupported-operation', message: fault.details };
     case status.RESOURCE_EXHAUSTED:
-      return { kind: 'refused', code: 'too-large', message: fault.details };
+      return isRequestTooLarge(fault)
+        ? { kind: 'refused', code: 'too-large', message: fault.details }
+        : { kind: 'unknown', message: fault.details };
     default:
       return { kind: 'unknown', message: `no answer from ${address}: ${fault.details}` };
   }
+}
+
+/** grpc-js reports oversized requests and responses alike. Only the limit in the message shows which side rejected it. */
+function isRequestTooLarge({ details }: ServiceError): boolean {
+  const [, limit] = /Received message larger than max \(\d+ vs\.? (\d+)\)/.exec(details) ?? [];
+  return limit !== undefined && Number(limit) !== replyBytesMax;
 }
 
 interface ReadReply<Data> {

@@ -110,7 +110,7 @@ test('a certificate', async () => {
 
 test.each<[string, Answer, object]>([
   ['nothing', (_q, r) => r.writeHead(204).end(), { kind: 'applied', data: {} }],
-  ['a flat body', json(429, { standby: true }), { kind: 'applied', data: { standby: true } }],
+  ['a flat body', json(200, { sealed: true }), { kind: 'applied', data: { sealed: true } }],
   [
     'auth and warnings',
     json(200, { ...envelope, data: null, auth: { client_token: 't' }, warnings: ['w'] }),
@@ -177,4 +177,23 @@ test('paths and queries are encoded', () => {
   expect(targetOf('a/b c/é%', { list: true, after: 'x&y', versions: [1, 2], none: undefined })).toBe(
     '/v1/a/b%20c/%C3%A9%25?list=true&after=x%26y&versions=1&versions=2',
   );
+});
+
+test.each([
+  [502, 'text/html', '<h1>Bad Gateway</h1>', 'unknown'],
+  [504, 'application/json', '{"message":"timeout"}', 'unknown'],
+  [503, 'application/json', '{"message":"no upstream"}', 'unknown'],
+  [403, 'text/plain', '', 'refused'],
+  [302, 'text/html', 'Found', 'refused'],
+])("does not report a write as applied after a proxy's %i in %s", async (status, type, body, kind) => {
+  const address = await node((_request, response) => response.writeHead(status, { 'Content-Type': type }).end(body));
+  expect(await client([address], { idempotencyKeys: 'none' }).request('write', 'kv/a', {})).toMatchObject({ kind });
+});
+
+test('returns the body of sys/health at an error status', async () => {
+  const address = await node(json(429, { standby: true }));
+  expect(await client([address]).request('read', 'sys/health')).toMatchObject({
+    kind: 'applied',
+    data: { standby: true },
+  });
 });

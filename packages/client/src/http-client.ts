@@ -14,7 +14,7 @@ export function openHttpClient(options: ClientOptions): Client {
   const send = async <Data>(request: Asked, sending: Sending): Promise<Attempt<Data>> => {
     const node = nodes[sending.address];
     if (node === undefined) throw new Error(`no address ${sending.address}`);
-    return attemptOf(await exchange(node, httpRequest(request, sending)), node);
+    return attemptOf(await exchange(node, httpRequest(request, sending)), node, request);
   };
   return {
     request: (operation, path, data, asked = {}) =>
@@ -87,7 +87,7 @@ function timeoutHeader(ms: number): string {
 }
 
 /** Reads an answer in Vault's form. */
-function attemptOf<Data>(got: HttpExchange, { address }: HttpNode): Attempt<Data> {
+function attemptOf<Data>(got: HttpExchange, { address }: HttpNode, { path }: Asked): Attempt<Data> {
   if (got.kind === 'not-sent') return got;
   if (got.kind === 'lost') return { kind: 'unknown', message: got.message };
   const { status, headers, body } = got;
@@ -97,8 +97,10 @@ function attemptOf<Data>(got: HttpExchange, { address }: HttpNode): Attempt<Data
   const code = headers['x-lockstep-error'];
   if (code !== undefined || (status >= 400 && parsed.errors !== undefined))
     return refusal(typeof code === 'string' ? code : codeByStatus(status), parsed.errors ?? [], fieldIn(headers));
-  // Flat bodies (sys/health) come as they are, at any status.
   const isEnveloped = parsed.request_id !== undefined;
+  // sys/health reports the node's state in its status. Any other such response may come from a proxy.
+  if (status >= 300 && !isEnveloped && !(isJson && path === 'sys/health'))
+    return refusal(codeByStatus(status), [`${address.spelled} returned status ${status}`], {});
   return {
     kind: 'applied',
     data: (isEnveloped ? (parsed.data ?? {}) : parsed) as Data,

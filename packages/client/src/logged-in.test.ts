@@ -119,3 +119,11 @@ test('after another login, what the former token was given is read anew at once'
   expect(changes).toBe(2);
   service.close();
 });
+
+test('retries the login after the credentials could not be read', async () => {
+  let attempts = 0;
+  const data = () => (++attempts === 1 ? Promise.reject(new Error('ENOENT')) : {});
+  const session = loggedIn(new Cluster(60).client, { ...login, data }, new Clock().later);
+  expect(await session.request('read', 'kv/a')).toMatchObject({ kind: 'refused', code: 'unavailable' });
+  expect(await session.request('read', 'kv/a')).toMatchObject({ kind: 'applied' });
+});

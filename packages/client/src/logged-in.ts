@@ -143,7 +143,13 @@ class Session {
   }
 
   async #logIn(): Promise<string | Outcome> {
-    const outcome = await this.#client.request('write', this.#login.path, await this.#login.data());
+    let data: JsonObject;
+    try {
+      data = await this.#login.data();
+    } catch (error) {
+      return { kind: 'refused', code: 'unavailable', message: `cannot read the login credentials: ${String(error)}` };
+    }
+    const outcome = await this.#client.request('write', this.#login.path, data);
     const token = outcome.kind === 'applied' ? outcome.auth?.['client_token'] : undefined;
     if (outcome.kind !== 'applied' || typeof token !== 'string') return outcome;
     this.#renewToken(token, outcome);
