@@ -119,6 +119,23 @@ describe('a CRL', () => {
     expect(current.thisUpdate.getTime()).toBeGreaterThan(lost.thisUpdate.getTime());
   });
 
+  test('lists a revocation that reuses the sequence number of one that was rolled back', async () => {
+    const id = String(mount.root['issuer_id']);
+    const first = await revokedOne(mount);
+    const listKeys = () => mount.state.readable.keys({ prefix: '', limit: 1_000 });
+    const saved = await listKeys();
+    await revokedOne(mount);
+    await crlOf(mount);
+    const lost = (await listKeys()).filter((key) => !saved.includes(key));
+    mount.state.transact(99, (state) => {
+      for (const key of lost) state.delete(key);
+      state.put(revocationsKey(id), counterValue(1));
+    });
+    mount.markRollback();
+    const second = await revokedOne(mount);
+    expect(serials(await crlOf(mount))).toEqual([first, second].sort());
+  });
+
   test('has a number that grows with each revocation, setting, rotation and minute', async () => {
     const numbers: bigint[] = [];
     const note = async (): Promise<void> => void numbers.push(numberOf(await crlOf(mount)));

@@ -122,7 +122,7 @@ interface Kept {
   readonly last: Map<Scope, { readonly edition: string; readonly crl: Promise<Crl> }>;
 }
 const noneKept = (): Kept => ({ entries: new RevokedEntries(), shards: new RevokedShards(), last: new Map() });
-const keptOf = memoise(noneKept);
+const keptOf = memoise(() => ({ kept: noneKept(), rollbackMs: 0 }));
 
 async function currentCrl(call: Call, scope: Scope, ref: string): Promise<Crl | undefined> {
   const { state } = call;
@@ -136,8 +136,13 @@ async function currentCrl(call: Call, scope: Scope, ref: string): Promise<Crl | 
   const known = keptOf(bytes);
   const count = revocationCount(state, found.id);
   const isShard = typeof scope === 'number';
-  // A state that was put back to an earlier one can have fewer: it starts again.
-  const kept = Math.max(known.entries.through, known.shards.through) > count ? noneKept() : known;
+  const rollbackMs = call.cluster.rollback().timeMs;
+  // Sequence numbers are reused after a rollback, so the cached entries are invalid even if the count has caught up.
+  if (known.rollbackMs !== rollbackMs || Math.max(known.kept.entries.through, known.kept.shards.through) > count) {
+    known.kept = noneKept();
+    known.rollbackMs = rollbackMs;
+  }
+  const { kept } = known;
   await (isShard ? kept.shards : kept.entries).catchUp(state, found.id, count);
   const entries = isShard ? kept.shards.of(scope) : kept.entries;
   assert(entries !== undefined, 'a shard is checked as a field');
