@@ -1,4 +1,4 @@
-import { relative } from 'node:path';
+import { relative, sep } from 'node:path';
 import { defineSeal, type SealKind } from '../seal-kind.ts';
 import { readStaticKey, staticSeal } from './static-seal.ts';
 
@@ -16,5 +16,5 @@ export const staticKey: SealKind = defineSeal<{ readonly keyFile: string }>({
 });
 
 function isBelow(directory: string, file: string): boolean {
-  return !relative(directory, file).startsWith('..');
+  return relative(directory, file).split(sep)[0] !== '..';
 }

@@ -60,6 +60,7 @@ describe('the seals of a node', () => {
     [{ type: 'awskms', kms_key_id: 'a', access_key: 'b' }, /access_key and secret_key must be given both, or neither/],
     [{ type: 'awskms', kms_key_id: 'a', disabled: true }, /unknown keys: disabled/],
     [{ type: 'static', key_file: 'data/k' }, /seal.key_file must not lie in the data directory/],
+    [{ type: 'static', key_file: 'data/..key' }, /seal.key_file must not lie in the data directory/],
     [[], /must be one, or a list of 1 to 8/],
     [
       [
