@@ -90,3 +90,7 @@ test("an issuer's public key cannot carry a second key", async () => {
     'one line',
   );
 });
+
+test('key_id_format does not expand inherited properties', async () => {
+  expect(await sign(await mount({ key_id_format: '{{role_name}}-{{constructor}}' }))).toContain('r-{{constructor}}');
+});

@@ -175,7 +175,9 @@ function keyIdOf(
     role_name: asked.role,
     public_key_hash: asked.key === undefined ? '' : hash('sha256', asked.key.blob),
   };
-  return (role.keyIdFormat || usual).replace(/\{\{\s*(\w+)\s*\}\}/g, (whole, part: string) => values[part] ?? whole);
+  return (role.keyIdFormat || usual).replace(/\{\{\s*(\w+)\s*\}\}/g, (whole, part: string) =>
+    Object.hasOwn(values, part) ? (values[part] ?? whole) : whole,
+  );
 }
 
 /** Options that a request doesn't set are the role's. */
