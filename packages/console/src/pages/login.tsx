@@ -36,7 +36,10 @@ export function Login({ clusterName, farewell, onLogin }: LoginProps): JSX.Eleme
     setBusy(true);
     setTrouble('');
     try {
-      const token = await tokenFor(way, (name) => textOf(form.get(name)).trim());
+      const token = await tokenFor(way, (name) => {
+        const value = textOf(form.get(name));
+        return name === 'password' ? value : value.trim();
+      });
       const self = await lookUpSelf(token);
       if (self === undefined)
         throw new Error('This token does not live: it has ended, was revoked, or is not of this cluster.');
