@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
 import { type AuditDevice, Devices } from '@lockstep/audit/devices';
 import type { LineForm } from '@lockstep/audit/line-form';
 import { type LineType, Trail, type TrailHead } from '@lockstep/audit/trail';
@@ -42,7 +43,7 @@ export class NodeDevices {
   readonly #opener: DeviceOpener;
   readonly #options: NodeDevicesOptions;
   /** Opened and tried by who is about to enable them. */
-  readonly #tried = new Map<string, AuditDevice>();
+  readonly #tried = new Map<string, { readonly record: DeviceRecord; readonly device: AuditDevice }>();
   #enabled: readonly Enabled[] = [];
   #followed: readonly DeviceRecord[] = [];
   #following: Promise<void> | undefined;
@@ -93,8 +94,8 @@ export class NodeDevices {
       const why = cause instanceof Error && cause.cause instanceof Error ? cause.cause.message : String(cause);
       throw new LockstepError('invalid-input', `audit backend failed test message: ${why}`, { cause });
     }
-    await this.#tried.get(record.name)?.trail.close();
-    this.#tried.set(record.name, device);
+    await this.#tried.get(record.name)?.device.trail.close();
+    this.#tried.set(record.name, { record, device });
   }
 
   /** Makes what the devices hold outlive a power cut. */
@@ -108,7 +109,7 @@ export class NodeDevices {
 
   async close(): Promise<void> {
     await this.#following;
-    for (const { trail } of this.#tried.values()) await trail.close();
+    for (const { device } of this.#tried.values()) await device.trail.close();
     await this.#all.close();
   }
 
@@ -141,7 +142,11 @@ export class NodeDevices {
   async #openEnabled(record: DeviceRecord): Promise<AuditDevice | undefined> {
     const tried = this.#tried.get(record.name);
     this.#tried.delete(record.name);
-    if (tried !== undefined) return tried;
+    if (tried !== undefined) {
+      // The probe may belong to an earlier request that was never committed.
+      if (isDeepStrictEqual(configOf(tried.record, undefined), configOf(record, undefined))) return tried.device;
+      await inTime(this.#end(tried.device), deviceOpenMs).catch(() => undefined);
+    }
     const opening = this.#openWithinBounds(record);
     try {
       return await inTime(opening, deviceOpenMs);
