@@ -38,6 +38,7 @@ async function keepsWhole(place: Place): Promise<void> {
     });
     expect((await content(place, name)).equals(data), name).toBe(true);
   }
+  await expect(place.add('large', async () => undefined)).rejects.toMatchObject({ code: 'failed-precondition' });
   expect(await place.list()).toEqual([
     { name: 'empty', bytes: 0 },
     { name: 'large', bytes: large.length },

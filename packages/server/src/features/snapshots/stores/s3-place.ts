@@ -108,6 +108,10 @@ async function list(place: Bucket): Promise<readonly KeptFile[]> {
 
 /** A bucket shows an upload when it was completed, and never before. */
 async function add(place: Bucket, name: string, fill: (take: Take) => Promise<void>): Promise<void> {
+  // Not atomic, but some S3 servers reject If-None-Match. Without s3:ListBucket a missing object returns 403, not 404.
+  const head = new place.s3.HeadObjectCommand({ Bucket: place.bucket, Key: place.below + name });
+  if ((await place.client.send(head).catch(() => undefined)) !== undefined)
+    throw new LockstepError('failed-precondition', `${place.at}/${name} already exists`);
   const upload = new Upload(place, name);
   try {
     await fill(async (data) => await upload.take(data));
