@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { gzipSync } from 'node:zlib';
+import { gunzipSync, gzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
 import { archived, unarchived } from './archive.ts';
 
@@ -72,4 +72,9 @@ test('an archive that was compressed again is accepted', async () => {
   const file = randomBytes(2 ** 21);
   const archive = gzipSync(Buffer.concat([header('state.lockstep', file.length.toString(8)), file]));
   expect((await collected(unarchived(pieces(archive, 70_000)))).equals(file)).toBe(true);
+});
+
+test('a header has an empty link name, followed by the ustar magic', async () => {
+  const tar = gunzipSync(await collected(archived({ bytes: 1, chunks: pieces(randomBytes(1), 1) }).chunks));
+  expect(tar.toString('latin1', 157, 263)).toBe(`${'\0'.repeat(100)}ustar\0`);
 });

@@ -70,7 +70,8 @@ function tarHeader(name: string, bytes: number): Buffer {
   }
   octal(0, 136, 11);
   header.fill(' ', 148, 156);
-  header.write('0ustar\0' + '00', 156, 'latin1');
+  header.write('0', 156, 'latin1');
+  header.write('ustar\0' + '00', 257, 'latin1');
   octal(
     header.reduce((sum, byte) => sum + byte, 0),
     148,
