@@ -9,8 +9,8 @@ import { apply } from './apply.ts';
 import { defaultPolicyText } from './built-in.ts';
 import { policyEngine } from './engine.ts';
 import { type PolicyFact, policyFacts } from './facts.generated.ts';
-import { policyCountKey, policyKey } from './keys.ts';
-import { policiesMax } from './limits.ts';
+import { passwordPolicyKey, policyCountKey, policyKey } from './keys.ts';
+import { listPageKeys, policiesMax } from './limits.ts';
 import { readPolicy } from './read-policy.ts';
 
 const readAll = 'path "kv/*" { capabilities = ["read"] }';
@@ -169,4 +169,12 @@ it('apply keeps the count whatever comes, and is the same on every node', () => 
   expect(one.entries()).toEqual(two.entries());
   expect(one.entries().map(([key]) => key)).toEqual(['acl/b', 'count']);
   expect(one.readable.get(policyCountKey)).toEqual(counterValue(1));
+});
+
+it('lists more than one page of password policies', async () => {
+  const mount = engine();
+  mount.state.transact(1, (state) => {
+    for (let index = 0; index <= listPageKeys; index++) state.put(passwordPolicyKey(`p${index}`), Buffer.from('x'));
+  });
+  expect((await mount.request('list', 'policies/password')).data?.['keys']).toHaveLength(listPageKeys + 1);
 });

@@ -28,7 +28,12 @@ function readValue(call: Call, at: string): JsonObject | undefined {
 async function listValues(call: Call, folder: string): Promise<readonly string[]> {
   const below = folder === '' || folder.endsWith('/') ? folder : `${folder}/`;
   const prefix = cubbyholePrefix(ownerOf(call)) + below;
-  const keys = await call.state.keys({ prefix, limit: cubbyholeListMax });
+  const keys = await call.state.keys({ prefix, limit: cubbyholeListMax + 1 });
+  if (keys.length > cubbyholeListMax)
+    throw new LockstepError(
+      'failed-precondition',
+      `cannot list a folder with more than ${cubbyholeListMax} values below it`,
+    );
   return [...new Set(keys.map((key) => key.slice(prefix.length).replace(/\/.*/, '/')))];
 }
 
