@@ -1,3 +1,4 @@
+import { LockstepError } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
 import { type IssuedToken, issuedTokenCodec } from './facts.generated.ts';
 import { batchTokenLengthMax } from './limits.ts';
@@ -19,9 +20,13 @@ export function batchId(random: (size: number) => Buffer): string {
 }
 
 export function sealBatchToken(host: Pick<TokenHost, 'sealToken'>, issued: IssuedToken): Secret {
-  return Secret.fromText(
-    batchHead + Buffer.from(host.sealToken(issuedTokenCodec.encode(issued))).toString('base64url'),
-  );
+  const text = batchHead + Buffer.from(host.sealToken(issuedTokenCodec.encode(issued))).toString('base64url');
+  if (text.length > batchTokenLengthMax)
+    throw new LockstepError(
+      'invalid-input',
+      `the batch token would exceed ${batchTokenLengthMax} characters; reduce its metadata or policies`,
+    );
+  return Secret.fromText(text);
 }
 
 /** The token, if it is a batch token of this cluster and alive, and so is the one that made it; undefined for every other text. */

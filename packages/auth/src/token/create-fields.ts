@@ -17,7 +17,7 @@ export const createFields: {
   readonly display_name: FieldSpec<string>;
   readonly num_uses: FieldSpec<number>;
   readonly period: FieldSpec<number>;
-  readonly type: FieldSpec<string>;
+  readonly type: FieldSpec<string | undefined>;
   readonly entity_alias: FieldSpec<string>;
   readonly bound_cidrs: FieldSpec<readonly string[]>;
 } = {
@@ -35,7 +35,6 @@ export const createFields: {
   period: durationField({ description: 'Each renewal gives it this long, for ever (root or sudo)', default: 0 }),
   type: textField({
     description: 'service, or batch: light, and gone only when its time is over',
-    default: 'service',
     oneOf: ['service', 'batch', 'default-service', 'default-batch'],
   }),
   entity_alias: textField({

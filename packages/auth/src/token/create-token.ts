@@ -161,6 +161,8 @@ function withRole(
   const bound_cidrs = request.bound_cidrs.map((cidr) => requireCidr('bound_cidrs', cidr));
   if (role === undefined) return { ...request, type, bound_cidrs: withinParent(parent, bound_cidrs) };
   const terms = restoredTerms(role.terms);
+  const defaultType = terms.kind === 'default-batch' ? 'batch' : 'service';
+  const useLimits = [request.num_uses, terms.numUses].filter((uses) => uses > 0);
   const explicit = [request.explicit_max_ttl, terms.explicitMaxTtlSeconds].filter((seconds) => seconds > 0);
   return {
     ...request,
@@ -169,13 +171,13 @@ function withRole(
       : terms.boundCidrs.length > 0
         ? terms.boundCidrs
         : bound_cidrs,
-    type: terms.kind === 'batch' || (terms.kind === 'default-batch' && type === '') ? 'batch' : type,
+    type: terms.kind === 'batch' || terms.kind === 'service' ? terms.kind : (type ?? defaultType),
     no_parent: role.isOrphan,
     no_default_policy: request.no_default_policy || terms.noDefaultPolicy,
     renewable: request.renewable && role.isRenewable,
     period: terms.periodSeconds > 0 ? terms.periodSeconds : request.period,
     explicit_max_ttl: explicit.length === 0 ? 0 : Math.min(...explicit),
-    num_uses: terms.numUses > 0 ? terms.numUses : request.num_uses,
+    num_uses: useLimits.length === 0 ? 0 : Math.min(...useLimits),
   };
 }
 

@@ -751,3 +751,36 @@ describe('the sweeper', () => {
     expect(store.find(child)).toBeDefined();
   });
 });
+
+// The expected values are those of OpenBao 2.7.2.
+describe('a token role', () => {
+  it.each([
+    ['default-batch', {}, 'batch'],
+    ['default-batch', { type: 'service' }, 'service'],
+    ['default-service', { type: 'batch' }, 'batch'],
+    ['service', { type: 'batch' }, 'service'],
+    ['batch', { type: 'service' }, 'batch'],
+  ])('of type %s, given %j, issues a %s token', async (token_type, body, expected) => {
+    const { store, user } = await withUser();
+    await store.as(store.root, 'write', 'roles/r', { token_type, orphan: true, renewable: false });
+    const { accessor } = await store.create(user, body, 'create/r');
+    expect(accessor === '' ? 'batch' : 'service').toBe(expected);
+  });
+
+  it.each([
+    [0, 5],
+    [2, 2],
+    [9, 5],
+  ])('with 5 uses, given num_uses=%i, grants %i', async (num_uses, expected) => {
+    const { store, user } = await withUser();
+    await store.as(store.root, 'write', 'roles/r', { token_num_uses: 5 });
+    const { clientToken } = await store.create(user, { num_uses }, 'create/r');
+    expect(store.find(clientToken)?.numUses).toBe(expected);
+  });
+});
+
+it('does not issue a batch token that is too long to use', async () => {
+  const { store, user } = await withUser();
+  const meta = Object.fromEntries(Array.from({ length: 20 }, (_, index) => [`k${index}`, 'x'.repeat(500)]));
+  expect(await store.refusal(user, 'write', 'create', { type: 'batch', meta })).toContain('batch token would exceed');
+});

@@ -68,7 +68,8 @@ export function issueLogin(of: {
     parentAccessor: '',
     depth: 0,
     loginMount: mount.id,
-    loginPayload: login.payload,
+    // The payload may hold a credential, and only renewal needs it.
+    loginPayload: makesBatch ? plainToken.loginPayload : login.payload,
     boundCidrs: terms.bindsToAddress ? [ownNetwork(of.address)] : terms.boundCidrs,
     entityId: of.entityId,
   };
