@@ -73,8 +73,6 @@ export async function startIssuer(nowMs: number): Promise<Issuer> {
 }
 
 function serveKubernetes(url: string, { hasServiceAccount }: IssuerState): readonly [status: number, body: Fields] {
-  if (hasServiceAccount && url === '/api/v1/namespaces/shop/serviceaccounts/web')
-    return [200, { kind: 'ServiceAccount', metadata: { uid: account.uid } }];
   if (!url.endsWith('/tokenreviews')) return [404, { kind: 'Status', reason: 'NotFound' }];
   const status = hasServiceAccount
     ? { authenticated: true, user: account, audiences: [audience] }

@@ -59,7 +59,7 @@ export const revertedFixes: readonly RevertedFix[] = [
   {
     name: 'renew-deleted-account',
     scenario: 'kubernetes',
-    patches: [patch('auth/src/kubernetes/log-in.ts', 'await requireAccountExists(call, cluster, login);', '')],
+    patches: [patch('auth/src/kubernetes/log-in.ts', "login.jwt !== ''", 'false')],
   },
   {
     name: 'deleted-group-alias',

@@ -1,4 +1,6 @@
 import { generateKeyPairSync, randomUUID, sign } from 'node:crypto';
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { startApiServer } from '@lockstep/auth/kubernetes/api-server.fixture';
 import { startDirectory } from '@lockstep/auth/ldap/slapd.fixture';
 import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
@@ -166,7 +168,7 @@ describe('renewal', () => {
     expect((await node.call('POST', 'auth/token/renew', { body: { token: auth.client_token } })).status).toBe(200);
   });
 
-  test('checks the Kubernetes service account and namespace, and skips the check only during an outage', async () => {
+  test('checks the Kubernetes service account and namespace, and fails during an outage', async () => {
     const api = await startApiServer(() => Date.now());
     onTestFinished(() => api.close());
     const reviewAs = async (account: string) =>
@@ -194,9 +196,10 @@ describe('renewal', () => {
     expect(await renewalStatuses(db)).toEqual([403]);
     api.forbidden.add('/api/v1/namespaces/shop');
     expect(await renewalStatuses(db)).toEqual([403]);
+    api.forbidden.clear();
     await selectTeam('sales');
     await reviewAs('shop/db');
-    expect(await renewalStatuses(web)).toEqual([403]);
+    expect(await renewalStatuses(web)).toEqual([503]);
     const config = { kubernetes_host: api.url, kubernetes_ca_cert: certificate, disable_local_ca_jwt: true };
     await write('auth/pods/config', config);
     expect(await renewalStatuses(web)).toEqual([403]);
@@ -205,8 +208,37 @@ describe('renewal', () => {
       kubernetes_host: 'https://127.0.0.1:1',
       token_reviewer_jwt: await api.accounts.token('kube-system/reviewer'),
     });
-    const { body } = await node.call('POST', 'auth/token/renew-self', { token: db.client_token });
-    expect(body['warnings']).toEqual([expect.stringContaining('could not be checked')]);
+    expect(await renewalStatuses(db)).toEqual([503]);
+    await reviewAs('kube-system/reviewer');
+    expect(await renewalStatuses(db)).toEqual([200]);
+  });
+
+  test('never reveals the stored Kubernetes JWT', async () => {
+    const api = await startApiServer(() => Date.now());
+    onTestFinished(() => api.close());
+    const jwt = await api.accounts.token('kube-system/reviewer');
+    const signature = jwt.slice(-64);
+    await write('sys/auth/self', { type: 'kubernetes' });
+    await write('auth/self/config', {
+      kubernetes_host: api.url,
+      kubernetes_ca_cert: certificate,
+      disable_local_ca_jwt: true,
+    });
+    await write('auth/self/role/web', { bound_service_account_names: '*', bound_service_account_namespaces: '*' });
+    const auth = await write('auth/self/login', { role: 'web', jwt });
+    const token = auth.client_token;
+    const responses = [auth, await renew(auth), await write('auth/token/lookup', { token })];
+    await write('auth/self/role/web', { token_type: 'batch' });
+    expect((await write('auth/self/login', { role: 'web', jwt })).client_token.length).toBeLessThan(jwt.length);
+    api.accounts.delete('kube-system/reviewer');
+    const denied = await node.call('POST', 'auth/token/renew-self', { token });
+    expect(denied.status).toBe(403);
+    expect(JSON.stringify([responses, denied.text, node.audited, node.logged])).not.toContain(signature);
+    const files = readdirSync(node.config.dataDirectory, { recursive: true, withFileTypes: true }).filter(
+      (file) => file.isFile() && file.name !== 'ballast',
+    );
+    const stored = files.map((file) => readFileSync(join(file.parentPath, file.name)));
+    expect(Buffer.concat(stored).includes(signature)).toBe(false);
   });
 });
 

@@ -16,25 +16,4 @@ metadata:
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: "system:auth-delegator" }
 subjects:
   - { kind: ServiceAccount, name: {{ include "lockstep.account" . }}, namespace: {{ .Release.Namespace }} }
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: ClusterRole
-metadata:
-  name: {{ include "lockstep.name" . }}-{{ .Release.Namespace }}-accounts
-  labels: {{- include "lockstep.labels" . | nindent 4 }}
-rules:
-  # Token renewal checks that the service account still exists.
-  - { apiGroups: [""], resources: [serviceaccounts], verbs: [get] }
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: ClusterRoleBinding
-metadata:
-  name: {{ include "lockstep.name" . }}-{{ .Release.Namespace }}-accounts
-  labels: {{- include "lockstep.labels" . | nindent 4 }}
-roleRef:
-  apiGroup: rbac.authorization.k8s.io
-  kind: ClusterRole
-  name: {{ include "lockstep.name" . }}-{{ .Release.Namespace }}-accounts
-subjects:
-  - { kind: ServiceAccount, name: {{ include "lockstep.account" . }}, namespace: {{ .Release.Namespace }} }
 {{- end }}

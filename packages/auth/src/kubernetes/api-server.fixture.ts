@@ -30,14 +30,12 @@ export async function startApiServer(nowMs: () => number): Promise<ApiServer> {
     if (isHanging) return;
     const caller = await accounts.find(headers.authorization?.replace('Bearer ', '') ?? '', [issuer]);
     const [, namespace = ''] = /^\/api\/v1\/namespaces\/([^/]+)$/.exec(url) ?? [];
-    const uid = accounts.uidOf(url.replace(/^\/api\/v1\/namespaces\/([^/]+)\/serviceaccounts/, '$1'));
     if (caller === undefined) sendJson(response, 401, { kind: 'Status', reason: 'Unauthorized' });
     else if (url === '/openid/v1/jwks') sendJson(response, 200, { keys: [await accounts.publicKey()] });
     else if (caller !== reviewer || forbidden.has(url))
       sendJson(response, 403, { kind: 'Status', reason: 'Forbidden' });
     else if (url === '/apis/authentication.k8s.io/v1/tokenreviews')
       sendJson(response, 201, await accounts.review(JSON.parse(await bodyOf(request)).spec));
-    else if (uid !== '') sendJson(response, 200, { kind: 'ServiceAccount', metadata: { uid } });
     else if (labels[namespace] === undefined) sendJson(response, 404, { kind: 'Status', reason: 'NotFound' });
     else sendJson(response, 200, { kind: 'Namespace', metadata: { name: namespace, labels: labels[namespace] } });
   });

@@ -8,6 +8,7 @@ import { refusal } from '../roles/refusal.fixture.ts';
 import { certificate, realFetch } from '../signed-token/tls-server.fixture.ts';
 import { type ApiServer, startApiServer } from './api-server.fixture.ts';
 import { kubernetes } from './engine.ts';
+import { kubernetesLoginCodec } from './facts.generated.ts';
 import { reviewsAtOnceMax } from './limits.ts';
 
 type Raw = { readonly [name: string]: unknown };
@@ -285,5 +286,49 @@ describe('a role', () => {
     expect(await refusal(renew())).toBe('denied: service account name not authorized');
     await mount.request('delete', 'role/web');
     expect(await refusal(renew())).toContain('role "web" does not exist during renewal');
+  });
+});
+
+describe('renewal', () => {
+  const renew = async ({ payload }: { readonly payload: Uint8Array }) =>
+    await kubernetes.renew?.(mount.call(), { payload, issuedMs: mount.call().now, expiresMs: 0, incrementSeconds: 0 });
+
+  it.each([{}, { token_reviewer_jwt: '', disable_local_ca_jwt: true }])(
+    'sends only a TokenReview: %j',
+    async (config) => {
+      await configure(config);
+      await mount.request('write', 'role/web', {
+        bound_service_account_names: '*',
+        bound_service_account_namespaces: '*',
+      });
+      const grant = await logIn(await api.accounts.token('kube-system/reviewer'));
+      const before = api.asked.length;
+      expect((await renew(grant))?.login).toEqual(grant);
+      expect(api.asked.slice(before)).toEqual(['/apis/authentication.k8s.io/v1/tokenreviews']);
+    },
+  );
+
+  it.each([false, true])('fails after the JWT expires (verify_locally: %s)', async (verify_locally) => {
+    await configure({ verify_locally });
+    const grant = await logIn(await api.accounts.token('shop/web', { issuedMs: mount.nowMs() - 3_590_000 }));
+    await renew(grant);
+    mount.advance(11_000);
+    expect(await refusal(renew(grant))).toMatch(/^denied: .*no longer valid/);
+  });
+
+  it("fails after the role's audience changes", async () => {
+    await configure();
+    const grant = await logIn(await api.accounts.token('shop/web'));
+    await mount.request('write', 'role/web', { audience: 'other' });
+    expect(await refusal(renew(grant))).toContain('invalid audience');
+  });
+
+  it('checks only the role for a token without a stored JWT', async () => {
+    await configure();
+    const login = { roleName: 'web', namespace: 'shop', accountName: 'web', accountUid: 'uid', jwt: '' };
+    const grant = { payload: kubernetesLoginCodec.encode(login) };
+    expect((await renew(grant))?.login?.terms.policies).toEqual(['web']);
+    await mount.request('write', 'role/web', { bound_service_account_names: 'db' });
+    expect(await refusal(renew(grant))).toBe('denied: service account name not authorized');
   });
 });

@@ -75,10 +75,13 @@ export interface KubernetesLogin {
   readonly namespace: string;
   readonly accountName: string;
   readonly accountUid: string;
+  /** The login JWT, a credential. Empty for tokens issued before fact version 4. */
+  readonly jwt: string;
 }
 export const kubernetesLoginCodec: wire.MessageCodec<KubernetesLogin> = wire.message({
   roleName: wire.text(1),
   namespace: wire.text(2),
   accountName: wire.text(3),
   accountUid: wire.text(4),
+  jwt: wire.text(5),
 });

@@ -9,5 +9,3 @@ export const selectorLengthMax = 8192;
 export const reviewsAtOnceMax = 128;
 /** A review holds the token and the account's groups. */
 export const answerBytesMax: number = 256 * 1024;
-/** Timeout for reading a service account at renewal. Short, so that a hung API server does not fail the renewal. */
-export const renewalCheckMsMax = 2_000;

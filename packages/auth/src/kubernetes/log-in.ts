@@ -4,7 +4,6 @@ import { matchesGlob } from '@lockstep/contract/glob';
 import { isObject } from '@lockstep/contract/fields';
 import { restoredTerms } from '@lockstep/contract/token-terms';
 import { answerMsMax } from '../signed-token/limits.ts';
-import { requireAccountExists } from './check-account.ts';
 import { type Cluster, findCluster } from './cluster.ts';
 import {
   type KubernetesFact,
@@ -34,11 +33,6 @@ export async function logIn(
   if (account === undefined) throw new LockstepError('denied', 'permission denied');
   if (found === undefined) throw new LockstepError('invalid-input', `invalid role name "${fields.role}"`);
   const { role } = found;
-  if (audience !== undefined && !account.audiences.includes(audience))
-    throw new LockstepError(
-      'denied',
-      'invalid audience (aud) claim: audience claim does not match any expected audience',
-    );
   await requireBound(call, { role, account, cluster });
   return {
     expects: [found.unchanged, cluster.unchanged],
@@ -48,6 +42,7 @@ export async function logIn(
       namespace: account.namespace,
       accountName: account.name,
       accountUid: account.uid,
+      jwt: call.factVersion >= 4 ? fields.jwt : '',
     }),
   };
 }
@@ -60,10 +55,15 @@ async function requireBound(
     cluster,
   }: {
     readonly role: KubernetesRole;
-    readonly account: Pick<ServiceAccount, 'name' | 'namespace'>;
+    readonly account: ServiceAccount;
     readonly cluster: Cluster;
   },
 ): Promise<void> {
+  if (role.audience !== '' && !account.audiences.includes(role.audience))
+    throw new LockstepError(
+      'denied',
+      'invalid audience (aud) claim: audience claim does not match any expected audience',
+    );
   requireListed(role, account);
   if (isListed(role.namespaces, account.namespace)) return;
   const labels = await labelsOf(call, cluster, account.namespace);
@@ -95,7 +95,6 @@ async function labelsOf(call: Call, { url, ca, ownToken }: Cluster, namespace: s
     headers: { authorization: `Bearer ${ownToken}` },
     timeoutMs: answerMsMax,
   });
-  // Not `unavailable`, which a renewal tolerates.
   if (answer.status === 403)
     throw new LockstepError('denied', "cannot read the namespace's labels; allow the reviewer to get namespaces");
   const told: unknown = answer.ok ? await answer.json().catch(() => undefined) : undefined;
@@ -108,30 +107,25 @@ async function labelsOf(call: Call, { url, ca, ownToken }: Cluster, namespace: s
   return isObject(labels) ? labels : {};
 }
 
-/** Returns the role's current grant, if the service account still exists and the role still allows it. */
+/** Returns the role's current grant, if the login JWT is still valid and the role still allows its service account. */
 export async function renewLogin(call: Call, held: Held): Promise<Decision<KubernetesFact>> {
   const login = kubernetesLoginCodec.decode(held.payload);
   const found = roles.find(call.state, login.roleName);
   if (found === undefined)
     throw new LockstepError('failed-precondition', `role "${login.roleName}" does not exist during renewal`);
   requireListed(found.role, { name: login.accountName, namespace: login.namespace });
-  const warnings = await revalidateAccount(call, found.role, login);
-  return { expects: [found.unchanged], reply: { warnings }, login: grantOf(found.role, login) };
+  if (login.jwt !== '') await revalidateAccount(call, found.role, login);
+  return { expects: [found.unchanged], reply: {}, login: grantOf(found.role, login) };
 }
 
-/** Returns a warning if the API server is unavailable. Failing instead would expire every token during an outage. */
-async function revalidateAccount(call: Call, role: KubernetesRole, login: KubernetesLogin): Promise<readonly string[]> {
-  try {
-    const cluster = await findCluster(call);
-    if (cluster.config.verifiesLocally) return [];
-    await requireAccountExists(call, cluster, login);
-    await requireBound(call, { role, cluster, account: { name: login.accountName, namespace: login.namespace } });
-    return [];
-  } catch (error) {
-    // A client must not skip the check by disconnecting.
-    if (!(error instanceof LockstepError) || error.code === 'denied' || call.signal.aborted) throw error;
-    return [`the service account could not be checked: ${error.message}`];
-  }
+/** Repeats the login checks with the stored JWT, as OpenBao does. Throws `unavailable` if the API server fails. */
+async function revalidateAccount(call: Call, role: KubernetesRole, login: KubernetesLogin): Promise<void> {
+  const cluster = await findCluster(call);
+  const audience = role.audience === '' ? undefined : role.audience;
+  const account = await proveAccount(call, cluster, { jwt: login.jwt, audience });
+  if (account?.uid !== login.accountUid)
+    throw new LockstepError('denied', 'the service account token is no longer valid, not renewing; log in again');
+  await requireBound(call, { role, account, cluster });
 }
 
 function grantOf(role: KubernetesRole, login: KubernetesLogin): LoginGrant {
