@@ -5,16 +5,29 @@ import { existsSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { writeGeneratedModules } from './generate-protos.ts';
 import { brokenPromises, describeProtos, loadProtos, lockFile, protoFiles, readLock, writeLock } from './proto-lock.ts';
-import { root } from './source-tree.ts';
+import { readManifest, writeManifest } from './package/manifests.ts';
+import { computeExports } from './package-exports.ts';
+import { root, sourceFiles } from './source-tree.ts';
 
 process.exitCode = main();
 
 function main(): number {
   const files = process.argv.slice(2);
   writeGeneratedModules();
+  // The linter resolves imports through `exports`, so update them first.
+  updateExports();
   const linted = run('oxlint', ['--type-aware', '-c', 'oxlint.json', '--fix', ...files]);
   const formatted = run('biome', ['format', '--write', ...files]);
   return extendProtoLock() && linted && formatted ? 0 : 1;
+}
+
+function updateExports(): void {
+  for (const [folder, exports] of computeExports(sourceFiles())) {
+    const manifest = readManifest(join(root, folder));
+    if (JSON.stringify(manifest.exports) === JSON.stringify(exports)) continue;
+    writeManifest(join(root, folder), { ...manifest, exports });
+    console.log(`exports: wrote ${folder}/package.json`);
+  }
 }
 
 function run(tool: string, args: readonly string[]): boolean {

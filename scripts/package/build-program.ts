@@ -104,7 +104,11 @@ function adaptManifest(folder: string, isMinimal: boolean): void {
     license,
     type,
     description,
-    exports: JSON.parse(JSON.stringify(manifest['exports']).replaceAll('.ts"', '.js"')),
+    exports: Object.fromEntries(
+      Object.entries(manifest.exports ?? {})
+        .filter(([, file]) => !isTest(file))
+        .map(([subpath, file]) => [subpath, file.replace(/\.ts$/, '.js')]),
+    ),
     dependencies: installedVersions(folder, {
       ...manifest.dependencies,
       ...(isMinimal ? {} : manifest.optionalDependencies),

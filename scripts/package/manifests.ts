@@ -7,6 +7,7 @@ export type Versions = { readonly [name: string]: string };
 export interface Manifest {
   readonly name: string;
   readonly version: string;
+  readonly exports?: { readonly [subpath: string]: string };
   readonly dependencies?: Versions;
   readonly optionalDependencies?: Versions;
   readonly scripts?: { readonly [name: string]: string | undefined };

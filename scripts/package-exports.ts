@@ -1,0 +1,39 @@
+import { existsSync } from 'node:fs';
+import { join, posix } from 'node:path';
+import { filesWith, resolveImport, root, type SourceFile } from './source-tree.ts';
+
+/** Modules for applications and plugin authors. They stay exported even if no package here imports them. */
+export const publicModules: readonly string[] = [
+  '@lockstep/client/client',
+  '@lockstep/client/grpc-client',
+  '@lockstep/client/http-client',
+  '@lockstep/client/logged-in',
+  '@lockstep/contract/errors',
+  '@lockstep/contract/fields',
+  '@lockstep/contract/secret',
+  '@lockstep/database-plugin/conformance',
+  '@lockstep/database-plugin/database',
+  '@lockstep/database-plugin/define',
+  '@lockstep/database-plugin/login-refused',
+];
+
+/**
+ * Computes the `exports` field of each package: its public modules, and those that `files` refer to by package name.
+ *
+ * @returns The fields by package folder, relative to the repository root.
+ */
+export function computeExports(files: readonly SourceFile[]): ReadonlyMap<string, Record<string, string>> {
+  // Matches any string literal, because `require.resolve` and child processes also go through `exports`.
+  const used = files.flatMap(({ code }) => code.match(/(?<=['"])@lockstep\/[\w./-]+(?=['"])/g) ?? []);
+  const folders = filesWith(['package.json'], ['packages', 'test']).map((path) => posix.dirname(path));
+  const result = new Map<string, Record<string, string>>(folders.map((folder) => [folder, {}]));
+  for (const specifier of [...new Set([...publicModules, ...used])].sort()) {
+    const path = resolveImport('', specifier);
+    if (path === undefined || !existsSync(join(root, path))) continue;
+    for (const [folder, exports] of result) {
+      if (path.startsWith(`${folder}/`))
+        exports[specifier.replace(/^@lockstep\/[^/]+/, '.')] = `.${path.slice(folder.length)}`;
+    }
+  }
+  return result;
+}
