@@ -46,14 +46,20 @@ test('where nobody sees it any more, it is dropped once no request could still b
   await until(() => Promise.resolve(outside.accounts.size === 0));
 }, 60_000);
 
-test.each(['renew', 'revoke'])('who may %s the leases below one path reaches no others by the body', async (verb) => {
-  const path = `sys/leases/${verb}/database/creds/mine/a`;
-  const other = await node.call('POST', path, { body: { lease_id: 'database/creds/theirs/b' } });
-  expect([other.status, other.text]).toEqual([400, expect.stringContaining('another lease than the one in the path')]);
-  // The same in both is what some clients send.
-  const same = await node.call('POST', path, { body: { lease_id: 'database/creds/mine/a' } });
-  expect(same.text).not.toContain('another lease');
-});
+test.each(['leases/renew', 'leases/revoke', 'renew', 'revoke'])(
+  'who may %s the leases below one path reaches no others by the body',
+  async (verb) => {
+    const path = `sys/${verb}/database/creds/mine/a`;
+    const other = await node.call('POST', path, { body: { lease_id: 'database/creds/theirs/b' } });
+    expect([other.status, other.text]).toEqual([
+      400,
+      expect.stringContaining('another lease than the one in the path'),
+    ]);
+    // The same in both is what some clients send.
+    const same = await node.call('POST', path, { body: { lease_id: 'database/creds/mine/a' } });
+    expect(same.text).not.toContain('another lease');
+  },
+);
 
 test('scripts that tidy leases, as they do with Vault, go on: there is nothing to do', async () => {
   const tidied = await node.call('POST', 'sys/leases/tidy', { body: {} });
