@@ -13,6 +13,12 @@ const together = [
   'x509',
 ].map((name) => `packages/${name}/src/**/*.test.ts`);
 
+/**
+ * Node imports these modules itself, from its compile cache, which costs less than a transform by Vite for each test file.
+ * Test files, the console and coverage runs need the transform.
+ */
+const native = process.argv.includes('--coverage') ? [] : [/^(?!.*\/packages\/console\/).*(?<!\.test)\.ts$/];
+
 export default defineConfig({
   test: {
     testTimeout: 20_000,
@@ -20,13 +26,26 @@ export default defineConfig({
     hookTimeout: 60_000,
     pool: 'forks',
     maxWorkers: 2,
+    server: { deps: { external: native } },
+    setupFiles: ['test/support/flush-compile-cache.fixture.ts'],
+    coverage: {
+      include: ['packages/*/src/**/*.ts'],
+      exclude: ['**/*.{fixture,generated,d}.ts'],
+      reporter: ['json-summary', 'html'],
+      reportsDirectory: 'dist/coverage',
+      reportOnFailure: true,
+    },
     projects: [
+      {
+        extends: true,
+        test: { name: 'install', include: ['test/install/**/*.test.ts'], testTimeout: 400_000, hookTimeout: 400_000 },
+      },
       { extends: true, test: { name: 'together', include: together, isolate: false } },
       {
         extends: true,
         test: {
           name: 'apart',
-          include: ['packages/*/src/**/*.test.ts', 'test/**/*.test.ts', 'benchmarks/src/**/*.test.ts'],
+          include: ['{packages,benchmarks,scripts,protos,test,examples}/**/*.test.ts'],
           exclude: [...together, 'test/install/**', '**/node_modules/**'],
         },
       },

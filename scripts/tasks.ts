@@ -10,8 +10,18 @@ export type Tasks = { readonly [name: string]: Task };
 
 const vitest = 'node_modules/vitest/vitest.mjs';
 
+function suiteTask(suites: readonly string[], summary: string): Task {
+  return { file: 'scripts/test.ts', args: suites.map((suite) => `--suite=${suite}`), summary };
+}
+
 /** The names that `npm run test:system` accepts. */
 export const systemTests: Tasks = {
+  cluster: suiteTask(['cluster'], 'Test membership, failover, recovery and restore with node processes'),
+  external: suiteTask(['external'], 'Test against OpenBao, moto, slapd, MariaDB, Redis and other installed programs'),
+  docs: suiteTask(['docs'], 'Run the commands in the documentation'),
+  console: suiteTask(['console'], 'Test the web console (needs Chromium)'),
+  harnesses: suiteTask(['harnesses'], 'Test the simulator, the fault injectors and the benchmarks'),
+  suites: suiteTask(['cluster', 'external', 'docs', 'console', 'harnesses'], 'Run the five suites above'),
   mutants: { file: 'test/simulator/mutants/main.ts', summary: 'Check that the simulator detects deliberate bugs' },
   'etcd-cases': { file: 'test/simulator/etcd-cases/main.ts', summary: "Run etcd's Raft test cases from a folder" },
   chaos: { file: 'test/faults/chaos/main.ts', summary: 'Inject network, process, clock and disk faults under load' },
@@ -38,11 +48,7 @@ export const systemTests: Tasks = {
     summary: 'Check transit interoperability with OpenBao (needs bao)',
   },
   examples: { file: 'test/compatibility/examples/main.ts', summary: 'Run the Python example against a cluster' },
-  install: {
-    file: vitest,
-    args: ['run', '--config', 'test/install/vitest.config.ts'],
-    summary: 'Build, install and run the archive and the npm package',
-  },
+  install: suiteTask(['install'], 'Build, install and run the archive and the npm package'),
 };
 
 /** The names that `npm run generate` accepts. */

@@ -1,12 +1,14 @@
-// What `npm test` runs: types, lint, format, then every test. `npm test -- PATH …` runs only the tests of these paths.
+// Runs the static checks, then the unit and integration suites or the given paths. With --suite, runs only tests.
 import { chmodSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { parseArgs } from 'node:util';
 import { runStep, type Step, type StepResult, stopSteps } from './run-step.ts';
+import { allowedSkips, suitePaths, testFilesOf } from './test-suites.ts';
 import type { UnitTestCounts } from './unit-tests.ts';
 
 const root = join(import.meta.dirname, '..');
-/** The whole takes some fourteen minutes on two cores; what takes nearly twice as long hangs. */
+/** A run that takes longer is assumed to hang. */
 const testsTimeoutMs = 25 * 60_000;
 const checkTimeoutMs = 3 * 60_000;
 
@@ -79,13 +81,37 @@ function stopOnSignal(temporary: string): void {
   }
 }
 
-async function main(): Promise<number> {
-  const paths = process.argv.slice(2);
-  const option = paths.find((path) => path.startsWith('-'));
-  if (option !== undefined) {
-    console.error(`unknown option ${option}; usage: npm test [-- PATH …]`);
-    return 2;
+/** Prints one line per skipped test. `.ci/run` counts the lines that are marked as allowed. */
+function printSkips(lines: readonly string[]): void {
+  for (const [file, skips] of Map.groupBy(lines, (line) => line.slice(0, line.indexOf(' > ')))) {
+    const label = skips.length <= (allowedSkips[file] ?? 0) ? 'skipped (allowed)' : 'skipped';
+    for (const line of skips) console.log(`${label}  ${line}`);
   }
+}
+
+/** Exits with 2 if an option or a suite is unknown. */
+function parseCommandLine(): { readonly hasChecks: boolean; readonly runnerArgs: readonly string[] } {
+  try {
+    const { values, positionals } = parseArgs({
+      allowPositionals: true,
+      options: { suite: { type: 'string', multiple: true }, coverage: { type: 'boolean' } },
+    });
+    const suites = values.suite ?? ['unit', 'integration'];
+    const unknown = suites.find((suite) => !Object.hasOwn(suitePaths, suite));
+    if (unknown !== undefined) throw new Error(`unknown suite "${unknown}"`);
+    const paths = positionals.length > 0 ? positionals : testFilesOf(suites);
+    return {
+      hasChecks: values.suite === undefined,
+      runnerArgs: values.coverage === true ? ['--coverage', ...paths] : paths,
+    };
+  } catch (error) {
+    console.error(`${String(error)}\nusage: npm test -- [--suite NAME]… [--coverage] [PATH…]`);
+    return process.exit(2);
+  }
+}
+
+async function main(): Promise<number> {
+  const { hasChecks, runnerArgs } = parseCommandLine();
   process.chdir(root);
   const temporary = mkdtempSync(join(tmpdir(), 'lockstep-test-'));
   // As /tmp itself: where root runs the tests, databases run as another user.
@@ -96,11 +122,11 @@ async function main(): Promise<number> {
   delete env['FORCE_COLOR'];
   try {
     const checks: boolean[] = [];
-    for (const step of checkSteps(env)) checks.push(await passes(step));
-    const tests = await runTests(env, join(temporary, 'result.json'), paths);
+    if (hasChecks) for (const step of checkSteps(env)) checks.push(await passes(step));
+    const tests = await runTests(env, join(temporary, 'result.json'), runnerArgs);
     const passed = tests.passed + checks.filter((passed) => passed).length;
     const failed = tests.failed + checks.filter((passed) => !passed).length;
-    for (const line of tests.skipped) console.log(`skipped  ${line}`);
+    printSkips(tests.skipped);
     console.log(
       `${passed} passed, ${failed} failed${tests.skipped.length > 0 ? `, ${tests.skipped.length} skipped` : ''}`,
     );

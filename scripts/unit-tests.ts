@@ -1,8 +1,10 @@
 // Runs vitest and writes what came of it: node scripts/unit-tests.ts RESULT-FILE [PATH …]
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { relative } from 'node:path';
+import { parseArgs } from 'node:util';
 import { type Reporter, startVitest, type TestModule } from 'vitest/node';
+import { memberOf } from './source-tree.ts';
 
 /** What RESULT-FILE holds. `skipped` has one line for each test that did not run, with its reason. */
 export interface UnitTestCounts {
@@ -101,7 +103,26 @@ function reporterInto(resultFile: string): Reporter {
   };
 }
 
-const [resultFile, ...paths] = process.argv.slice(2);
+type FileCoverage = Record<'lines' | 'branches', { readonly covered: number; readonly total: number }>;
+
+function printCoverageByPackage(): void {
+  const summary: Record<string, FileCoverage> = JSON.parse(readFileSync('dist/coverage/coverage-summary.json', 'utf8'));
+  console.log(`${'coverage'.padEnd(18)}    lines branches`);
+  for (const [name, files] of Map.groupBy(Object.entries(summary), ([file]) => memberOf(relative('.', file)))) {
+    const percent = (kind: keyof FileCoverage): string => {
+      const covered = files.reduce((sum, [, file]) => sum + file[kind].covered, 0);
+      const total = files.reduce((sum, [, file]) => sum + file[kind].total, 0);
+      return (total === 0 ? '-' : `${((100 * covered) / total).toFixed(1)}%`).padStart(9);
+    };
+    console.log(`${name.padEnd(18)}${percent('lines')}${percent('branches')}`);
+  }
+}
+
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
+  options: { coverage: { type: 'boolean', default: false } },
+});
+const [resultFile, ...paths] = positionals;
 if (resultFile === undefined) {
   console.error('usage: node scripts/unit-tests.ts RESULT-FILE [PATH …]');
   process.exit(2);
@@ -109,8 +130,10 @@ if (resultFile === undefined) {
 const vitest = await startVitest('test', paths, {
   run: true,
   watch: false,
+  coverage: { enabled: values.coverage },
   reporters: [reporterInto(resultFile)],
   // Whoever waits for an election or a disk leaves a core to others.
   maxWorkers: availableParallelism() + 1,
 });
 await vitest.close();
+if (values.coverage) printCoverageByPackage();

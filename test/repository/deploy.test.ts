@@ -26,6 +26,7 @@ function run(
 it.for([
   // An exposure of at most 1.5, on a scale of 10.
   `systemd-analyze security --offline=true --threshold=15 ${unit}`,
+  'actionlint .github/workflows/ci.yaml',
   'hadolint --failure-threshold style deploy/container/Dockerfile',
   'docker-compose -f deploy/container/compose.yaml config',
   `helm lint --strict ${chart}`,

@@ -89,7 +89,6 @@ export const entryPoints: readonly { readonly path: RegExp; readonly because: st
   },
   { path: /^test\/compatibility\/clients\//, because: 'test/compatibility/clients/main.ts starts it' },
   { path: /^packages\/console\/vite\.config\.ts$/, because: 'vite reads it' },
-  { path: /^test\/install\/vitest\.config\.ts$/, because: 'npm run test:system -- install names it' },
   { path: /^scripts\/postgresql\.ts$/, because: 'npm start, the demo and chaos start it as a process of its own' },
   { path: /^scripts\/unit-tests\.ts$/, because: 'scripts/test.ts starts it as a process of its own' },
   { path: /^test\/console\/screenshots\.ts$/, because: 'scripts/generate.ts starts it' },

@@ -1,0 +1,22 @@
+import { expect, test } from 'vitest';
+import { filesWith } from '../../scripts/source-tree.ts';
+import { systemTests } from '../../scripts/tasks.ts';
+import { allowedSkips, suitePaths, testFilesOf } from '../../scripts/test-suites.ts';
+
+const files = filesWith(['.test.ts']);
+const paths = Object.values(suitePaths).flat();
+
+test('every listed path matches a test file', () => {
+  const listed = [...paths, ...Object.keys(allowedSkips)];
+  expect(listed.filter((path) => !files.some((file) => `${file}/`.startsWith(`${path}/`)))).toEqual([]);
+});
+
+test('no path is listed twice', () => {
+  expect(paths).toEqual([...new Set(paths)]);
+});
+
+test('CI runs every test file exactly once', () => {
+  const args = ['suites', 'install'].flatMap((name) => systemTests[name]?.args ?? []);
+  const suites = ['unit', 'integration', ...args.map((arg) => arg.replace('--suite=', ''))];
+  expect(suites.flatMap((suite) => testFilesOf([suite])).sort()).toEqual(files);
+});
