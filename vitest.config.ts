@@ -1,6 +1,6 @@
 import { defineConfig } from 'vitest/config';
 
-/** Their tests start no nodes and change nothing that others see: modules are loaded once for each worker, not for each file. */
+/** Tests that start no nodes and change no shared state, so modules can be loaded once per worker. */
 const together = [
   'audit',
   'auth',
@@ -22,7 +22,7 @@ const native = process.argv.includes('--coverage') ? [] : [/^(?!.*\/packages\/co
 export default defineConfig({
   test: {
     testTimeout: 20_000,
-    // Real nodes and databases start there, on machines that do other work as well.
+    // Hooks start real nodes and databases, which is slow on a busy machine.
     hookTimeout: 60_000,
     pool: 'forks',
     maxWorkers: 2,

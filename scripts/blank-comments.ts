@@ -1,16 +1,17 @@
-/** What stands at a place of a TypeScript text, as far as blanking needs to know. */
+/** The kinds of TypeScript token that can be blanked. */
 type Token = 'comment' | 'string' | 'regex';
 
 /**
- * The text with every comment (and, if asked, everything inside quotes, templates and regular expressions) as blanks, so that a
- * search finds code only. Newlines stay. A `/` is taken for a regular expression where a value can't have ended before it.
+ * Replaces comments with spaces, so that searches match only code. Optionally also blanks the contents of strings,
+ * templates and regular expressions. Newlines are preserved. A `/` starts a regular expression unless it follows a
+ * value.
  */
 export function blankComments(text: string, what: 'comments' | 'comments-and-strings'): string {
   const out = text.split('');
   const blank = (from: number, to: number): void => {
     for (let i = from; i < to; i++) if (out[i] !== '\n') out[i] = ' ';
   };
-  // Each open template literal's count of braces since its `${`.
+  // Brace depth within each open template substitution.
   const templates: number[] = [];
   let at = 0;
   while (at < text.length) {
@@ -47,7 +48,7 @@ function tokenAt(text: string, at: number): Token | undefined {
 }
 
 function isValueBefore(text: string, at: number): boolean {
-  // A line is enough to look back on: no operator here stands alone at the end of the line before.
+  // Checking the current line is enough, because formatted code never starts a line with a division.
   const before = text.slice(text.lastIndexOf('\n', at) + 1, at).trimEnd();
   if (/(^|\W)(return|typeof|case|of|in|do|else|await|yield|void|throw)$/.test(before)) return false;
   return /[\w$)\]}'"`]$/.test(before);
@@ -70,7 +71,7 @@ function endOf(text: string, at: number, token: Token): number {
   return text.length;
 }
 
-/** Where the text of a template ends: at its closing backtick or at the next `${`. */
+/** Returns the offset of the template's closing backtick or next `${`. */
 function endOfTemplateText(text: string, from: number): number {
   for (let i = from; i < text.length; i++) {
     if (text[i] === '\\') i += 1;

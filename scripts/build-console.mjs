@@ -1,4 +1,4 @@
-// Builds the console for browsers when its sources have changed since the last time; otherwise it costs a few milliseconds.
+// Builds the web console if its sources changed since the last build.
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -12,11 +12,11 @@ export function isConsoleBuilt() {
   return existsSync(stampFile) && readFileSync(stampFile, 'utf8') === wantedStamp();
 }
 
-/** `node`: the one that runs the builder. Says why it failed, and undefined where it did not. */
+/** Runs Vite with the given Node executable. Returns the error output if the build fails. */
 export function buildConsole(node) {
   const wanted = wantedStamp();
   const builder = join(folder, 'node_modules', 'vite', 'bin', 'vite.js');
-  // Installed without what builds it: then a built one was brought along, or there is none.
+  // Vite is not installed, so the console is either prebuilt or unavailable.
   if (!existsSync(builder)) return undefined;
   rmSync(stampFile, { force: true });
   const run = spawnSync(node, [builder, 'build', '--logLevel', 'warn'], { cwd: folder, encoding: 'utf8' });

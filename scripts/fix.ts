@@ -1,5 +1,5 @@
-// What `npm run fix` does: formats, applies lint's own corrections, and takes additions to the protos into their lock.
-// `npm run fix -- FILE…` formats and lints these files only.
+// `npm run fix` formats the code, applies lint fixes and adds new proto definitions to the proto lock file.
+// `npm run fix -- FILE…` formats and lints only the given files.
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join, relative } from 'node:path';
@@ -40,7 +40,7 @@ function extendProtoLock(): boolean {
   const broken = brokenPromises(lock, now);
   if (broken.length > 0) {
     const list = broken.map((line) => `\n  ${line}`).join('');
-    console.error(`protos: fields, values and methods are only added, never changed or taken away:${list}`);
+    console.error(`protos: fields, values and methods must not be changed or removed:${list}`);
     return false;
   }
   if (JSON.stringify(lock) !== JSON.stringify(now)) {

@@ -1,4 +1,4 @@
-// scripts/grpc: asks a node over gRPC and prints what it answers, for machines that have no gRPC client.
+// Sends one gRPC request to a node and prints the response. Useful if no gRPC client is installed.
 import type { JsonObject, Operation } from '@lockstep/client/client';
 import { openClient } from '@lockstep/client/grpc-client';
 
@@ -6,10 +6,10 @@ const usage = `usage: scripts/grpc OPERATION PATH [JSON]
 
   OPERATION   read, list, write, patch or delete
   PATH        like secret/data/greeting
-  JSON        an object: what is written, or the parameters of a read
+  JSON        an object with the data to write or the parameters of a read
 
   LOCKSTEP_ADDR or VAULT_ADDR      the node's gRPC address: host:port, or http://host:port without TLS
-  LOCKSTEP_CACERT or VAULT_CACERT  the file with the certificate of the authority that signed the node's
+  LOCKSTEP_CACERT or VAULT_CACERT  the CA certificate file for verifying the node
   LOCKSTEP_TOKEN or VAULT_TOKEN    the token
 `;
 
@@ -38,7 +38,7 @@ function objectIn(text: string): JsonObject {
 const [wanted, path, json, ...rest] = process.argv.slice(2);
 const operation = operations.find((known) => known === wanted);
 const address = setting('ADDR');
-if (operation === undefined) fail(wanted === undefined ? 'an operation is missing' : `there is no operation ${wanted}`);
+if (operation === undefined) fail(wanted === undefined ? 'an operation is missing' : `unknown operation "${wanted}"`);
 if (path === undefined) fail('a path is missing');
 if (rest.length > 0) fail(`unexpected argument ${rest[0]}`);
 if (address === undefined) fail('LOCKSTEP_ADDR is not set');
@@ -53,5 +53,5 @@ const outcome = await client.request(operation, path, json === undefined ? undef
 client.close();
 if (outcome.kind === 'applied') process.stdout.write(`${JSON.stringify(outcome.data, null, 2)}\n`);
 else process.stderr.write(`grpc: ${outcome.kind === 'refused' ? outcome.code : 'unknown'}: ${outcome.message}\n`);
-// As the command line has it: 2 for what a node refused.
+// Exit with 2 if the request failed, as the CLI does.
 process.exitCode = outcome.kind === 'applied' ? 0 : 2;

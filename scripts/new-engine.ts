@@ -1,10 +1,10 @@
-// What a new engine begins with: one kind of thing that is written, read, listed and removed, which works from the start.
+// Scaffolding for a new engine with working write, read, list and delete routes.
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 const templates = join(import.meta.dirname, 'new-engine');
 
-/** Files by their paths from the root. `name` is `greeting`: a word in lower case, as `sys/mounts` will call the type. */
+/** Returns a new engine's files, keyed by repository path. `name` is the lowercase mount type, such as `greeting`. */
 export function newEngineFiles(name: string): ReadonlyMap<string, string> {
   const capital = name.charAt(0).toUpperCase() + name.slice(1);
   const files = readdirSync(templates, { recursive: true, encoding: 'utf8' }).filter((file) => file.endsWith('.txt'));
@@ -18,7 +18,7 @@ export function newEngineFiles(name: string): ReadonlyMap<string, string> {
   );
 }
 
-/** What stands in a file that every engine is named in, and what is put before it. */
+/** An edit that registers a new engine: inserts `text` ahead of `before` in the file at `path`. */
 export interface Insertion {
   readonly path: string;
   readonly before: string;
@@ -69,7 +69,7 @@ export function newEngineInsertions(name: string): readonly Insertion[] {
   ];
 }
 
-/** In a list of projects, which holds at least one more. */
+/** Formats a tsconfig project reference, with a trailing comma. */
 function reference(path: string): string {
   return `    {\n      "path": "${path}"\n    },\n`;
 }

@@ -1,4 +1,4 @@
-// npm run generate -- engine NAME: a new engine that works from the start, named everywhere that it must be.
+// `npm run generate -- engine NAME` creates a working engine package and registers it.
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -13,7 +13,7 @@ function main([what, name = '']: readonly string[]): number {
     return 2;
   }
   if (existsSync(join(root, 'packages', `engine-${name}`))) {
-    console.error(`packages/engine-${name} is there already`);
+    console.error(`packages/engine-${name} already exists`);
     return 1;
   }
   for (const [path, text] of newEngineFiles(name)) {
@@ -23,22 +23,22 @@ function main([what, name = '']: readonly string[]): number {
   }
   for (const { path, before, text } of newEngineInsertions(name)) {
     const there = readFileSync(join(root, path), 'utf8');
-    if (!there.includes(before)) throw new Error(`${path} has no line ${before.trim()}: name the engine there by hand`);
+    if (!there.includes(before)) throw new Error(`${path} has no line ${before.trim()}; register the engine there manually`);
     writeFileSync(
       join(root, path),
       there.replace(before, () => text + before),
     );
     console.log(`extended ${path}`);
   }
-  // Links the package, and takes it into the lock file; then its facts into the protos' lock.
+  // Link the new package, then update the pnpm and proto lock files.
   const written = [...newEngineFiles(name).keys()].filter((path) => path.endsWith('.ts'));
   if (!ran('setup.mjs', '--change-lock') || !ran('fix.ts', ...written)) return 1;
   console.log(`
-It works already:
+Try the new engine:
   npm test -- packages/engine-${name}
   npm start                     then: scripts/lockstep secrets enable ${name}
-Once its facts are settled, and for all tests to pass: tell them in test/integration/recordings/story.fixture.ts, then npm run generate -- recording. Its
-routes go into docs/reference/api.md by npm run generate -- api-docs, its line into ARCHITECTURE.md's code map.`);
+For the full test suite to pass, add its final facts to test/integration/recordings/scenario.fixture.ts, then run npm run generate -- recording.
+Update docs/reference/api.md with npm run generate -- api-docs, and add the engine to ARCHITECTURE.md's code map.`);
   return 0;
 }
 

@@ -4,19 +4,19 @@ import protobuf from 'protobufjs';
 import { filesWith, root } from './source-tree.ts';
 
 /**
- * What the protos promise to programs and to recorded logs: each message's, enum's and service's members, by full name. A member
- * is one line of text, so that a difference reads well: `bytes certificate = 4`.
+ * The members of each protobuf message, enum and service, keyed by full name. Clients and stored logs depend on them.
+ * Each member is one line, such as `bytes certificate = 4`, to keep diffs readable.
  */
 export type ProtoLock = { readonly [name: string]: readonly string[] };
 
 export const lockFile: string = join(root, 'protos', 'lockstep.lock.json');
 
-/** The .proto files, by path from `protos/`. */
+/** Lists the .proto files, relative to `protos/`. */
 export function protoFiles(): readonly string[] {
   return filesWith(['.proto'], ['protos']).map((path) => path.slice('protos/'.length));
 }
 
-/** Parses files and all that they import; names of fields stay as they are written. Throws with the file's name and line. */
+/** Parses the files and their imports, preserving the case of field names. Errors include the file and line. */
 export function loadProtos(files: readonly string[]): protobuf.Root {
   const loaded = new protobuf.Root();
   loaded.resolvePath = (_origin, target) =>
@@ -62,11 +62,11 @@ function methodLine(method: protobuf.Method): string {
   return `${method.name}(${request}) returns (${side(method.resolvedResponseType, method.responseStream)})`;
 }
 
-/** What the lock promises and the protos no longer have. Renaming a field breaks the JSON form, so it counts. */
+/** Lists locked definitions that were changed or removed. Renaming a field counts, because it breaks the JSON form. */
 export function brokenPromises(lock: ProtoLock, now: ProtoLock): readonly string[] {
   return Object.entries(lock).flatMap(([name, members]) => {
     const kept = now[name];
-    if (kept === undefined) return [`${name} is gone`];
+    if (kept === undefined) return [`${name} was removed`];
     return members.filter((member) => !kept.includes(member)).map((member) => `${name} had: ${member}`);
   });
 }

@@ -1,10 +1,10 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 
-/** A reader who sees nothing for ten seconds thinks that it hangs. */
+/** Maximum time without output before a progress line is printed. */
 const silenceMaxMs = 8_000;
-/** What a step still gets after it was asked to stop, before it is killed. */
+/** Grace period between SIGTERM and SIGKILL. */
 const stopGraceMs = 5_000;
-/** Of a failing tool's output: enough to begin with, and no flood in a CI log. */
+/** Maximum number of output lines printed for a failed step. */
 const heldLinesMax = 120;
 
 export interface Step {
@@ -24,12 +24,12 @@ export type StepResult =
 
 const running = new Set<ChildProcess>();
 
-/** Ends every step that runs, with all that it started. For signal handlers. */
+/** Sends a signal to every running step and its child processes. */
 export function stopSteps(signal: NodeJS.Signals): void {
   for (const child of running) signalGroup(child, signal);
 }
 
-/** Runs a program in a process group of its own, so that nothing it starts outlives it. Never rejects. */
+/** Runs a program in its own process group, which is killed when the program exits. Never rejects. */
 export function runStep(step: Step): Promise<StepResult> {
   const startedMs = performance.now();
   const seconds = (): string => ((performance.now() - startedMs) / 1000).toFixed(1);
@@ -47,7 +47,7 @@ export function runStep(step: Step): Promise<StepResult> {
   const heartbeat = setInterval(() => {
     if (performance.now() - lastLineMs < silenceMaxMs) return;
     lastLineMs = performance.now();
-    console.log(`      ${step.name} runs, ${seconds()} s`);
+    console.log(`      ${step.name} still running, ${seconds()} s`);
   }, 1_000);
   let isTimedOut = false;
   const limit = setTimeout(() => {
@@ -81,7 +81,7 @@ export function runStep(step: Step): Promise<StepResult> {
 function printHeld(output: string): void {
   const lines = output.trimEnd().split('\n');
   console.log(lines.slice(0, heldLinesMax).join('\n'));
-  if (lines.length > heldLinesMax) console.log(`… and ${lines.length - heldLinesMax} lines more`);
+  if (lines.length > heldLinesMax) console.log(`… and ${lines.length - heldLinesMax} more lines`);
 }
 
 function signalGroup(child: ChildProcess, signal: NodeJS.Signals): void {
@@ -89,6 +89,6 @@ function signalGroup(child: ChildProcess, signal: NodeJS.Signals): void {
   try {
     process.kill(-child.pid, signal);
   } catch {
-    // The whole group is gone, which is what was wanted.
+    // The process group has already exited.
   }
 }

@@ -1,4 +1,4 @@
-// Starts a TypeScript program of this checkout on the Node that the checkout brings: node scripts/run.mjs FILE [ARG …]
+// Runs a TypeScript program with the bundled Node version. Usage: node scripts/run.mjs FILE [ARG …]
 import { spawn } from 'node:child_process';
 import { constants } from 'node:os';
 import { delimiter, dirname, join, resolve } from 'node:path';
@@ -17,9 +17,9 @@ const path = [dirname(node), join(root, 'node_modules', '.bin'), process.env.PAT
 const child = spawn(node, [resolve(root, file), ...args], {
   stdio: 'inherit',
   env: {
-    // LevelDB and Node's own file calls share one pool; its size is fixed when a process starts.
+    // LevelDB and Node's file I/O share the libuv thread pool, whose size is fixed at startup.
     UV_THREADPOOL_SIZE: '16',
-    // Types are stripped, and code is compiled, once for each change of a file, not at each start.
+    // Cache type stripping and compilation between runs.
     NODE_COMPILE_CACHE: join(root, 'node_modules', '.cache', 'node'),
     ...process.env,
     PATH: path.join(delimiter),
@@ -27,11 +27,11 @@ const child = spawn(node, [resolve(root, file), ...args], {
 });
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) {
   process.on(signal, () => {
-    // A terminal sends Ctrl-C to the child as well; twice would mean "at once".
+    // The terminal already sends Ctrl-C to the child, and a second SIGINT would force an immediate exit.
     if (signal !== 'SIGINT' || !process.stdin.isTTY) child.kill(signal);
   });
 }
-// npm passes no signal on when it is killed itself: then what it began would run for ever.
+// Stop the child if the parent exits, because npm forwards no signal when it is killed.
 const parent = process.ppid;
 setInterval(() => {
   if (process.ppid !== parent) child.kill('SIGTERM');

@@ -5,28 +5,28 @@ import { blankComments } from './blank-comments.ts';
 export const root: string = join(import.meta.dirname, '..');
 
 export interface SourceFile {
-  /** From the root, with forward slashes. */
+  /** Path relative to the repository root, with forward slashes. */
   readonly path: string;
   readonly text: string;
-  /** The text with blanks for comments; strings stand. Lines and columns are those of the text. */
+  /** Source text with comments replaced by spaces. Lines and columns are preserved. */
   readonly code: string;
-  /** The text with blanks for comments and for what is inside strings. */
+  /** Source text with comments and string contents replaced by spaces. */
   readonly bare: string;
 }
 
 export interface Import {
   readonly specifier: string;
   readonly line: number;
-  /** Erased at run time. */
+  /** True for a type-only import. */
   readonly isType: boolean;
-  /** Loaded by `import(…)`, when the program gets there. */
+  /** True for a dynamic import. */
   readonly isLazy: boolean;
 }
 
 const memberFolders = ['packages', 'benchmarks', 'scripts', 'protos', 'test', 'examples'];
 const skipped: ReadonlySet<string> = new Set(['node_modules', 'dist', '.git', '.lockstep']);
 
-/** Every file below the folders, by extension; paths from the root in a fixed order. */
+/** Lists files with the given extensions recursively, as sorted paths relative to the repository root. */
 export function filesWith(
   extensions: readonly string[],
   folders: readonly string[] = memberFolders,
@@ -51,7 +51,7 @@ export function sourceFiles(): readonly SourceFile[] {
   return filesWith(['.ts', '.tsx', '.mjs']).map((path) => sourceFile(path, readFileSync(join(root, path), 'utf8')));
 }
 
-/** What a file imports or re-exports, names by `new URL(…, import.meta.url)`, or loads by `import(…)`. */
+/** Lists a file's static and dynamic imports, re-exports, and modules referenced by `new URL(…, import.meta.url)`. */
 export function importsOf(file: SourceFile): readonly Import[] {
   const patterns = [
     /^[ \t]*(?:import|export)\s+(?<type>type\s)?(?:[\w$*\s{},]+?\sfrom\s+)?(?<quote>['"])(?<specifier>[^'"\n]+)\k<quote>/gm,
@@ -72,7 +72,7 @@ export function lineAt(text: string, offset: number): number {
   return text.slice(0, offset).split('\n').length;
 }
 
-/** The file that an import leads to, by path from the root; undefined for what is not of this repository. */
+/** Resolves an import to a repository path. Returns undefined for external modules. */
 export function resolveImport(from: string, specifier: string): string | undefined {
   if (specifier.startsWith('.')) return posix.join(posix.dirname(from), specifier);
   const own = /^@lockstep\/([^/]+)\/(.+)$/.exec(specifier);
@@ -83,12 +83,12 @@ export function resolveImport(from: string, specifier: string): string | undefin
   return posix.join('packages', member, 'src', `${module}.ts`);
 }
 
-/** Tests, and what they start as processes of their own. */
+/** Reports whether the file is a test or a test fixture. */
 export function isTest(path: string): boolean {
   return /\.(test|fixture)\.(tsx?|mjs)$/.test(path);
 }
 
-/** `packages/core/src/node.ts` belongs to `core`, `scripts/test.ts` to `scripts`. */
+/** Returns the workspace member that contains a path, such as `core` for `packages/core/src/node.ts`. */
 export function memberOf(path: string): string {
   const [first = '', second = ''] = path.split('/');
   return first === 'packages' ? second : first;

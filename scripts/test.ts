@@ -54,7 +54,7 @@ async function runTests(env: NodeJS.ProcessEnv, resultFile: string, paths: reado
   }
   const isEmpty = counts.passed + counts.failed + counts.skipped.length === 0;
   const ended = result.kind === 'exited' && (result.code === 0 || counts.failed > 0) && !isEmpty;
-  if (!ended) console.log(`FAIL  ${isEmpty ? 'no test ran' : 'the test runner itself'}, ${outcome(result)}`);
+  if (!ended) console.log(`FAIL  ${isEmpty ? 'no test ran' : 'the test runner failed'}, ${outcome(result)}`);
   return { ...counts, failed: counts.failed + (ended ? 0 : 1) };
 }
 
@@ -62,7 +62,7 @@ function readCounts(file: string): UnitTestCounts | undefined {
   try {
     return JSON.parse(readFileSync(file, 'utf8'));
   } catch {
-    // No file, or half of one: the runner died.
+    // The result file is missing or truncated, so the runner crashed.
     return undefined;
   }
 }
@@ -114,10 +114,10 @@ async function main(): Promise<number> {
   const { hasChecks, runnerArgs } = parseCommandLine();
   process.chdir(root);
   const temporary = mkdtempSync(join(tmpdir(), 'lockstep-test-'));
-  // As /tmp itself: where root runs the tests, databases run as another user.
+  // Use the same mode as /tmp: under root, the test databases run as another user.
   chmodSync(temporary, 0o1777);
   stopOnSignal(temporary);
-  // Everything a test leaves behind lies under one folder, which goes at the end.
+  // Keep all temporary files in one directory, which is removed at the end.
   const env: NodeJS.ProcessEnv = { ...process.env, NO_COLOR: '1', TMPDIR: temporary };
   delete env['FORCE_COLOR'];
   try {

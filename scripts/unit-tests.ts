@@ -1,4 +1,4 @@
-// Runs vitest and writes what came of it: node scripts/unit-tests.ts RESULT-FILE [PATH …]
+// Runs vitest and writes the counts to a file. Usage: node scripts/unit-tests.ts RESULT-FILE [PATH …]
 import { readFileSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { relative } from 'node:path';
@@ -6,7 +6,7 @@ import { parseArgs } from 'node:util';
 import { type Reporter, startVitest, type TestModule } from 'vitest/node';
 import { memberOf } from './source-tree.ts';
 
-/** What RESULT-FILE holds. `skipped` has one line for each test that did not run, with its reason. */
+/** Contents of the result file. `skipped` has the name and reason of each skipped test. */
 export interface UnitTestCounts {
   readonly passed: number;
   readonly failed: number;
@@ -19,7 +19,7 @@ interface Failure {
   readonly diff?: string | undefined;
 }
 
-/** Enough of a stack to find the place; the rest is vitest. */
+/** Maximum number of stack frames printed per failure. */
 const stackLinesMax = 6;
 const diffLinesMax = 40;
 
@@ -37,7 +37,7 @@ function indented(text: string, linesMax: number): string {
   return lines.slice(0, linesMax).join('\n');
 }
 
-/** Without a note the reason may stand in the test's name, after a colon. */
+/** Formats a skipped test. Without a note, the text after a colon in its name is the reason. */
 function skippedLine(name: string, note: string | undefined): string {
   return note === undefined && name.includes(': ') ? name : `${name}: ${note ?? 'no reason given'}`;
 }
@@ -132,7 +132,7 @@ const vitest = await startVitest('test', paths, {
   watch: false,
   coverage: { enabled: values.coverage },
   reporters: [reporterInto(resultFile)],
-  // Whoever waits for an election or a disk leaves a core to others.
+  // Use one extra worker, because tests often wait for elections or disk I/O.
   maxWorkers: availableParallelism() + 1,
 });
 await vitest.close();

@@ -11,13 +11,13 @@ import { benchWidth } from './raft/width.ts';
 import { benchStorage } from './storage/bench-storage.ts';
 import { vaultBenches } from './vault/benches.ts';
 
-/** One kind of measurement: what it is asked with, and what it tells. */
+/** A benchmark with its command-line options and its entry point. */
 export interface Bench {
   readonly usage: string;
   readonly options: readonly string[];
   /** Options without a value. */
   readonly flags?: readonly string[];
-  /** What can stand after the name; the choice `word`. */
+  /** Allowed positional arguments after the benchmark name. The given one is available as the option `word`. */
   readonly words?: readonly string[];
   readonly run: (choices: Choices, report: (line: string) => void) => Promise<object>;
 }
@@ -29,10 +29,10 @@ export const benches: { readonly [name: string]: Bench } = {
   ...vaultBenches,
   'database-users': {
     usage: `  database-users
-              users of a real PostgreSQL a second, each with a lease, from three real processes on this machine
+              leased PostgreSQL users issued per second by a local three-node cluster
     --seconds 20      how long to measure, after warming up
-    --concurrency 32  requests under way at once
-    --door grpc       which door to ask: grpc or http
+    --concurrency 32  concurrent requests
+    --door grpc       transport: grpc or http
 `,
     options: ['seconds', 'concurrency', 'door'],
     run: (choices, report) =>
@@ -46,9 +46,9 @@ export const benches: { readonly [name: string]: Bench } = {
       ),
   },
   leases: {
-    usage: `  leases      how long many leases that fall due together take to be gone, and how other requests are served meanwhile
-    --leases 100000   how many, all held by one token, which is revoked
-    --concurrency 32  requests under way at once for each node, while they are given out
+    usage: `  leases      time to revoke many leases at once, and the effect on other requests
+    --leases 100000   number of leases, all owned by one token that is then revoked
+    --concurrency 32  concurrent requests per node while the leases are issued
 `,
     options: ['leases', 'concurrency'],
     run: (choices, report) =>
@@ -62,11 +62,11 @@ export const benches: { readonly [name: string]: Bench } = {
   },
   raft: {
     usage: `  raft        commits and linearizable reads a second of consensus alone, beside the disk's fsync rate
-    --nodes 3         how many nodes, each a process
+    --nodes 3         number of node processes
     --seconds 4       how long to measure each figure, after warming up
-    --rounds 3        how often to go through all of them; medians are told
-    --bytes 256       one payload
-    --dir FOLDER      on the disk that is meant (default: the system's folder for temporary files)
+    --rounds 3        number of rounds; medians are reported
+    --bytes 256       payload size
+    --dir FOLDER      directory on the disk to measure (default: the system's temporary directory)
     --against-nodes N instead: what a commit costs the leader, compared with a cluster of N nodes, in turns: at the same rates,
                       and with as many in flight (9 rounds of 2 s)
     --kills N         instead: how long no write is acknowledged when the leader is killed, N times
@@ -77,11 +77,11 @@ export const benches: { readonly [name: string]: Bench } = {
   },
   'catch-up': {
     usage: `  catch-up    a follower that was killed comes back many entries later, and catches up while the leader serves
-    --nodes 3         how many nodes, each a process
-    --entries 1000000 how many entries later
-    --bytes 256       one entry
-    --snapshot-mib 64 how large a snapshot of the state is
-    --dir FOLDER      on the disk that is meant (default: the system's folder for temporary files)
+    --nodes 3         number of node processes
+    --entries 1000000 number of entries that the follower misses
+    --bytes 256       entry size
+    --snapshot-mib 64 snapshot size
+    --dir FOLDER      directory on the disk to measure (default: the system's temporary directory)
 `,
     options: ['nodes', 'entries', 'bytes', 'snapshot-mib', 'dir'],
     run: (choices, report) =>
@@ -99,9 +99,9 @@ export const benches: { readonly [name: string]: Bench } = {
   storage: {
     usage: `  storage     the log's layout and LevelDB's settings, compared in turns: a record for each entry or for each
               write, buffers, blocks, cache, compression, and a plain file
-    --seconds 1       how long to write with each of them, for each kind of write
-    --rounds 3        how often to go through all of them; medians are told
-    --dir FOLDER      on the disk that is meant (default: the system's folder for temporary files)
+    --seconds 1       duration per variant and write pattern
+    --rounds 3        number of rounds; medians are reported
+    --dir FOLDER      directory on the disk to measure (default: the system's temporary directory)
 `,
     options: ['seconds', 'rounds', 'dir'],
     run: (choices, report) =>

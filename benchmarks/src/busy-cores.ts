@@ -1,10 +1,13 @@
 import { readFileSync } from 'node:fs';
 import { cpuSeconds } from '@lockstep/test/support/cpu-time';
 
-/** Linux counts in hundredths of a second towards programs. */
+/** Linux reports CPU time to user space in hundredths of a second (USER_HZ). */
 const ticksPerSecond = 100;
 
-/** How many cores programs other than `pids` kept busy between two readings: what makes a rate on a shared machine worth less. */
+/**
+ * Measures the cores used by processes other than `pids`. Background load makes results on a shared machine less
+ * reliable.
+ */
 export class OtherLoad {
   readonly #pids: readonly number[];
   #busySeconds: number;
@@ -18,7 +21,7 @@ export class OtherLoad {
     this.#atMs = performance.now();
   }
 
-  /** Since the last reading, or since it was made. */
+  /** Returns the average number of cores used since the previous call, or since construction. */
   read(): number {
     const busy = busySeconds();
     const own = this.#own();
@@ -36,7 +39,9 @@ export class OtherLoad {
   }
 }
 
-/** Of all processors together (proc(5), /proc/stat): all but idle and waiting for a disk. Stolen time counts as others'. */
+/**
+ * Returns the busy time of all CPUs from /proc/stat (see proc(5)). Excludes idle and iowait, and includes steal time.
+ */
 function busySeconds(): number {
   const fields = (readFileSync('/proc/stat', 'utf8').split('\n')[0] ?? '').trim().split(/\s+/).slice(1, 9).map(Number);
   const [user = 0, nice = 0, system = 0, , , irq = 0, softirq = 0, steal = 0] = fields;

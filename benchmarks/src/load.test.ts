@@ -2,7 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { runLoad } from './load.ts';
 
-test('a closed loop has as many under way as it has workers', async () => {
+test('keeps one request in flight per worker in a closed loop', async () => {
   let [underWay, most] = [0, 0];
   const { counts, latencies } = await runLoad({
     workers: 3,
@@ -18,7 +18,7 @@ test('a closed loop has as many under way as it has workers', async () => {
   expect(latencies.count).toBe(counts.applied);
 });
 
-test('in an open loop one long answer delays all that were due meanwhile, and they say so', async () => {
+test('includes queueing delay behind a slow response in open-loop latencies', async () => {
   let isFirst = true;
   const { latencies, counts, unsent } = await runLoad({
     workers: 1,
@@ -32,11 +32,11 @@ test('in an open loop one long answer delays all that were due meanwhile, and th
     },
   });
   expect(counts.applied + unsent).toBe(100);
-  // A client that had waited for its answer before it sent the next request would have seen one slow request of a hundred.
+  // A closed loop would have recorded only one slow request in a hundred (coordinated omission).
   expect(latencies.quantile(0.7)).toBeGreaterThan(5);
 });
 
-test('in an open loop requests that nobody was free to send count as long as they waited', async () => {
+test('records the waiting time of unsent requests in an open loop', async () => {
   const { latencies, counts, unsent } = await runLoad({
     workers: 1,
     ms: 20,

@@ -1,14 +1,14 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { Histogram } from '@lockstep/test/support/histogram';
 
-/** How one request ended, as the client knows it. */
+/** Outcome of a request as seen by the client. */
 export type LoadOutcome = 'applied' | 'refused' | 'unknown';
 
 export interface LoadResult {
-  /** Of acknowledged requests. */
+  /** Latencies of acknowledged requests, plus the waiting time of unsent ones. */
   readonly latencies: Histogram;
   readonly counts: { readonly [outcome in LoadOutcome]: number };
-  /** In an open loop: requests whose time had come, and for which no worker was free before the end. */
+  /** Number of open-loop requests that were due but never sent because no worker was free. */
   readonly unsent: number;
   readonly elapsedMs: number;
   /** The longest time between two acknowledged requests, from the start of the load to its end. */
@@ -16,7 +16,7 @@ export interface LoadResult {
   readonly slices: readonly Slice[];
 }
 
-/** What was answered in one part of the time. */
+/** Results for one interval of the run. */
 export interface Slice {
   readonly fromMs: number;
   readonly latencies: Histogram;
@@ -24,14 +24,14 @@ export interface Slice {
 }
 
 export interface LoadOptions {
-  /** Requests under way at once, at most. */
+  /** Maximum number of requests in flight. */
   readonly workers: number;
   readonly ms: number;
   /** Sends one request; must not reject. `worker` counts from 0. */
   readonly send: (worker: number) => Promise<LoadOutcome>;
   /**
-   * An open loop: so many requests a second, however slow the answers are. Without it the loop is closed: each worker sends its next
-   * request as soon as the one before has ended.
+   * Request rate for an open loop, independent of response times. If omitted, the loop is closed: each worker sends its
+   * next request when the previous one completes.
    */
   readonly perSecond?: number | undefined;
 }
@@ -39,7 +39,7 @@ export interface LoadOptions {
 const slicesMax = 120;
 const sliceMsMin = 100;
 
-/** Sends requests for a time, and counts what came of them. */
+/** Sends requests for `options.ms` milliseconds and returns their outcomes and latencies. */
 export async function runLoad(options: LoadOptions): Promise<LoadResult> {
   const { ms, perSecond, workers, send } = options;
   const started = performance.now();
@@ -57,7 +57,7 @@ export async function runLoad(options: LoadOptions): Promise<LoadResult> {
         if (early > 0) await pause(Math.ceil(early));
       }
       const outcome = await send(worker);
-      // From when it was due, not from when it was sent: who had to wait for a free worker has waited for the cluster.
+      // Measure from the scheduled time, so that latency includes waiting for a free worker.
       tally.add(outcome, performance.now() - due);
     }
   };
@@ -97,7 +97,9 @@ class Tally {
     this.#lastApplied = now;
   }
 
-  /** A request that was never sent has waited at least until the end; without it the worst would be left out. */
+  /**
+   * Records an unsent request as having waited until the end of the run. Omitting it would hide the worst latencies.
+   */
   leaveOut(waitedMs: number): void {
     this.#unsent += 1;
     this.#latencies.add(waitedMs);

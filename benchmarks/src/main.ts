@@ -21,7 +21,7 @@ if (name === '--help' || name === '-h') {
   process.exit(0);
 }
 const bench: Bench | undefined = name === undefined ? undefined : benches[name];
-if (bench === undefined) fail(name === undefined ? 'say which benchmark' : `there is no benchmark ${name}`);
+if (bench === undefined) fail(name === undefined ? 'missing benchmark name' : `unknown benchmark ${name}`);
 
 function chosen(of: Bench): { readonly choices: Choices; readonly json: string | undefined } {
   const options = Object.fromEntries<{ readonly type: 'string' | 'boolean' }>([
@@ -32,7 +32,7 @@ function chosen(of: Bench): { readonly choices: Choices; readonly json: string |
     const { values, positionals } = parseArgs({ args: rest, options, allowPositionals: of.words !== undefined });
     const [word, ...more] = positionals;
     if (of.words !== undefined && (more.length > 0 || word === undefined || !of.words.includes(word)))
-      return fail(`say ${name} ${of.words.join(' or ')}`);
+      return fail(`expected ${name} ${of.words.join(' or ')}`);
     const json = values['json'];
     return { choices: new Choices({ ...values, name, word }), json: typeof json === 'string' ? json : undefined };
   } catch (error) {

@@ -8,11 +8,11 @@ import { whereTimeGoes } from './profile/where-time-goes.ts';
 
 export interface MeasuredLoad {
   readonly result: LoadResult;
-  /** What the load cost, in the names of the result file. */
+  /** Resource usage, keyed by the field names of the result file. */
   readonly costs: { readonly [name: string]: object };
 }
 
-/** Runs a load, and counts what it cost each node and this process: processor time, log entries, fsyncs. */
+/** Runs a load and measures the CPU time of each process, and each node's log entries and fsyncs. */
 export async function measureLoad(
   cluster: DevCluster,
   load: () => Promise<LoadResult>,

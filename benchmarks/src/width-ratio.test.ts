@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { ratioReport, ratiosOf } from './width-ratio.ts';
 
-test('a ratio is of two figures of the same round, and the median counts', () => {
+test('computes per-round ratios and reports their median', () => {
   const wide = [{ cpu: 30 }, { cpu: 12 }, { cpu: 16 }];
   const small = [{ cpu: 10 }, { cpu: 10 }, { cpu: 10 }];
   const ratios = ratiosOf(wide, small, ({ cpu }) => cpu);
@@ -18,7 +18,7 @@ test('a ratio is of two figures of the same round, and the median counts', () =>
   expect(ratioReport('cpu', [1.5])).toMatchObject({ measured: 1.5, is_met: true });
 });
 
-test('a round in which not both have the figure says nothing, and no round meets nothing', () => {
+test('skips incomplete rounds and misses the target if none remain', () => {
   expect(ratiosOf([{ cpu: 2 }, { cpu: 3 }], [{ cpu: Number.NaN }, { cpu: 1 }], ({ cpu }) => cpu)).toEqual([3]);
   expect(ratiosOf([{ cpu: 2 }, { cpu: 3 }], [{ cpu: 1 }], ({ cpu }) => cpu)).toEqual([2]);
   expect(ratioReport('cpu', [])).toMatchObject({ is_met: false });

@@ -1,7 +1,7 @@
-/** What a commit may cost the leader of a cluster of seven, by what it costs with three. */
+/** Maximum ratio of the leader's CPU time per commit with seven nodes to that with three. */
 const ratioMax = 1.5;
 
-/** By how much a figure of the wide cluster was larger than the small one's in the same round, in each round where both have one. */
+/** Returns the ratio of two clusters' measurements for each round in which both have a value. */
 export function ratiosOf<T>(
   wide: readonly T[] = [],
   small: readonly T[] = [],
@@ -22,7 +22,7 @@ export interface Ratio {
   readonly rounds_to: number;
 }
 
-/** The median of the rounds, with the extremes: a machine that is not alone changes its speed from second to second. */
+/** Returns the median, minimum and maximum ratio. The range shows the noise of a shared machine. */
 export function ratioOf(figure: string, ratios: readonly number[]): Ratio {
   const sorted = ratios.toSorted((a, b) => a - b);
   const median = sorted[Math.floor((sorted.length - 1) / 2)];
@@ -35,7 +35,7 @@ export function ratioOf(figure: string, ratios: readonly number[]): Ratio {
   };
 }
 
-/** The same against the target. */
+/** Summarizes the ratios and reports whether the median is within `ratioMax`. */
 export function ratioReport(
   figure: string,
   ratios: readonly number[],

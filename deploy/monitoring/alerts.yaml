@@ -16,7 +16,7 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} is sealed and serves no requests'
           description: 'Unseal it with `lockstep operator unseal`, or find out why auto-unseal failed (`unseal-failed` in its log).'
-      - alert: LockstepSealFails
+      - alert: LockstepSealFailing
         expr: increase(lockstep_seal_call_seconds_count{outcome!="ok"}[30m]) > 2
         for: 30m
         labels: { severity: ticket }
@@ -28,49 +28,49 @@ groups:
         for: 1m
         labels: { severity: page }
         annotations:
-          summary: 'no node of {{ $labels.job }} leads: writes are refused'
-          description: 'A quorum of the voters must reach each other. docs/operations/recovery.md helps where it is lost for good.'
-      - alert: LockstepOneFailureFromTheEnd
+          summary: '{{ $labels.job }} has no leader: writes are rejected'
+          description: 'A quorum of the voters must reach each other. If quorum is permanently lost, see docs/operations/recovery.md.'
+      - alert: LockstepNoFailureTolerance
         expr: lockstep_autopilot_failure_tolerance == 0
         for: 10m
         labels: { severity: page }
         annotations:
           summary: 'one more failed node stops {{ $labels.job }}'
-          description: '`lockstep cluster members` shows who is missing; docs/operations/membership.md says how to add one.'
-      - alert: LockstepAuditFails
+          description: '`lockstep cluster members` shows the missing nodes; docs/operations/membership.md says how to add one.'
+      - alert: LockstepAuditFailing
         expr: increase(lockstep_audit_sink_failures_total[5m]) > 0
         labels: { severity: page }
         annotations:
           summary: 'an audit device of {{ $labels.instance }} fails'
           description: 'Requests are refused if all devices fail. Check disk space and file permissions.'
-      - alert: LockstepDiskFills
+      - alert: LockstepDiskSpaceLow
         expr: lockstep_disk_free_bytes < lockstep_disk_warn_bytes
         for: 5m
         labels: { severity: ticket }
         annotations:
           summary: 'the disk of {{ $labels.instance }} is almost full'
           description: 'At `lockstep_disk_stop_bytes` it refuses writes: docs/operations/disk.md.'
-      - alert: LockstepStateDamaged
+      - alert: LockstepStateCorrupt
         expr: lockstep_state_damaged == 1 or lockstep_quarantined == 1
         labels: { severity: page }
         annotations:
-          summary: '{{ $labels.instance }} has damaged data and is out of service'
+          summary: '{{ $labels.instance }} has corrupt data and is out of service'
           description: 'It repairs itself from other nodes if it can: docs/operations/disk.md.'
-      - alert: LockstepLeavesThingsBehind
+      - alert: LockstepRevocationFailing
         expr: increase(lockstep_due_failed_total[30m]) > 10
         for: 30m
         labels: { severity: ticket }
         annotations:
           summary: 'leases cannot be revoked'
-          description: '`lockstep lease stuck` shows which, and why.'
-      - alert: LockstepClockOff
+          description: '`lockstep lease stuck` lists the leases and their errors.'
+      - alert: LockstepClockSkew
         expr: abs(lockstep_raft_clock_off_seconds) > 10
         for: 10m
         labels: { severity: ticket }
         annotations:
           summary: 'the clock of {{ $labels.instance }} differs from the others'
-          description: 'A leader that is a minute off hands over. Look at its time synchronisation.'
-      - alert: LockstepForged
+          description: 'A leader with one minute of clock skew transfers leadership. Check time synchronization.'
+      - alert: LockstepPeerForgery
         expr: increase(lockstep_peer_forgeries_total[10m]) > 0
         labels: { severity: page }
         annotations:

@@ -5,21 +5,23 @@ import { checkAccounts } from '@lockstep/test/faults/database/check-accounts';
 import { enableAccounts } from '@lockstep/test/faults/database/enable-accounts';
 import { devDatabase } from '@lockstep/test/faults/database/outside-database';
 
-/** Services beside those that ask for certificates, which they must not slow down. */
+/** Pause between account requests, so that they do not slow down the certificate load. */
 const restMs = 250;
-/** A user whom nobody renews: gone before the certificates are read back. */
+/** Short enough that unrenewed users expire before the certificates are verified. */
 const briefSeconds = 3;
 
 export interface DatabaseUsers {
   readonly stop: () => Promise<void>;
-  /** After `stop`: what became of them, for the demo's table. */
+  /** Verifies the users and returns rows for the demo's result table. Call after `stop`. */
   readonly check: () => Promise<{
     readonly rows: readonly (readonly [string, string])[];
     readonly failures: readonly string[];
   }>;
 }
 
-/** Services that log in by AppRole and get users of a real PostgreSQL, where one could be started. */
+/**
+ * Starts services that log in with AppRole and request PostgreSQL users. Does nothing if PostgreSQL failed to start.
+ */
 export async function startDatabaseUsers(
   cluster: DevCluster,
   starting: ReturnType<typeof startDevPostgresql>,
@@ -27,7 +29,7 @@ export async function startDatabaseUsers(
 ): Promise<DatabaseUsers> {
   const postgresql = await starting;
   if (!('port' in postgresql)) {
-    report(`no PostgreSQL, so the demo goes on without it: ${postgresql.missing}`);
+    report(`continuing without PostgreSQL: ${postgresql.missing}`);
     const rows = [['PostgreSQL users', 'none: it could not be started here']] as const;
     return { stop: () => Promise.resolve(), check: () => Promise.resolve({ rows, failures: [] }) };
   }

@@ -4,16 +4,16 @@ import type { Histogram } from '@lockstep/test/support/histogram';
 import { clientAt, doors, role } from '@lockstep/test/support/pki-cluster';
 import type { Ledger } from '@lockstep/test/faults/chaos/ledger';
 
-/** Requests under way at once: eight for each node and door. */
+/** Concurrent requests per node and transport. */
 const workersPerDoor = 8;
-/** An election takes a few seconds: a service that waits this long notices nothing but that. */
+/** Request deadline, long enough that an election causes only a delay. */
 const deadlineMs = 30_000;
-/** A refused client waits this long, as a polite one would, before it asks again. */
+/** Backoff after a failed request. */
 const pauseAfterRefusalMs = 20;
 
 /**
- * Asks for certificates as services do, through both doors, until it is stopped: each client begins with a node of its own, goes on with the
- * others, and waits while there is no leader. What it says of a failure is what a service would have noticed.
+ * Requests certificates over HTTP and gRPC until stopped. Each client starts at a different node, fails over and waits
+ * for elections, so the recorded failures are those that a real service would see.
  */
 export class Demand {
   readonly #ledger: Ledger;

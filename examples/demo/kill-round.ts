@@ -5,23 +5,26 @@ import type { Ledger } from '@lockstep/test/faults/chaos/ledger';
 export interface KillRound {
   readonly leaderBefore: string;
   readonly leaderAfter: string;
-  /** From the kill to the next acknowledged write; undefined when none came in time. */
+  /** Time from the kill to the next acknowledged write, or undefined on timeout. */
   readonly writeGapMs: number | undefined;
-  /** Whether the killed node came back by a snapshot. */
+  /** Whether the killed node caught up from a snapshot. */
   readonly installedSnapshot: boolean;
 }
 
-/** A write must succeed this soon after the kill. */
+/** Maximum time from the kill to the next successful write. */
 export const writeWithinMs = 5_000;
 const lookEveryMs = 5;
-/** Acknowledged after the kill, before the killed node comes back. */
+/** Minimum writes to acknowledge before the killed node is restarted. */
 const acknowledgedAfterKillMin = 500;
-/** With twenty kills the state has a hundred thousand certificates at the end, and is taken, sent and swapped in under full load. */
+/**
+ * Catch-up timeout. After twenty kills, a snapshot of 100,000 certificates must be created, sent and installed under
+ * full load.
+ */
 const catchUpWithinMs = 60_000;
 
 /**
- * Kills the leader with SIGKILL under load, waits until the others have gone on, compacts their logs past the dead node's, and
- * brings it back: it must catch up by a snapshot.
+ * Kills the leader with SIGKILL under load, waits for failover and compacts the other nodes' logs. Then restarts the
+ * killed node, which must catch up from a snapshot.
  */
 export async function killLeader(
   cluster: DevCluster,
@@ -33,7 +36,7 @@ export async function killLeader(
   ledger.sinceKill = 0;
   const killedMs = performance.now();
   report(`killed ${leader.name}, the leader, with SIGKILL after ${ledger.certificates.size} certificates`);
-  // What was under way may still be answered by a node that has it committed; a new write needs a new leader.
+  // In-flight writes that were committed can still be acknowledged. New writes need a new leader.
   const wrote = await until(writeWithinMs, () => ledger.sinceKill > 0);
   const writeGapMs = wrote ? performance.now() - killedMs : undefined;
   const after = await cluster.waitForLeader();
@@ -50,8 +53,8 @@ export async function killLeader(
 }
 
 /**
- * Compacts a node's log past all that it has committed by now, and so past what the dead node holds: again, where a compaction was under
- * way, or one had to wait for a follower.
+ * Compacts a node's log through its current commit index. Retries if a compaction was in progress or had to wait for a
+ * follower.
  */
 async function compactPast(cluster: DevCluster, node: DevNode): Promise<void> {
   const commit = (await nodeMetrics(cluster, node)).get('lockstep_raft_commit_index') ?? 0;

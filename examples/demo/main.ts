@@ -1,11 +1,12 @@
-// npm run demo: three nodes, certificates, users of a real PostgreSQL, a killed leader, and proof that nothing was lost or left behind.
+// `npm run demo` starts three nodes, issues certificates and PostgreSQL users, kills the leader, and verifies that no
+// write was lost and no user was leaked.
 import { parseArgs } from 'node:util';
 import { runDemo } from './run-demo.ts';
 
 const usage = `usage: npm run demo -- [--rounds N] [--seed N] [--sabotage ack-before-quorum]
 
-  --rounds 1    how often the leader is killed, one kill after the other
-  --seed N      chooses the instants of the kills; without it a fresh one, which is printed
+  --rounds 1    number of consecutive leader kills
+  --seed N      seed for the timing of the kills; by default a new one, which is printed
   --sabotage ack-before-quorum
                 run a build of the node that acknowledges before a quorum has the write: the demo must fail
 `;
@@ -41,12 +42,12 @@ if (values.help === true) {
   process.exit(0);
 }
 if (values.sabotage !== undefined && values.sabotage !== 'ack-before-quorum')
-  fail(`there is no sabotage ${values.sabotage}`);
+  fail(`unknown sabotage "${values.sabotage}"`);
 const rounds = Number(values.rounds ?? 1);
 if (!Number.isSafeInteger(rounds) || rounds < 1 || rounds > 1000)
   fail('--rounds must be a whole number from 1 to 1000');
 const seed = Number(values.seed ?? Date.now() % 2 ** 31);
-if (!Number.isSafeInteger(seed) || seed < 0) fail('--seed must be a whole number, not negative');
+if (!Number.isSafeInteger(seed) || seed < 0) fail('--seed must be a non-negative integer');
 
 const startedMs = performance.now();
 const report = (line: string): void =>
@@ -54,7 +55,7 @@ const report = (line: string): void =>
 report(`seed ${seed}`);
 const result = await runDemo({ rounds, seed, sabotage: values.sabotage !== undefined }, report).catch(
   (error: unknown) => {
-    // Not 1: that it could not be run is no verdict about the cluster.
+    // Exit with 2 if the demo cannot run. Status 1 means that the cluster failed a check.
     console.error(`demo: ${error instanceof Error ? error.message : String(error)}`);
     return process.exit(2);
   },

@@ -19,24 +19,24 @@ export interface DemoOptions {
 
 export interface DemoResult {
   readonly rows: readonly (readonly [string, string])[];
-  /** What did not hold; empty for a demo that passed. */
+  /** Failed checks. Empty if the demo passed. */
   readonly failures: readonly string[];
   readonly lost: number;
 }
 
 const acknowledgedMin = 5_000;
 const acknowledgedAfterKillMin = 500;
-/** The kill comes at a random instant of this span of each round's load. */
+/** Range of the random delay before each round's kill. */
 const killAfterMs = { least: 1_000, span: 1_500 };
 const settleMs = 500;
 const sabotageUrl = new URL('../../test/faults/chaos/ack-before-quorum.mjs', import.meta.url).href;
 
-/** Starts three nodes, asks for certificates, kills the leader meanwhile, and checks everything that was acknowledged. */
+/** Starts three nodes, kills the leader while issuing certificates, and verifies every acknowledged certificate. */
 export async function runDemo(options: DemoOptions, report: (line: string) => void): Promise<DemoResult> {
   const folder = temporaryFolder('lockstep-demo-');
   const random = seededRandom(options.seed);
   const nodeArguments = options.sabotage ? ['--import', sabotageUrl] : [];
-  // Beside the nodes' start, which takes longer.
+  // Start PostgreSQL concurrently with the nodes, which take longer.
   const postgresql = startDevPostgresql(28_400);
   const cluster = await DevCluster.start(
     { directory: folder.path, nodes: 3, basePort: 28_200, plainHttp: false },
@@ -127,7 +127,7 @@ interface Measured {
   readonly ledger: Ledger;
   readonly latencies: Histogram;
   readonly rounds: readonly KillRound[];
-  /** Certificates a second before the first kill. */
+  /** Certificates per second before the first kill. */
   readonly steadyRate: number;
   readonly lost: number;
   readonly verifiedBy: string;

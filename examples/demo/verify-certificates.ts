@@ -8,16 +8,16 @@ import { join } from 'node:path';
 export interface Verified {
   readonly by: 'openssl' | 'node';
   readonly accepted: number;
-  /** What the verifier said of those that it refused, a few of them. */
+  /** The first few verification errors. */
   readonly complaints: readonly string[];
 }
 
-/** Files in one call of openssl: far below the system's limit for arguments, many enough that starting it costs nothing. */
+/** Files per openssl invocation: well below the argument limit, but enough to amortize process startup. */
 const filesPerCall = 500;
-/** Commands at once: the nodes are being read meanwhile, on the same cores. */
+/** Maximum concurrent openssl processes. The nodes are serving reads on the same cores. */
 const verifiersMax = 2;
 
-/** Verifies certificates (PEM) against the authority, with the openssl command where there is one and with Node's own X509 otherwise. */
+/** Verifies PEM certificates against the CA, using openssl if it is installed and `node:crypto` otherwise. */
 export async function verifyCertificates(authority: string, certificates: readonly string[]): Promise<Verified> {
   return spawnSync('openssl', ['version']).status === 0
     ? await withOpenssl(authority, certificates)
@@ -51,7 +51,7 @@ function chunksOf(certificates: readonly string[]): readonly (readonly string[])
   );
 }
 
-/** The lines that the command prints about the certificates of one chunk. */
+/** Runs `openssl verify` on one chunk and returns its output lines. */
 async function opensslVerify(
   folder: string,
   of: { readonly at: number; readonly chunk: readonly string[] },

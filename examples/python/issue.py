@@ -13,7 +13,7 @@ with open(ca_file, "rb") as file:
 for number, node in enumerate(nodes):
     with grpc.secure_channel(node, credentials) as channel:
         request = pki_pb2.IssueCertificateRequest(role=role, common_name=f"python-{number}.example.com", ttl="1h")
-        # With a key of its own, a call that got no answer may be sent again, to any node.
+        # The idempotency key makes it safe to retry the call on any node.
         metadata = [("authorization", f"Bearer {token}"), ("idempotency-key", str(uuid.uuid4()))]
         try:
             issued = pki_pb2_grpc.PkiServiceStub(channel).IssueCertificate(request, timeout=10, metadata=metadata)

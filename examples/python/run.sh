@@ -1,7 +1,7 @@
 #!/bin/sh
 # Issues a certificate through each of the given nodes with a client that is generated from protos/.
 # Usage: run.sh CA_FILE TOKEN ROLE NODE [NODE...]      NODE is a gRPC address, such as 127.0.0.1:8202
-# Needs Python 3.9 or later with venv, and PyPI. What it makes stays in LOCKSTEP_PYTHON_DIR, for the next time.
+# Needs Python 3.9 or later with venv, and PyPI. Packages and generated code are cached in LOCKSTEP_PYTHON_DIR.
 set -eu
 if [ $# -lt 4 ]; then
   sed -n 's/^# \(Usage.*\)/\1/p' "$0" >&2

@@ -1,4 +1,4 @@
-// What `npm run build` makes of the console: one page, one script, one style sheet, two fonts. Loaded from nowhere else.
+// Builds the console as one page, one script, one style sheet and two fonts, with no external resources.
 import { defineConfig } from 'vite';
 
 export default defineConfig({

@@ -60,7 +60,7 @@ function installDependencies(workspace: string, isMinimal: boolean): void {
     rmSync(join(workspace, path), { recursive: true, force: true });
 }
 
-/** The folders of the command line and of the workspace packages that it depends on. */
+/** Returns the directories of the CLI package and its transitive workspace dependencies. */
 function membersNeeded(): ReadonlySet<string> {
   const members = new Set(['packages/cli']);
   for (const member of members) {
@@ -84,7 +84,7 @@ function copyCode(member: string, target: string): void {
   if (existsSync(site)) cpSync(site, join(target, 'dist/site'), { recursive: true });
 }
 
-/** Node strips no types below node_modules. Lines and columns stay as they are, so stack traces match the source. */
+/** Strips types, which Node does not do inside node_modules. Preserves positions, so stack traces match the source. */
 function toJavaScript(path: string, text: string): string {
   let code = stripTypeScriptTypes(text);
   for (const { specifier } of importsOf(sourceFile(path, text)))
@@ -95,7 +95,7 @@ function toJavaScript(path: string, text: string): string {
 function adaptManifest(folder: string, isMinimal: boolean): void {
   const manifest = readManifest(folder);
   const { name, version, license, type, description, scripts } = manifest;
-  // This script only prints advice on version ranges. A checkout does not run it either (allowBuilds).
+  // Drop protobufjs's postinstall script, which only prints advice. `allowBuilds` disables it in a checkout too.
   if (name === 'protobufjs') writeManifest(folder, { ...manifest, scripts: { ...scripts, postinstall: undefined } });
   if (!name.startsWith('@lockstep/')) return;
   writeManifest(folder, {
@@ -116,7 +116,7 @@ function adaptManifest(folder: string, isMinimal: boolean): void {
   });
 }
 
-/** npm does not understand `workspace:` and `catalog:`. */
+/** Resolves dependencies to their installed versions, because npm does not support `workspace:` and `catalog:`. */
 function installedVersions(folder: string, wanted: Versions): Versions {
   const versions = Object.keys(wanted).map((name) => {
     const file = findPackageJSON(name, join(folder, 'package.json'));

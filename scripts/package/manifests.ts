@@ -22,7 +22,7 @@ export function writeManifest(folder: string, manifest: Manifest): void {
   writeFileSync(join(folder, 'package.json'), `${JSON.stringify(manifest, undefined, 2)}\n`);
 }
 
-/** The folder of every package that is installed below this one, at any depth. */
+/** Returns the directories of all packages installed under `folder`, recursively. */
 export function installedIn(folder: string): readonly string[] {
   return globSync('node_modules/{*,@*/*}/package.json', { cwd: folder })
     .map((file) => join(folder, file, '..'))

@@ -31,7 +31,7 @@ export function pack(out: string, isMinimal: boolean): { readonly npm: string; r
 
   const forNpm = join(work.path, 'package');
   renameSync(built, forNpm);
-  // Node 24, for machines that have an older one.
+  // Add Node 24 as an optional dependency, for machines with an older version.
   writeManifest(forNpm, { ...manifest, optionalDependencies: readManifest(root).optionalDependencies ?? {} });
   const npm = compress(forNpm, join(out, `lockstep-${manifest.version}${suffix}.tgz`));
 

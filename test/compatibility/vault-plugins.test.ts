@@ -14,7 +14,7 @@ import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { aroundCommands, commandsOf } from '../docs/page-commands.ts';
 import { root } from '../../scripts/source-tree.ts';
 
-// A plugin that HashiCorp wrote and `go install` built: `.ci/run` does, and so does who runs the command of docs/engines/vault-plugins.md.
+// Tests HashiCorp's Redis plugin. `.ci/run` builds it; see docs/engines/vault-plugins.md to build it manually.
 const program = process.env['VAULT_REDIS_PLUGIN'];
 const withinMs = 240_000;
 const folder = mkdtempSync(join(tmpdir(), 'lockstep-vault-plugins-'));

@@ -3,19 +3,19 @@ import { type Browser, type BrowserContext, chromium, type Page } from 'playwrig
 
 const places = ['/usr/bin/chromium', '/usr/bin/chromium-browser', '/usr/bin/google-chrome'];
 
-/** Debian's package `chromium`; undefined where none is installed. */
+/** Returns the path of Chromium or Chrome, or undefined if neither is installed. */
 export function chromiumPath(): string | undefined {
   return places.find((path) => existsSync(path));
 }
 
 export async function openBrowser(executablePath: string): Promise<Browser> {
-  // As root, in containers, it refuses to start with its own sandbox. It loads nothing but pages of this machine.
+  // Chromium's sandbox does not start as root in a container. The tests load only local pages.
   return await chromium.launch({ executablePath, args: ['--no-sandbox'] });
 }
 
 export interface Visit {
   readonly page: Page;
-  /** What went wrong in the page, other than answers that refuse. */
+  /** Uncaught exceptions and console errors, excluding failed HTTP requests. */
   readonly faults: readonly string[];
 }
 
@@ -33,5 +33,5 @@ export async function visit(context: BrowserContext, address: string): Promise<V
 export async function logIn(page: Page, token: string): Promise<void> {
   await page.getByLabel('Token', { exact: true }).fill(token);
   await page.getByRole('button', { name: 'Log in', exact: true }).click();
-  await page.getByRole('navigation', { name: 'Rooms' }).waitFor();
+  await page.getByRole('navigation', { name: 'Sections' }).waitFor();
 }

@@ -10,7 +10,7 @@ import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { chromiumPath, logIn, openBrowser, type Visit, visit } from './browser.ts';
 
-// What stands before the console: a cluster without keys, a sealed node, and a company's own login.
+// Tests the console's initialization, unseal and OIDC login screens.
 const executable = chromiumPath();
 const patienceMs = 120_000;
 let node: RealNode;
@@ -48,7 +48,7 @@ function inBrowser(claim: string, test: (page: Page) => Promise<void>): void {
   });
 }
 
-inBrowser('a cluster without keys says where to make them', async (page) => {
+inBrowser('shows the init command for an uninitialized cluster', async (page) => {
   await page.getByText('lockstep operator init').waitFor();
   const made = await node.call('PUT', 'sys/init', { body: { secret_shares: 3, secret_threshold: 2 } });
   expect(made.status).toBe(200);
@@ -56,11 +56,11 @@ inBrowser('a cluster without keys says where to make them', async (page) => {
   shares = Array.isArray(made.body['keys']) ? made.body['keys'] : [];
 });
 
-inBrowser('a sealed node takes shares, and refuses what is none', async (page) => {
+inBrowser('unseals with valid key shares and rejects a malformed share', async (page) => {
   await node.call('PUT', 'sys/seal');
   await page.getByRole('heading', { name: 'This node is sealed' }).waitFor();
   const share = page.getByLabel('Key share', { exact: true });
-  const give = page.getByRole('button', { name: 'Give this share' });
+  const give = page.getByRole('button', { name: 'Submit share' });
   await share.fill('no share');
   await give.click();
   await page.getByRole('alert').waitFor();
@@ -72,7 +72,7 @@ inBrowser('a sealed node takes shares, and refuses what is none', async (page) =
   await page.getByRole('heading', { name: /^Log in to/ }).waitFor();
 });
 
-inBrowser("people log in by their company's provider, in a window of its own", async (page) => {
+inBrowser('logs in with OIDC in a popup window', async (page) => {
   const returnTo = `${new URL(node.files.http).origin}/ui/vault/auth/oidc/oidc/callback`;
   provider = await startProvider({}, [returnTo]);
   const write = async (path: string, body: { readonly [name: string]: unknown }): Promise<void> =>
@@ -90,7 +90,7 @@ inBrowser("people log in by their company's provider, in a window of its own", a
     allowed_redirect_uris: returnTo,
     token_policies: 'default',
   });
-  // Meanwhile another window comes back from a login that is not this one.
+  // Simulate callbacks from an unrelated login in another window.
   const other = await page.context().newPage();
   await other.goto(`${node.files.http}/ui/`);
   await other.evaluate(
@@ -98,14 +98,14 @@ inBrowser("people log in by their company's provider, in a window of its own", a
   );
   await page.getByRole('tab', { name: 'Token' }).focus();
   await page.keyboard.press('ArrowLeft');
-  await page.getByRole('tab', { name: 'Company login', selected: true }).waitFor();
+  await page.getByRole('tab', { name: 'OIDC', selected: true }).waitFor();
   await page.getByRole('button', { name: 'Log in', exact: true }).click();
   await page.getByText('oidc-ann').or(page.getByRole('alert')).waitFor();
   expect(await page.getByRole('alert').allTextContents()).toEqual([]);
   await other.close();
 });
 
-inBrowser('a folder of ten thousand secrets answers at once, and is filtered by name', async (page) => {
+inBrowser('pages and filters a folder of 10,000 secrets', async (page) => {
   await node.call('POST', 'sys/mounts/team', { body: { type: 'kv', options: { version: '2' } } });
   await fillFolder('team/data/devices', 10_000);
   await page.reload();
@@ -122,7 +122,7 @@ async function fillFolder(folder: string, count: number): Promise<void> {
   const names = Array.from({ length: count }, (_, at) => `device-${String(at).padStart(5, '0')}`).values();
   const write = async (): Promise<void> => {
     for (const name of names) {
-      // Over connections that stay: one for each would take minutes.
+      // fetch reuses connections. Opening one per request would take minutes.
       const answer = await fetch(`${node.files.http}/v1/${folder}/${name}`, {
         method: 'POST',
         headers: { 'X-Vault-Token': node.rootToken },

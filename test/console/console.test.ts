@@ -9,7 +9,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { chromiumPath, logIn, openBrowser, type Visit, visit } from './browser.ts';
 import { fillCluster } from './made-up.ts';
 
-// The console in a real browser, against real nodes. Each page is used as a person would: by what it says, not by how it is built.
+// Tests the console in a real browser against real nodes. Elements are located by their visible text and role.
 const executable = chromiumPath();
 let cluster: DevCluster;
 let browser: Browser;
@@ -29,7 +29,7 @@ beforeAll(async () => {
   );
   await fillCluster(cluster);
   const started = await startDevPostgresql(anyBasePort());
-  // Where it can't run, as in a folder that its user may not enter, the test that needs it says so.
+  // The database test is skipped if PostgreSQL cannot start, for example because of directory permissions.
   if (!('missing' in started)) {
     database = started;
     await enableDatabase(cluster, started);
@@ -79,7 +79,7 @@ describe('secrets', () => {
     await heading(page, 'stripe');
   });
 
-  inBrowser('are copied without being shown, and shown when asked for', async (page) => {
+  inBrowser('can be copied while masked and revealed on request', async (page) => {
     await open(page, '#/secrets/secret/web/session-key');
     await heading(page, 'session-key');
     expect(await page.getByText('made-up-4').count()).toBe(0);
@@ -90,7 +90,7 @@ describe('secrets', () => {
     await page.getByText('made-up-4').waitFor();
   });
 
-  inBrowser('are edited, compared, deleted and brought back', async (page) => {
+  inBrowser('can be edited, compared, deleted and undeleted', async (page) => {
     await open(page, '#/secrets/secret/web/session-key?edit=yes');
     await page.getByRole('button', { name: 'Edit as JSON' }).click();
     const json = page.getByLabel('The secret as JSON');
@@ -107,11 +107,11 @@ describe('secrets', () => {
     await page.getByRole('row', { name: /key .* changed/ }).waitFor();
     await versions.first().getByRole('button', { name: 'Delete' }).click();
     await page.getByText('Version 5 is deleted').waitFor();
-    await versions.first().getByRole('button', { name: 'Bring back' }).click();
+    await versions.first().getByRole('button', { name: 'Undelete' }).click();
     await page.getByRole('button', { name: 'Show key' }).waitFor();
   });
 
-  inBrowser('of an old version are not written over what somebody else wrote meanwhile', async (page) => {
+  inBrowser('are protected from concurrent edits by check-and-set', async (page) => {
     await open(page, '#/secrets/secret/orders/db?edit=yes');
     await page.getByLabel('Value of user').fill('mine');
     await cluster.call(served, 'POST', 'secret/data/orders/db', { data: { user: 'theirs' } });
@@ -122,7 +122,7 @@ describe('secrets', () => {
       .waitFor();
   });
 
-  inBrowser('may have names and values that look like a page', async (page) => {
+  inBrowser('are escaped if their names or values contain HTML', async (page) => {
     const name = '<img src=x onerror=alert(1)>';
     await cluster.call(served, 'POST', `team/data/${encodeURIComponent(name)}`, {
       data: { '<script>alert(1)</script>': '<b>bold</b>' },
@@ -135,11 +135,11 @@ describe('secrets', () => {
   });
 });
 
-describe('a secret', () => {
+describe('secret page', () => {
   const versionsOf = async (name: string): Promise<string> =>
     (await cluster.call(served, 'GET', `secret/metadata/${name}`)).text;
 
-  inBrowser('of which an old version is deleted loses no other by one more click', async (page) => {
+  inBrowser('keeps the secret when Delete is clicked on an already deleted version', async (page) => {
     for (const key of ['first', 'second']) await cluster.call(served, 'POST', 'secret/data/kept', { data: { key } });
     await cluster.call(served, 'POST', 'secret/delete/kept', { versions: [1] });
     await open(page, '#/secrets/secret/kept?version=1');
@@ -151,7 +151,7 @@ describe('a secret', () => {
     expect(await versionsOf('kept')).toContain('"current_version":2');
   });
 
-  inBrowser('gives the keyboard back to the button that opened a dialog', async (page) => {
+  inBrowser('returns focus to the button that opened a dialog', async (page) => {
     await open(page, '#/secrets/secret/orders/queue');
     const button = page.getByRole('button', { name: 'Delete', exact: true });
     await button.press('Enter');
@@ -160,15 +160,15 @@ describe('a secret', () => {
     await expect.poll(() => button.evaluate((one) => one.matches(':focus'))).toBe(true);
   });
 
-  inBrowser('whose link leads out of its mount is not asked for', async (page) => {
+  inBrowser('sends no request for a path that escapes the mount', async (page) => {
     const asked: string[] = [];
     page.on('request', (request) => asked.push(request.url()));
     await open(page, '#/secrets/secret/../../database/creds/app');
-    await page.getByRole('alert').getByText('as a part').first().waitFor();
+    await page.getByRole('alert').getByText('paths must not contain').first().waitFor();
     expect(asked.filter((url) => url.includes('/creds/'))).toEqual([]);
   });
 
-  inBrowser('is changed by who may not see its history, nor look up their own token', async () => {
+  inBrowser('allows editing without access to metadata or token lookup', async () => {
     const policy = 'path "secret/data/orders/*" { capabilities = ["read", "update"] }';
     await cluster.call(served, 'POST', 'sys/policies/acl/clerk', { policy });
     const made = await cluster.call(served, 'POST', 'auth/token/create', {
@@ -188,7 +188,7 @@ describe('a secret', () => {
 });
 
 describe('folders', () => {
-  inBrowser('that hold nothing say so', async (page) => {
+  inBrowser('show a message when empty', async (page) => {
     await cluster.call(served, 'POST', 'sys/mounts/nothing', { type: 'kv', options: { version: '2' } });
     await open(page, '#/secrets/nothing/');
     await page.getByText('This folder is empty').waitFor();
@@ -196,22 +196,22 @@ describe('folders', () => {
 });
 
 describe('other pages', () => {
-  inBrowser('a login to a database is given out, renewed and taken back', async (page) => {
+  inBrowser('issues, renews and revokes database credentials', async (page) => {
     await open(page, '#/credentials');
-    await page.getByRole('button', { name: 'Get a login' }).click();
+    await page.getByRole('button', { name: 'Get credentials' }).click();
     await page.getByRole('button', { name: 'Show the password' }).waitFor();
     const lease = page.getByRole('listitem').filter({ hasText: 'database/creds/app/' });
     await open(page, '#/credentials?below=database/creds/app/');
     await lease.getByRole('button', { name: 'Renew' }).click();
     await lease.getByRole('button', { name: 'Revoke' }).click();
-    await page.getByText('Nothing is lent out here').waitFor();
+    await page.getByText('No active leases').waitFor();
   });
 
-  inBrowser('the audit tells who did what', async (page) => {
+  inBrowser('searches the audit log', async (page) => {
     await cluster.call(served, 'GET', 'secret/data/monitoring/pagerduty');
     await open(page, '#/audit');
     await page.getByLabel('Path').fill('secret/data/monitoring/*');
-    await page.getByLabel('Asked to').selectOption('read');
+    await page.getByLabel('Operation').selectOption('read');
     await page.getByRole('button', { name: 'Search' }).click();
     await page
       .getByRole('row', { name: /root read secret\/data\/monitoring\/pagerduty answered/ })
@@ -222,14 +222,14 @@ describe('other pages', () => {
     await page.getByText('must be like').waitFor();
   });
 
-  inBrowser('certificates are seen by when they end, issued and revoked', async (page) => {
+  inBrowser('shows certificate expiry, and issues and revokes certificates', async (page) => {
     await open(page, '#/certificates');
-    await page.getByRole('group', { name: /What ends in the next 30 days/ }).waitFor();
+    await page.getByRole('group', { name: /Certificates expiring in the next 30 days/ }).waitFor();
     await page.getByRole('button', { name: 'Issue' }).click();
     await page.getByLabel('Name', { exact: true }).fill('shop.example.com');
-    await page.getByLabel('For how long').fill('2h');
+    await page.getByLabel('TTL').fill('2h');
     await page.getByRole('dialog').getByRole('button', { name: 'Issue' }).click();
-    await page.getByRole('heading', { name: 'Here it is, once' }).waitFor();
+    await page.getByRole('heading', { name: 'Certificate issued' }).waitFor();
     await page.getByRole('button', { name: 'Done' }).click();
     await page
       .getByRole('row', { name: /shop\.example\.com/ })
@@ -239,11 +239,11 @@ describe('other pages', () => {
     await page.getByRole('row', { name: /shop\.example\.com .* revoked/ }).waitFor();
   });
 
-  inBrowser('policies are written, and explained', async (page) => {
+  inBrowser('explains access and rejects an invalid policy', async (page) => {
     await open(page, '#/access');
     await page.getByLabel('Path').fill('secret/data/web/app');
-    await page.getByRole('button', { name: 'Ask' }).click();
-    await page.getByText('It may do everything.').waitFor();
+    await page.getByRole('button', { name: 'Check' }).click();
+    await page.getByText('This token can do everything.').waitFor();
     await page.getByRole('link', { name: 'web', exact: true }).click();
     await page.getByLabel("The policy's rules").fill('path "secret/data/web/*" { capabilities = ["fly"] }');
     await page.getByRole('button', { name: 'Save' }).click();
@@ -251,33 +251,33 @@ describe('other pages', () => {
   });
 });
 
-describe('the cluster', () => {
-  inBrowser('goes on when its leader is killed, and so does what one sees', async (page) => {
+describe('cluster failures', () => {
+  inBrowser('keeps working after the leader is killed', async (page) => {
     await open(page, '#/cluster');
-    await page.getByText('3 of 3 voters are there').waitFor();
+    await page.getByText('3 of 3 voters are reachable').waitFor();
     const leader = await cluster.waitForLeader();
     await leader.process.kill();
-    await page.getByText('2 of 3 voters are there').waitFor();
+    await page.getByText('2 of 3 voters are reachable').waitFor();
     await open(page, '#/secrets/secret/billing/stripe');
     await heading(page, 'stripe');
     leader.process.start({ nodeArguments: cluster.nodeArguments });
     await cluster.waitUntilReady(leader);
   });
 
-  inBrowser('may be out of reach for a while: the page says so, and goes on', async (page) => {
+  inBrowser('reports an unreachable node and reconnects', async (page) => {
     await served.process.kill();
-    await page.getByText('this node is away').waitFor();
+    await page.getByText('this node is unreachable').waitFor();
     served.process.start({ nodeArguments: cluster.nodeArguments });
     await cluster.waitUntilReady(served);
-    await page.getByText('this node is away').waitFor({ state: 'detached' });
+    await page.getByText('this node is unreachable').waitFor({ state: 'detached' });
     await open(page, '#/secrets/secret/orders/queue');
     await heading(page, 'queue');
   });
 });
 
-describe('who is logged in', () => {
+describe('session', () => {
   inBrowser(
-    'sees only what their policies allow, and why not more; a token that was revoked ends the session',
+    'enforces policies and ends when the token is revoked',
     async () => {
       const { page } = await visit(context, served.http);
       await page.getByRole('tab', { name: 'User name' }).click();
@@ -286,19 +286,19 @@ describe('who is logged in', () => {
       await page.getByRole('button', { name: 'Log in', exact: true }).click();
       await page.getByText('userpass-ada').waitFor();
       await open(page, '#/secrets/secret/billing/stripe');
-      await page.getByText('You may not see this value').waitFor();
+      await page.getByText('You do not have access to this value').waitFor();
       await open(page, '#/secrets/secret/web/cdn-token');
       await heading(page, 'cdn-token');
       await cluster.call(served, 'POST', 'sys/leases/revoke-prefix/auth/userpass', {});
       await open(page, '#/access');
-      await page.getByText('Your token has ended or was revoked. Log in again.').waitFor();
+      await page.getByText('Your token has expired or was revoked. Log in again.').waitFor();
       await page.close();
     },
   );
 
-  inBrowser("is out of reach of a stranger's page that opened the console", async () => {
+  inBrowser('is isolated from a cross-origin opener', async () => {
     const stranger = await context.newPage();
-    await stranger.goto('data:text/html,<p>A page of somebody else');
+    await stranger.goto('data:text/html,<p>A cross-origin page');
     const opened = context.waitForEvent('page');
     await stranger.evaluate(`void (globalThis.console_ = open(${JSON.stringify(`${served.http}/ui/`)}))`);
     const page = await opened;
@@ -309,7 +309,7 @@ describe('who is logged in', () => {
     await stranger.close();
   });
 
-  inBrowser('leaves nothing behind in the browser', async (page) => {
+  inBrowser('stores nothing in the browser', async (page) => {
     expect(await page.evaluate('[localStorage.length, sessionStorage.length, document.cookie]')).toEqual([0, 0, '']);
     expect(page.url()).not.toContain(cluster.rootToken);
     await page.getByRole('button', { name: 'Log out' }).press('Enter');

@@ -9,21 +9,21 @@ function writerTo(cluster: DevCluster): Write {
     const [node] = cluster.nodes;
     if (node === undefined) throw new Error('the cluster has no node');
     const answer = await cluster.call(node, 'POST', path, body);
-    if (answer.status >= 300) throw new Error(`${path} was answered ${answer.status}: ${answer.text}`);
+    if (answer.status >= 300) throw new Error(`${path} returned ${answer.status}: ${answer.text}`);
   };
 }
 
-/** A small company's secrets and certificates, for pictures and tests of the console. */
+/** Writes sample secrets and certificates for console tests and screenshots. */
 export async function fillCluster(cluster: DevCluster): Promise<void> {
   const write = writerTo(cluster);
   await fillSecrets(write);
   await fillCertificates(write);
   await write('sys/policies/acl/web', { policy });
-  await write('sys/auth/userpass', { type: 'userpass', description: 'For people' });
+  await write('sys/auth/userpass', { type: 'userpass', description: 'Employee logins' });
   await write('auth/userpass/users/ada', { password: 'lovelace-1815', token_policies: 'web', token_ttl: '1h' });
 }
 
-const policy = `# What the shop may read
+const policy = `# Read access for the web shop
 path "secret/data/web/*" {
   capabilities = ["read", "list"]
 }
@@ -57,7 +57,7 @@ async function fillSecrets(write: Write): Promise<void> {
   await write('sys/mounts/team', {
     type: 'kv',
     options: { version: '2' },
-    description: 'What each team keeps for itself',
+    description: 'Team secrets',
   });
 }
 

@@ -1,4 +1,4 @@
-// `npm run generate -- screenshots`: the pictures of docs/operations/console.md, of a made-up company's cluster, in light and dark.
+// `npm run generate -- screenshots` captures the light and dark images for docs/operations/console.md.
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -15,16 +15,16 @@ const shots: readonly { readonly name: string; readonly hash: string; readonly r
   { name: 'find', hash: '#/find?q=shop', ready: 'found among' },
   { name: 'secret', hash: '#/secrets/secret/web/session-key', ready: 'Versions' },
   { name: 'certificates', hash: '#/certificates', ready: 'node-1.example.com' },
-  { name: 'credentials', hash: '#/credentials', ready: 'Lent out' },
+  { name: 'credentials', hash: '#/credentials', ready: 'Leases' },
   { name: 'access', hash: '#/access/policy/web', ready: 'deny' },
   { name: 'audit', hash: '#/audit?path=secret%2F*', ready: 'secret/metadata' },
-  { name: 'cluster', hash: '#/cluster', ready: 'voters are there' },
+  { name: 'cluster', hash: '#/cluster', ready: 'voters are reachable' },
 ];
-/** So that the graphs have something to show. */
+/** Duration of the load that populates the graphs. */
 const workMs = 20_000;
 
 const executable = chromiumPath();
-if (executable === undefined) throw new Error("chromium is not installed: Debian's package has that name");
+if (executable === undefined) throw new Error('Chromium is not installed; install the Debian package chromium');
 const data = mkdtempSync(join(tmpdir(), 'lockstep-pictures-'));
 const cluster = await DevCluster.start(
   { directory: data, nodes: 3, basePort: anyBasePort(), plainHttp: false },
@@ -60,7 +60,7 @@ async function take(browser: Browser, colorScheme: 'light' | 'dark'): Promise<vo
     await page.evaluate(`location.hash = ${JSON.stringify(hash)}`);
     await page.getByText(ready).first().waitFor();
     if (name === 'credentials') {
-      await page.getByRole('button', { name: 'Get a login' }).click();
+      await page.getByRole('button', { name: 'Get credentials' }).click();
       await page.getByText('database/creds/app/').first().waitFor();
     }
     if (name === 'cluster') await work(page);
@@ -78,5 +78,5 @@ async function work(page: Page): Promise<void> {
     await cluster.call(node, 'POST', 'pki/issue/web', { common_name: 'node-1.example.com', ttl: '24h' });
     await cluster.call(node, 'GET', 'secret/data/orders/db');
   }
-  await page.getByText('voters are there').waitFor();
+  await page.getByText('voters are reachable').waitFor();
 }

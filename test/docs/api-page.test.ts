@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { root } from '../../scripts/source-tree.ts';
 
-// docs/reference/api.md is what a node tells of itself. `npm run generate -- api-docs` writes it anew.
+// Checks docs/reference/api.md against a node's OpenAPI document. `npm run generate -- api-docs` regenerates it.
 const engines = ['kv-v1', 'kv-v2', 'pki', 'transit', 'database', 'ssh', 'totp'];
 const logins = ['approle', 'cert', 'jwt', 'kubernetes', 'ldap', 'userpass'];
 const withinMs = 120_000;
@@ -19,7 +19,7 @@ beforeAll(async () => {
 }, withinMs);
 afterAll(async () => await node?.close(), withinMs);
 
-it('docs/reference/api.md lists every path there is', { timeout: withinMs }, async () => {
+it('docs/reference/api.md lists every API path', { timeout: withinMs }, async () => {
   const { body } = await node.call('GET', 'sys/internal/specs/openapi');
   const paths = Object.entries(isObject(body['paths']) ? body['paths'] : {}).filter(
     ([path]) => !path.startsWith('/secret/') && !path.startsWith('/sys/internal/help'),
@@ -32,9 +32,9 @@ function pageOf(paths: readonly (readonly [string, unknown])[]): string {
   const sections = [...byMount].map(([mount, rows]) =>
     [`## ${mount}/`, '', '| path | | |', '| --- | --- | --- |', ...rows.flatMap(rowsOf)].join('\n'),
   );
-  return `# Every path
+  return `# API reference
 
-What a node answers below \`/v1/\`, with each engine and login method mounted under the name of its kind. A node tells it of itself, with all
+All paths under \`/v1/\`, with each engine and login method mounted under the name of its kind. Each node also documents the request
 fields: \`sys/internal/specs/openapi\` is an OpenAPI document, and \`?help=1\` on any path explains that one.
 
 ${sections.join('\n\n')}

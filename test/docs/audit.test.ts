@@ -8,7 +8,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { aroundCommands, commandsOf } from './page-commands.ts';
 import { root } from '../../scripts/source-tree.ts';
 
-// docs/operations/audit.md, command for command, on one node that allows devices in a directory.
+// Runs the commands of docs/operations/audit.md on a node that allows audit devices in one directory.
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-audit-page-'));
 const devices = join(directory, 'devices');
 const withinMs = 180_000;
@@ -46,7 +46,7 @@ test(
     expect(stdout).toContain('Success! Enabled the file audit device at: second/');
     expect(stdout).toMatch(/^second\/ +file +\S+second\.log/m);
     expect(stdout.match(/, 1 runs of device file of node \d+, 0 problems$/gm)).toHaveLength(2);
-    // Asked of the node, of its files, and as a program would.
+    // The page searches three times: through the node, in the audit files, and with JSON output.
     const found = stdout.match(/update {2}sys\/config\/auditing\/request-headers\/X-Request-Id {2}answered$/gim);
     expect(found).toHaveLength(2);
     expect(stdout).toMatch(/"requests": \[\s+\{/);

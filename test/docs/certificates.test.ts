@@ -8,7 +8,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { aroundCommands, commandsOf } from './page-commands.ts';
 import { root } from '../../scripts/source-tree.ts';
 
-// docs/engines/pki.md, command for command, against one node.
+// Runs the commands of docs/engines/pki.md against one node.
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-docs-'));
 let node: RealNode;
 beforeAll(async () => {
@@ -22,7 +22,7 @@ afterAll(async () => {
 test('every command of docs/engines/pki.md does what the page says', { timeout: 240_000 }, async ({ skip }) => {
   if (spawnSync('openssl', ['version']).status !== 0) skip('there is no openssl command');
   const script = commandsOf(readFileSync(join(root, 'docs/engines/pki.md'), 'utf8'));
-  // By a variable: the checkout's path may hold anything.
+  // Pass the CLI path in a variable, because it may contain shell metacharacters.
   const command = 'lockstep() { node "$COMMAND_LINE" "$@"; }';
   const env = {
     ...aroundCommands,
@@ -33,7 +33,7 @@ test('every command of docs/engines/pki.md does what the page says', { timeout: 
   };
   const ran = promisify(execFile)('bash', ['-c', `${command}\n${script}`], { cwd: directory, env });
   const { stdout } = await ran.catch((error: unknown) => {
-    // The token is the test's own.
+    // The output is safe to print: it can only contain a test token.
     throw new Error(`the page's commands failed: ${JSON.stringify(error, undefined, 2)}`);
   });
   expect(stdout).toContain('imported_issuers');

@@ -12,7 +12,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { aroundCommands, commandsOf } from './page-commands.ts';
 import { root } from '../../scripts/source-tree.ts';
 
-// docs/operations/disk.md, command for command: one node whose disk is almost full until its ballast is deleted.
+// Runs the commands of docs/operations/disk.md on a node whose disk is almost full until its ballast file is deleted.
 const MiB = 1024 * 1024;
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-docs-'));
 const readyWithinMs = 60_000;
@@ -31,7 +31,7 @@ async function call(method: string, path: string, body?: { readonly [name: strin
 async function until(isSo: () => Promise<boolean>): Promise<void> {
   const deadline = performance.now() + readyWithinMs;
   while (!(await isSo())) {
-    if (performance.now() > deadline) throw new Error('it did not come true');
+    if (performance.now() > deadline) throw new Error('timed out waiting for the condition');
     await new Promise((resolve) => setTimeout(resolve, askEveryMs));
   }
 }
@@ -65,7 +65,7 @@ test(
     const script = commandsOf(readFileSync(join(root, 'docs/operations/disk.md'), 'utf8'))
       .replaceAll('https://node-1.example.com:8200', files.nodes[0]?.http ?? '')
       .replaceAll('/var/lib/lockstep', data);
-    // By a variable: the checkout's path may hold anything.
+    // Pass the CLI path in a variable, because it may contain shell metacharacters.
     const command = 'lockstep() { node "$COMMAND_LINE" "$@"; }';
     const env = {
       ...aroundCommands,
@@ -76,14 +76,14 @@ test(
     };
     const ran = promisify(execFile)('bash', ['-c', `${command}\n${script}`], { cwd: directory, env });
     const { stdout, stderr } = await ran.catch((error: unknown) => {
-      // The token is the test's own.
+      // The output is safe to print: it can only contain a test token.
       throw new Error(`the page's commands failed: ${JSON.stringify(error, undefined, 2)}`);
     });
     expect(stdout).toMatch(/"disk":"full","quarantined":false/);
     expect(stdout).toContain('"state":"sound"');
     expect(stdout).toContain('lockstep_disk_level 2');
     expect(stdout).toContain('lockstep_state_damaged 0');
-    // Refused once or more, and then not any more.
+    // The write may be rejected until the node detects the freed space.
     if (stderr !== '') expect(stderr).toMatch(/507 \(disk-full\)/);
     const answer = await call('GET', 'secret/data/app/db');
     expect(answer.body['data']).toMatchObject({ data: { password: 'second' } });

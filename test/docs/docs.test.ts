@@ -15,10 +15,10 @@ const read = (path: string): string => readFileSync(join(root, path), 'utf8');
 const manifest: { readonly scripts: { readonly [name: string]: string } } = JSON.parse(read('package.json'));
 
 const architectureLinesMax = 250;
-/** npm's own, which stand in for `npm run …`. */
+/** Scripts that npm runs without `npm run`. */
 const npmVerbs = new Set(['test', 'start']);
 
-/** Paths from the root in backticks or code: `test/repository/layers.ts`, `packages/core`, `.ci/run`. */
+/** Extracts the repository paths that a page mentions, such as `packages/core` or `.ci/run`. */
 function pathsIn(text: string): readonly string[] {
   const found = text.matchAll(
     /(?<![\w/@.-])((?:packages|scripts|protos|deploy|benchmarks|test|examples|docs|\.ci)\/[\w./*<>-]*\w)/g,
@@ -26,7 +26,7 @@ function pathsIn(text: string): readonly string[] {
   return [...found].map(([, path = '']) => path).filter((path) => !/[*<]/.test(path));
 }
 
-/** A path may leave out the extension of its file. */
+/** Reports whether a repository path exists, with or without a `.ts` extension. */
 const isThere = (path: string): boolean => existsSync(join(root, path)) || existsSync(join(root, `${path}.ts`));
 
 describe.each(pages)('%s', (page) => {
@@ -45,7 +45,7 @@ describe.each(pages)('%s', (page) => {
     expect(pathsIn(text).filter((path) => !isThere(path))).toEqual([]);
   });
 
-  it('links only to what exists', () => {
+  it('has no broken relative links', () => {
     const links = [...text.matchAll(/\]\((?!https?:|#)([^)#]+)/g)].map(([, target = '']) => target);
     const folder = join(page, '..');
     expect(links.filter((target) => !existsSync(join(root, folder, target)))).toEqual([]);
@@ -55,7 +55,7 @@ describe.each(pages)('%s', (page) => {
 describe('the figures in README.md', () => {
   const rows = [...read('README.md').matchAll(/^\| \w+ \| ([\d,]+) \| (\d+) ms \| `npm run bench -- ([^`]*)` \|$/gm)];
 
-  it('are those of the results, each with the command that measured it', () => {
+  it('match the stored benchmark results and commands', () => {
     expect(rows.length).toBeGreaterThanOrEqual(2);
     for (const [, rate = '', p99 = '', command = ''] of rows) {
       const { bench, door, seconds, ...result } = resultOf(command);
@@ -95,7 +95,7 @@ it('docs/README.md links to every page', () => {
 describe('ARCHITECTURE.md', () => {
   const text = read('ARCHITECTURE.md');
 
-  it('can be read in one sitting', () => {
+  it('stays within the line limit', () => {
     expect(text.trimEnd().split('\n').length).toBeLessThanOrEqual(architectureLinesMax);
   });
 

@@ -8,7 +8,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { aroundCommands, commandsOf } from './page-commands.ts';
 import { root } from '../../scripts/source-tree.ts';
 
-// The pages on engines, command for command, against one node.
+// Runs the commands of the engine documentation against one node.
 const withinMs = 120_000;
 const folder = mkdtempSync(join(tmpdir(), 'lockstep-engines-'));
 let node: RealNode;

@@ -20,7 +20,7 @@ beforeAll(async () => {
       grpc: { ...config.grpc, tls: { certPem: peer.certPem, keyPem: peer.keyPem } },
     }),
   });
-  // What npm would install there.
+  // Link the client's dependencies instead of running npm install.
   symlinkSync(join(root, 'packages/client/node_modules'), join(folder, 'node_modules'));
 }, withinMs);
 afterAll(async () => {

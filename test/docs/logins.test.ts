@@ -13,7 +13,7 @@ import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { aroundCommands, commandsOf } from './page-commands.ts';
 import { root } from '../../scripts/source-tree.ts';
 
-// The pages on logins, command for command: a node in a pod, the API server of its Kubernetes, a provider and a browser.
+// Runs the commands of the auth documentation with a simulated pod, Kubernetes API server, OIDC provider and browser.
 const withinMs = 120_000;
 const folder = mkdtempSync(join(tmpdir(), 'lockstep-logins-'));
 const podFiles = join(folder, 'pod');
@@ -36,7 +36,7 @@ beforeAll(async () => {
     'provider-ca.pem': certificate,
     'client-secret': client.secret,
     ...pipeline(),
-    // A browser without a window.
+    // Replace the browser with curl, which follows the OIDC redirects.
     'xdg-open': '#!/bin/sh\nexec curl -sSkL -o /dev/null --cookie-jar jar "$1"\n',
   };
   for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
@@ -62,7 +62,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-/** What a build's platform gives to it. */
+/** Returns a signed JWT and its public key, as a CI platform would provide them. */
 function pipeline(): { readonly [file: string]: string } {
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const seconds = Math.floor(Date.now() / 1000);
@@ -85,7 +85,7 @@ function pipeline(): { readonly [file: string]: string } {
   };
 }
 
-/** Each page begins with a node that has none of its logins. */
+/** Disables the auth methods that several pages enable. */
 afterEach(async () => {
   await node.call('DELETE', 'sys/auth/userpass');
   await node.call('DELETE', 'sys/auth/kubernetes');

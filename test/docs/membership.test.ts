@@ -9,7 +9,7 @@ import { aroundCommands, commandsOf } from './page-commands.ts';
 import { pageMachines } from './page-machines.ts';
 import { root } from '../../scripts/source-tree.ts';
 
-// docs/operations/membership.md, command for command: four machines, of which one founds a cluster, and leaves it in the end.
+// Runs the commands of docs/operations/membership.md on four nodes. The first bootstraps the cluster and later leaves.
 const cluster = new KeptNodes();
 const withinMs = 300_000;
 const page = readFileSync(join(root, 'docs/operations/membership.md'), 'utf8');
@@ -37,7 +37,7 @@ ssh() {
 }
 `;
 
-test('the page’s configuration is one', () => {
+test('the example configuration is valid', () => {
   const [, json = ''] = /^```json\n(.*?)^```$/ms.exec(page) ?? [];
   const file = join(cluster.directory, 'page.json');
   writeFileSync(file, json);
@@ -66,14 +66,14 @@ test('every command of docs/operations/membership.md and docs/operations/upgrade
   const ran = promisify(execFile)('bash', ['-c', `${standIns}${script}`], { cwd: cluster.directory, env, timeout });
   const { stdout } = await ran
     .catch((error: unknown) => {
-      // The token is the test's own.
+      // The output is safe to print: it can only contain a test token.
       const logs = cluster.nodes.map(({ logged }) => logged.slice(-2_000)).join('\n\n');
       throw new Error(`the page's commands failed: ${JSON.stringify(error, undefined, 2)}\n${logs}`);
     })
     .finally(control.close);
-  expect(stdout).toContain('Nothing was made: this is what would be, under other ids.');
+  expect(stdout).toContain('Nothing was created. A real run generates different ids.');
   expect(stdout).toContain('The change would succeed. Nothing was changed.');
-  // By the page's word, or by autopilot before it.
+  // Either the documented command or autopilot promotes node-2.
   expect(stdout).toMatch(/node-2 +voter/);
   expect(stdout).toContain('Success! node-3 is a learner.');
   expect(stdout).toContain('Success! The node has left: it can be stopped.');

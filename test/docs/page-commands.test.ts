@@ -8,18 +8,18 @@ const page = (block: string): string =>
 const run = (block: string): ReturnType<typeof spawnSync> =>
   spawnSync('bash', ['-c', commandsOf(page(block))], { encoding: 'utf8' });
 
-describe('the commands of a page', () => {
+describe('documentation commands', () => {
   it('fail when any of them does', () => {
     expect(run('false\ntrue').status).toBe(1);
     expect(run('echo "$unset"').status).not.toBe(0);
   });
 
-  it('fail when one prints something else than the page says', () => {
+  it('fail if the output differs from the documented output', () => {
     const { status, stderr } = run('echo one   # prints: two');
     expect([status, String(stderr)]).toEqual([1, 'printed: one, not: two\n']);
   });
 
-  it('are its sh blocks alone, run as one', () => {
+  it('come only from sh blocks and share one shell', () => {
     expect(run(`export A="it's"\n${fence}\n\n${fence}sh\necho "$A"   # prints: it's`).status).toBe(0);
   });
 });

@@ -2,13 +2,13 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { KeptNode } from '../support/kept-nodes.fixture.ts';
 
-/** Where a page's `systemctl` is asked instead: /start, /stop or /restart, and the name of a machine. */
+/** An HTTP server that replaces `systemctl` in documentation tests: /start/NAME, /stop/NAME and /restart/NAME. */
 export interface PageMachines {
   readonly address: string;
   readonly close: () => void;
 }
 
-/** Stands for the machines of a page: starts and stops their nodes when the page says so. */
+/** Starts a server through which documentation commands start and stop test nodes. */
 export async function pageMachines(named: (name: string) => KeptNode): Promise<PageMachines> {
   const act = async (verb: string | undefined, { process }: KeptNode): Promise<void> => {
     if (verb !== 'start') await process.stop();

@@ -10,7 +10,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { aroundCommands, commandsOf } from './page-commands.ts';
 import { root } from '../../scripts/source-tree.ts';
 
-// The tutorial, command for command: from nothing to an account on a system that Lockstep has never heard of.
+// Runs the database plugin tutorial, from scaffolding a plugin to creating an account with it.
 const withinMs = 120_000;
 const folder = mkdtempSync(join(tmpdir(), 'lockstep-plugins-'));
 const example = join(root, 'packages/database-plugin/src/example/ledger.ts');
@@ -45,7 +45,7 @@ test('every command of docs/engines/database-plugins.md does what the page says'
   const { stdout } = await ran.catch((error: unknown) => {
     throw new Error(`the page's commands failed: ${JSON.stringify(error, undefined, 2)}`);
   });
-  expect(stdout).toContain('ok    twenty accounts are made at once');
+  expect(stdout).toContain('ok    twenty accounts can be created concurrently');
   expect(stdout).toContain('"database_plugins": [{"name":"ledger"');
   const username = /^username\s+(\S+)$/m.exec(stdout)?.[1] ?? '';
   expect(ledger.accounts.get(username)?.rights).toEqual(['read:orders']);

@@ -9,7 +9,7 @@ import { aroundCommands, commandsOf } from './page-commands.ts';
 import { pageMachines } from './page-machines.ts';
 import { root } from '../../scripts/source-tree.ts';
 
-// docs/operations/recovery.md, command for command: of three nodes two are killed and their folders deleted.
+// Runs the commands of docs/operations/recovery.md after killing two of three nodes and deleting their data.
 const cluster = new KeptNodes();
 const withinMs = 240_000;
 let survivor: KeptNode;
@@ -58,15 +58,15 @@ afterAll(() => cluster.close(), withinMs);
 const standIns = `
 lockstep() { node "$LOCKSTEP_PROGRAM" "$@"; }
 systemctl() { curl -sSf "$MACHINES/$1/survivor"; }
-scp() { cp "$1" "$NEWCOMER/join-token"; }
-ssh() { curl -sSf "$MACHINES/$3/newcomer"; }
+scp() { cp "$1" "$REPLACEMENT/join-token"; }
+ssh() { curl -sSf "$MACHINES/$3/replacement"; }
 `;
 
 test('every command of docs/operations/recovery.md does what the page says', { timeout: withinMs }, async () => {
   const script = commandsOf(readFileSync(join(root, 'docs/operations/recovery.md'), 'utf8'))
     .replaceAll('/etc/lockstep/node.json', survivor.configFile)
     .replaceAll('https://node-1.example.com:8200', survivor.address);
-  const control = await pageMachines((name) => (name === 'newcomer' ? newcomer : survivor));
+  const control = await pageMachines((name) => (name === 'replacement' ? newcomer : survivor));
   const env = {
     ...aroundCommands,
     HOME: cluster.directory,
@@ -74,7 +74,7 @@ test('every command of docs/operations/recovery.md does what the page says', { t
     LOCKSTEP_CACERT: survivor.caFile,
     LOCKSTEP_TOKEN: cluster.rootToken,
     MACHINES: control.address,
-    NEWCOMER: newcomer.folder,
+    REPLACEMENT: newcomer.folder,
   };
   await survivor.process.stop();
   const bare = ['cluster', 'recover', '--config', survivor.configFile];
@@ -86,13 +86,13 @@ test('every command of docs/operations/recovery.md does what the page says', { t
   const ran = promisify(execFile)('bash', ['-c', `${standIns}${script}`], { cwd: cluster.directory, env });
   const { stdout } = await ran
     .catch((error: unknown) => {
-      // The token is the test's own.
+      // The output is safe to print: it can only contain a test token.
       throw new Error(`the page's commands failed: ${JSON.stringify(error, undefined, 2)}\n${survivor.logged}`);
     })
     .finally(control.close);
   expect(stdout).toMatch(/epoch +0, then 1\n/);
   expect(stdout).toMatch(/node-1 +voter +127\.0\.0\.1:\d+ +the only member\n/);
-  expect(stdout.match(/node-[23] +voter +127\.0\.0\.1:\d+ +left behind for good\n/g)).toHaveLength(4);
+  expect(stdout.match(/node-[23] +voter +127\.0\.0\.1:\d+ +removed permanently\n/g)).toHaveLength(4);
   expect(stdout).toContain('Nothing was changed.');
   expect(stdout).toMatch(/Done\. Start the node/);
   expect(stdout).toMatch(/password +kept\n/);

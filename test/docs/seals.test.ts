@@ -8,7 +8,8 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { aroundCommands, commandsOf } from './page-commands.ts';
 import { root } from '../../scripts/source-tree.ts';
 
-// One node with a key vault, whose shares are files beside the commands. The second page goes on where the first ends.
+// Runs the seal and key rotation pages, in order, on one node with an Azure Key Vault seal. Recovery shares are files
+// in the working directory.
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-seal-pages-'));
 const withinMs = 180_000;
 let sealed: VaultSealedNode;

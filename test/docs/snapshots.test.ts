@@ -12,10 +12,10 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { aroundCommands, commandsOf } from './page-commands.ts';
 import { root } from '../../scripts/source-tree.ts';
 
-// docs/operations/snapshots.md, command for command: two clusters of one node each, sealed by shares, with the command line as the only tool.
+// Runs the commands of docs/operations/snapshots.md on two single-node clusters with Shamir seals.
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-docs-'));
 const readyWithinMs = 60_000;
-/** Twenty commands, each a process that loads its modules, and a node for one of them. */
+/** Timeout for the whole page, which starts about twenty CLI processes and a temporary node. */
 const pageWithinMs = 240_000;
 const askEveryMs = 20;
 const nodes: OpenNode[] = [];
@@ -81,7 +81,7 @@ test(
     const script = commandsOf(readFileSync(join(root, 'docs/operations/snapshots.md'), 'utf8'))
       .replaceAll('https://old.example.com:8200', old.nodes[0]?.http ?? '')
       .replaceAll('https://new.example.com:8200', fresh.nodes[0]?.http ?? '');
-    // By a variable: the checkout's path may hold anything.
+    // Pass the CLI path in a variable, because it may contain shell metacharacters.
     const command = 'lockstep() { node "$COMMAND_LINE" "$@"; }';
     const env = {
       ...aroundCommands,
@@ -93,7 +93,7 @@ test(
     };
     const ran = promisify(execFile)('bash', ['-c', `${command}\n${script}`], { cwd: directory, env });
     const { stdout } = await ran.catch((error: unknown) => {
-      // The token is the test's own.
+      // The output is safe to print: it can only contain a test token.
       throw new Error(`the page's commands failed: ${JSON.stringify(error, undefined, 2)}`);
     });
     expect(stdout).toContain('all hold');

@@ -1,7 +1,7 @@
 import { generateKeyPairSync, type KeyObject, randomUUID, sign } from 'node:crypto';
 import type { JsonObject } from '@lockstep/client/client';
 
-/** The configuration asks for an authority, though nobody is called. */
+/** Placeholder CA certificate. The configuration requires one, although the API server is never called. */
 const authority = `-----BEGIN CERTIFICATE-----
 MIIBtzCCAV2gAwIBAgIUFx2iyBoC46CUksM07mMFh7epUZYwCgYIKoZIzj0EAwIw
 GjEYMBYGA1UEAwwPdGVzdCBhcGkgc2VydmVyMCAXDTI2MTIxNzE1NDUzMloYDzIx
@@ -17,10 +17,10 @@ RIirvCCNdgi7Mtk=
 `;
 
 const issuer = 'https://kubernetes.default.svc.cluster.local';
-/** Longer than any fault of a clock. */
+/** Token TTL, longer than any injected clock skew. */
 const livesSeconds = 30 * 86_400;
 
-/** Signs the tokens that a Kubernetes cluster gives its pods. */
+/** Signs service account tokens for a simulated Kubernetes cluster. */
 export class PodTokens {
   readonly audience = 'lockstep';
   readonly publicKey: string;
@@ -33,12 +33,12 @@ export class PodTokens {
     this.#key = privateKey;
   }
 
-  /** For a mount that trusts this cluster's key. */
+  /** Kubernetes auth configuration that trusts this signer's key. */
   get config(): JsonObject {
     return { kubernetes_host: 'https://127.0.0.1:1', kubernetes_ca_cert: authority, pem_keys: this.publicKey, issuer };
   }
 
-  /** Of a pod in the namespace `shop`. */
+  /** Signs a token for a service account in the namespace `shop`. */
   tokenOf(service: string): string {
     const seconds = Math.floor(Date.now() / 1_000);
     const claims = {

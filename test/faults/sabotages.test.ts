@@ -6,20 +6,20 @@ import { expect, test } from 'vitest';
 const folder = fileURLToPath(new URL('.', import.meta.url));
 const sabotages = globSync(['*/*.mjs', '../compatibility/differential/*.mjs'], { cwd: folder });
 
-/** All that a node is made of, loaded as `node --import SABOTAGE` would. */
+/** Script that imports all of a node's modules, so that every patch is applied. */
 const loadNode = "await import('@lockstep/server/node/open-node')";
 
-test('there are builds that lie', () => {
+test('finds the sabotage modules', () => {
   expect(sabotages).toContain('chaos/ack-before-quorum.mjs');
 });
 
 const load = (of: readonly string[]): { readonly status: number | null; readonly stderr: string } =>
   spawnSync(process.execPath, [...of, '--input-type=module', '--eval', loadNode], { cwd: folder, encoding: 'utf8' });
 
-/** Loading takes half a second; on a machine with much else to do, many times that. */
+/** Loading takes about 500 ms, but much longer on a busy machine. */
 const loadWithinMs = 60_000;
 
-test('one whose module is not loaded says so', { timeout: loadWithinMs }, () => {
+test('fails if a patched module is never loaded', { timeout: loadWithinMs }, () => {
   const patch =
     "import { patchSources } from '../support/patch-sources.ts'; patchSources([{ module: '/nowhere.ts', from: 'a', to: 'b' }]);";
   const { status, stderr } = load([
@@ -30,8 +30,8 @@ test('one whose module is not loaded says so', { timeout: loadWithinMs }, () => 
   expect(status).toBe(1);
 });
 
-// A patch that no longer fits stops the node, and the harness would fail for that reason instead of for the lie.
-test.each(sabotages)('%s still fits the sources that it changes', { timeout: loadWithinMs }, (file) => {
+// An outdated patch stops the node, which a harness would mistake for detecting the injected bug.
+test.each(sabotages)('%s applies to the current sources', { timeout: loadWithinMs }, (file) => {
   const { status, stderr } = load(['--import', `./${file}`]);
   expect(stderr).toBe('');
   expect(status).toBe(0);

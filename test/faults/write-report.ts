@@ -6,11 +6,11 @@ export interface RunReport {
   readonly options: { readonly [name: string]: number };
   readonly rows: readonly (readonly [name: string, value: string])[];
   readonly violations: readonly string[];
-  /** How often each fault came, and was seen to have happened. */
+  /** Number of times each fault was injected and observed. */
   readonly faults?: readonly { readonly name: string; readonly injected: number; readonly shown: number }[];
 }
 
-/** Writes what a run showed, to be kept with the results. */
+/** Writes a run's results and machine details to a JSON file. */
 export function writeReport(file: string, { run, options, rows, violations, faults }: RunReport): void {
   const report = {
     run,

@@ -28,7 +28,7 @@ kubectl() {
   'delete pod')
     stop "$3"
     find "containers/$3/tmp" -mindepth 1 -delete
-    # What a kubelet does for fsGroup when it mounts a volume.
+    # Apply the permissions that the kubelet sets for fsGroup when it mounts a volume.
     chmod -R g+rwX "containers/$3/data" "containers/$3/audit"
     start "$3"
     ;;

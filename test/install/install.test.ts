@@ -39,7 +39,7 @@ describe.each([
   ['the npm package', 'npm/lib/node_modules/lockstep', 'npm/bin'],
 ])('%s', (_name, path, bin) => {
   const installed = join(folder, path);
-  // Without the Node of the checkout.
+  // Keep the checkout's bundled Node off the PATH.
   const env = { PATH: `${join(folder, bin)}:/usr/bin:/bin` };
 
   test('runs a node with workers, gRPC and the console, which exits with 0 on SIGTERM', async () => {
@@ -55,7 +55,7 @@ describe.each([
     cluster.rootToken = String((await node.data('PUT', 'sys/init', {}))['root_token']);
     await expect.poll(() => node.call('GET', 'sys/mounts'), patiently).toMatchObject({ status: 200 });
 
-    // Workers make RSA keys and hash passwords.
+    // Exercise the worker threads, which generate RSA keys and hash passwords.
     await node.data('POST', 'sys/mounts/pki', { type: 'pki' });
     await node.data('POST', 'pki/root/generate/internal', { common_name: 'Root', key_type: 'rsa' });
     await node.data('POST', 'sys/auth/userpass', { type: 'userpass' });

@@ -21,21 +21,21 @@ describe('comments are blanked', () => {
     '`a // ${b} // c`',
     String.raw`/[/]\/\/'/.test(a)`,
     String.raw`'it\'s // here'`,
-  ])('%s holds none', (text) => {
+  ])('%s is unchanged', (text) => {
     expect(code(text)).toBe(text);
   });
 
-  it('inside a template expression they are comments', () => {
+  it('inside a template expression', () => {
     expect(code('`a ${b /* c */} d`')).toBe('`a ${b        } d`');
   });
 
-  it('after a division they are still found', () => {
+  it('after a division operator', () => {
     expect(code('a / b // c')).toBe('a / b');
     expect(code('(a) / 2; // it"s')).toBe('(a) / 2;');
   });
 });
 
-describe('strings are blanked when asked', () => {
+describe('strings are optionally blanked', () => {
   it.each([
     [`f('ab', "c")`, `f('  ', " ")`],
     ['`a${b}c`', '` ${b} `'],
@@ -46,7 +46,7 @@ describe('strings are blanked when asked', () => {
     expect(bare(text)).toBe(expected);
   });
 
-  it('keeps every line where it was', () => {
+  it('preserves line numbers', () => {
     const text = 'const a = `\n//\n`;\n/*\n*/ b';
     expect(bare(text).split('\n')).toHaveLength(text.split('\n').length);
     expect(bare(text).endsWith(' b')).toBe(true);

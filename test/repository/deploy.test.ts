@@ -5,7 +5,7 @@ import { describe, expect, it, type TestContext } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { filesWith, root } from '../../scripts/source-tree.ts';
 
-// Each file in deploy/, checked by its own tool. `npm run test:system -- install` also runs the containers.
+// Validates each file in deploy/ with its native tool. `npm run test:system -- install` also runs the containers.
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');
 const unit = 'deploy/systemd/lockstep.service';
 const snapshots = 'deploy/systemd/lockstep-snapshot';
@@ -24,7 +24,7 @@ function run(
 }
 
 it.for([
-  // An exposure of at most 1.5, on a scale of 10.
+  // Require a systemd exposure score of at most 1.5 out of 10.
   `systemd-analyze security --offline=true --threshold=15 ${unit}`,
   'actionlint .github/workflows/ci.yaml',
   'hadolint --failure-threshold style deploy/container/Dockerfile',
@@ -38,9 +38,9 @@ it.for([
   expect(status, stdout + stderr).toBe(0);
 });
 
-it('systemd finds no fault with the unit', (context) => {
+it('the units pass systemd-analyze verify', (context) => {
   const { stderr } = run(context, `systemd-analyze verify ${unit} ${snapshots}.service ${snapshots}.timer`);
-  // That the program is not installed here is no fault of the unit.
+  // Ignore errors about the executable, which is not installed on the test machine.
   expect(stderr.split('\n').filter((line) => line !== '' && !/is not executable/.test(line))).toEqual([]);
 });
 

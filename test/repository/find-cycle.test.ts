@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { findCycle } from './find-cycle.ts';
 
-it('a cycle is found, wherever the search begins, and named in order', () => {
+it('returns the nodes of a cycle in order', () => {
   const cyclic = new Map([
     ['a', ['b', 'c']],
     ['b', []],
@@ -12,7 +12,7 @@ it('a cycle is found, wherever the search begins, and named in order', () => {
   expect(findCycle(new Map([['a', ['a']]]))).toEqual(['a', 'a']);
 });
 
-it('two ways to one place are no cycle', () => {
+it('does not report a diamond as a cycle', () => {
   const diamond = new Map([
     ['a', ['b', 'c']],
     ['b', ['d']],

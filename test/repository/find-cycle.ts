@@ -1,4 +1,4 @@
-/** A cycle in a graph, as the names along it with the first one again at the end; undefined where there is none. */
+/** Returns the nodes of a cycle, with the first repeated at the end, or undefined if the graph is acyclic. */
 export function findCycle(graph: ReadonlyMap<string, readonly string[]>): readonly string[] | undefined {
   const done = new Set<string>();
   for (const start of graph.keys()) {

@@ -9,7 +9,7 @@ interface Edge {
   readonly from: string;
   readonly line: number;
   readonly specifier: string;
-  /** A path from the root, or the specifier itself for what is not ours. */
+  /** Repository path of the imported file, or the specifier for an external module. */
   readonly to: string;
   readonly isType: boolean;
   readonly isLazy: boolean;
@@ -30,7 +30,7 @@ interface Manifest {
   readonly name: string;
   readonly dependencies?: { readonly [name: string]: string };
   readonly devDependencies?: { readonly [name: string]: string };
-  /** Loaded only where it is configured; a server can be installed without. */
+  /** Dependencies that are loaded only if configured and can be omitted from an install. */
   readonly optionalDependencies?: { readonly [name: string]: string };
 }
 function manifestOf(member: string): Manifest {
@@ -45,7 +45,7 @@ function say(wrong: readonly Edge[]): readonly string[] {
   return wrong.map((edge) => `${edge.from}:${edge.line} imports ${edge.specifier}`);
 }
 
-/** The name of a package in a specifier: `@a/b/c` is of `@a/b`, `d/e` of `d`. */
+/** Returns a specifier's package name: `@a/b` for `@a/b/c`, and `d` for `d/e`. */
 function packageOf(specifier: string): string {
   return specifier
     .split('/')
@@ -77,22 +77,22 @@ describe('the table of layers', () => {
 });
 
 describe('imports', () => {
-  it('lead to files that exist', () => {
+  it('resolve to existing files', () => {
     expect(say(ours.filter((edge) => !paths.has(edge.to) && !existsSync(join(root, edge.to))))).toEqual([]);
   });
 
-  it('of packages go only where the table says', () => {
+  it('between packages follow the layer table', () => {
     expect(say(ours.filter((edge) => !mayImport(edge.from, edge.to)))).toEqual([]);
   });
 
-  it('go from package to package by name, never by a relative path', () => {
+  it('between packages use package names, not relative paths', () => {
     const crossing = ours.filter((edge) => edge.specifier.startsWith('.') && memberOf(edge.from) !== memberOf(edge.to));
     const exempt = (edge: Edge): boolean =>
       [edge.from, edge.to].some((path) => withoutManifest.includes(memberOf(path)));
     expect(say(crossing.filter((edge) => !exempt(edge)))).toEqual([]);
   });
 
-  it('of other people’s packages are declared where they are used', () => {
+  it('of third-party packages are declared in package.json', () => {
     const undeclared = foreign.filter((edge) => {
       const name = packageOf(edge.specifier);
       if (withoutManifest.includes(memberOf(edge.from))) return !testPackages.has(name);
@@ -110,14 +110,14 @@ describe('imports', () => {
     expect(say(within.filter((edge) => !rule.mayImport.some((allowed) => allowed.test(edge.to))))).toEqual([]);
   });
 
-  it('of the server come, in the command line, only from what starts a node', () => {
+  it('of server code in the CLI are limited to the allowlist', () => {
     const cli = ours.filter(
       (edge) => memberOf(edge.from) === 'cli' && ['server', 'storage', 'dev-cluster'].includes(memberOf(edge.to)),
     );
     expect(say(cli.filter((edge) => !serverImportersInCli.some((allowed) => allowed.test(edge.from))))).toEqual([]);
   });
 
-  it('make no cycle of files', () => {
+  it('form no cycle between files', () => {
     const graph = new Map<string, string[]>(files.map((file) => [file.path, []]));
     for (const edge of ours) if (!edge.isType) graph.get(edge.from)?.push(edge.to);
     expect(findCycle(graph)).toBeUndefined();
@@ -161,21 +161,21 @@ describe('package.json', () => {
     expect(own.filter((other) => !allowed.includes(other))).toEqual([]);
   });
 
-  it.each(withManifest)('of %s names what it imports of ours, and nothing that it does not import', (member) => {
+  it.each(withManifest)('of %s declares all workspace imports and no unused dependencies', (member) => {
     const { dependencies = {}, devDependencies = {}, optionalDependencies = {} } = manifestOf(member);
     const used = (of: (edge: Edge) => boolean): readonly string[] => [
       ...new Set(
         edges.filter((edge) => memberOf(edge.from) === member && of(edge)).map((edge) => packageOf(edge.specifier)),
       ),
     ];
-    // The protos are files, found by their package's place instead of imported.
+    // The protos package is located with `resolve` instead of being imported.
     const found = files
       .filter(
         ({ path, text }) => memberOf(path) === member && text.includes("resolve('@lockstep/protos/package.json')"),
       )
       .map(() => '@lockstep/protos');
     const inSource = [...used((edge) => !isTest(edge.from) && !edge.specifier.startsWith('.')), ...found];
-    // A package may call itself by its name, as those do who write a plugin by its example.
+    // A package may import itself by name, as the example plugin does.
     const anywhere = used((edge) => !edge.specifier.startsWith('.')).filter((name) => name !== `@lockstep/${member}`);
     const typesOf = (name: string): boolean => name.startsWith('@types/') && anywhere.includes(name.slice(7));
     expect(

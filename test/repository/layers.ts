@@ -9,8 +9,8 @@ const engines = [
 ];
 
 /**
- * Who may import whom. `contract` stands for all of its modules, `contract/ids` for that one. Nothing here may be reached
- * through a third package: what a package uses, it names. layers.test.ts holds package.json files and sources to this.
+ * Allowed imports for each package. `contract` allows the whole package and `contract/ids` a single module. Entries are
+ * not transitive. layers.test.ts enforces this table for sources and package.json files.
  */
 export const layers: { readonly [member: string]: readonly string[] } = {
   protos: [],
@@ -19,13 +19,13 @@ export const layers: { readonly [member: string]: readonly string[] } = {
   // Outbound HTTP, connection limits and IP addresses.
   net: ['contract/cidr', 'contract/work-budget'],
 
-  // Consensus knows nothing of secrets.
+  // Consensus is independent of secrets management.
   core: ['contract/ids', 'contract/errors', 'net/bounded-connections'],
 
-  // Certificates as bytes, for whoever writes or reads them.
+  // Certificate encoding and parsing.
   x509: ['contract', 'net/ip-address'],
 
-  // Extensions know the contract and their own facts, never each other.
+  // Extensions depend on the contract and their own facts, never on each other.
   policy: ['contract', 'protos'],
   auth: ['contract', 'net', 'protos', 'x509'],
   seal: ['contract', 'net', 'protos', 'x509/untrusted-key'],
@@ -37,15 +37,15 @@ export const layers: { readonly [member: string]: readonly string[] } = {
   'engine-ssh': ['contract', 'net', 'protos', 'x509'],
   'engine-totp': ['contract', 'protos'],
   'engine-database': ['contract', 'protos', 'database-plugin', 'x509'],
-  // What a database is to us, for those that others write too.
+  // The database plugin interface, which third-party plugins also use.
   'database-plugin': ['contract', 'x509'],
 
-  // Pages for browsers. They know the HTTP API alone.
+  // The web console uses only the HTTP API.
   console: [],
 
   storage: ['contract', 'core', 'seal'],
 
-  // A node is where all of them meet.
+  // The server assembles the other packages into a node.
   server: [
     'contract',
     'console',
@@ -63,12 +63,12 @@ export const layers: { readonly [member: string]: readonly string[] } = {
 
   'dev-cluster': ['contract', 'engine-pki', 'net', 'seal', 'server'],
 
-  // Outside of a node there are only the protos. The command line starts nodes as well, and tests policies and reads audit files without one.
+  // The client needs only the protos. The CLI also starts nodes, and tests policies and reads audit files offline.
   client: ['protos'],
   cli: [
     'audit',
     'client',
-    'contract/draw-name',
+    'contract/generate-alphanumeric',
     'contract/duration',
     'contract/errors',
     'contract/fields',
@@ -83,7 +83,7 @@ export const layers: { readonly [member: string]: readonly string[] } = {
     'test',
   ],
 
-  // These look into a node on purpose.
+  // Tests and benchmarks may use a node's internals.
   test: [
     'audit',
     'auth',
@@ -126,7 +126,7 @@ export const serverLayers: readonly string[] = [
   'version.ts',
 ];
 
-/** Folders with a rule of their own, tests included unless it says otherwise. */
+/** An import restriction for one directory. It also covers test files if `isForTests` is set. */
 export interface FolderRule {
   readonly folder: string;
   readonly mayImport: readonly RegExp[];
@@ -139,26 +139,26 @@ export const folderRules: readonly FolderRule[] = [
     folder: 'packages/core/src/raft/',
     mayImport: [/^packages\/core\/src\/raft\//, /^packages\/contract\/src\/(ids|errors)\.ts$/],
     isForTests: false,
-    because: 'the protocol is pure: no node:, no package, nothing of the driver around it',
+    because: 'the Raft core is pure and must not depend on Node, libraries or the driver',
   },
   {
     folder: 'packages/contract/src/',
     mayImport: [/^packages\/contract\/src\//, /^node:(async_hooks|crypto|net|util)$/],
     isForTests: false,
-    because: 'an extension is written against it, so it brings nothing along',
+    because: 'the extension interface must have no dependencies',
   },
 ];
 
-/** Of the command line, only what starts a node, works on its disk, or reads what one saved, may know what a node is made of. */
+/** CLI files that may import server code, because they start a node or access its data directory or snapshots. */
 export const serverImportersInCli: readonly RegExp[] = [
   /^packages\/cli\/src\/(.*\/)?(server|dev)(-command)?\.ts$/,
   /^packages\/cli\/src\/commands\/(snapshot|cluster-disk|cluster-recover)\.ts$/,
   /^packages\/cli\/src\/(snapshots|bootstrap)\//,
-  // Tests may ask a real node.
+  // Tests may start a real node.
   /\.test\.ts$/,
 ];
 
-/** Installed at the root for tests and checks of every package. */
+/** Root dependencies that the tests and checks of every package may import. */
 export const testPackages: ReadonlySet<string> = new Set([
   'vitest',
   'fast-check',
@@ -168,5 +168,5 @@ export const testPackages: ReadonlySet<string> = new Set([
   'yaml',
 ]);
 
-/** Members whose packages are built into what browsers load: nobody installs them with a node. */
+/** Packages that are bundled for the browser, so their source may import devDependencies. */
 export const builtMembers: ReadonlySet<string> = new Set(['console']);

@@ -4,12 +4,12 @@ import { expect, it } from 'vitest';
 import { newEngineFiles, newEngineInsertions } from '../../scripts/new-engine.ts';
 import { root } from '../../scripts/source-tree.ts';
 
-it('a new engine is named in each place exactly once', () => {
+it('each insertion point for a new engine occurs exactly once', () => {
   for (const { path, before } of newEngineInsertions('greeting'))
     expect([path, readFileSync(join(root, path), 'utf8').split(before).length]).toEqual([path, 2]);
 });
 
-it('a new engine has the files that every other has', () => {
+it('a new engine has the standard files', () => {
   const paths = [...newEngineFiles('greeting').keys()];
   for (const file of ['engine.ts', 'apply.ts', 'keys.ts', 'limits.ts', 'engine.test.ts'])
     expect(paths).toContain(`packages/engine-greeting/src/${file}`);

@@ -19,7 +19,7 @@ describe('the protos', () => {
     expect(() => loadProtos([file])).not.toThrow();
   });
 
-  it('are found by the path that their package names', () => {
+  it('are in the directory of their package', () => {
     const misplaced = protoFiles().filter((file) => {
       const packages = new Set(loadProtos([file]).nestedArray.map((node) => node.fullName));
       return !packages.has(`.${file.split('/')[0]}`);
@@ -28,14 +28,14 @@ describe('the protos', () => {
   });
 });
 
-describe('the lock of the protos', () => {
+describe('proto lock file', () => {
   const now = describeProtos(loadProtos(protoFiles()));
 
-  it('is kept: nothing that it lists was changed or taken away', () => {
+  it('has no changed or removed definitions', () => {
     expect(brokenPromises(readLock(), now)).toEqual([]);
   });
 
-  it('lists all that there is (npm run fix adds to it)', () => {
+  it('lists every definition (update it with npm run fix)', () => {
     expect(existsSync(lockFile)).toBe(true);
     expect(brokenPromises(now, readLock())).toEqual([]);
   });
@@ -66,21 +66,21 @@ describe('the lock of the protos', () => {
       'a field that is no longer optional',
       'message M { string name = 1; repeated bytes parts = 2; bool on = 3; } enum E { A = 0; B = 1; }',
     ],
-    ['a field that is gone', 'message M { repeated bytes parts = 2; optional bool on = 3; } enum E { A = 0; B = 1; }'],
+    ['a removed field', 'message M { repeated bytes parts = 2; optional bool on = 3; } enum E { A = 0; B = 1; }'],
     [
-      'a field of another name',
+      'a renamed field',
       'message M { string title = 1; repeated bytes parts = 2; optional bool on = 3; } enum E { A = 0; B = 1; }',
     ],
     [
       'a value with another number',
       'message M { string name = 1; repeated bytes parts = 2; optional bool on = 3; } enum E { A = 0; B = 2; }',
     ],
-    ['a message that is gone', 'enum E { A = 0; B = 1; }'],
+    ['a removed message', 'enum E { A = 0; B = 1; }'],
   ])('refuses %s', (_what, source) => {
     expect(brokenPromises(before, described(source))).toHaveLength(1);
   });
 
-  it('takes additions', () => {
+  it('accepts additions', () => {
     const grown =
       'message M { string name = 1; repeated bytes parts = 2; optional bool on = 3; uint64 size = 4; } enum E { A = 0; B = 1; C = 2; } message N {}';
     expect(brokenPromises(before, described(grown))).toEqual([]);

@@ -1,4 +1,4 @@
-/** Where a rule of tidy-rules.ts makes a place worse, and why. One that is no longer needed fails the test. */
+/** Exempts one file from a rule in tidy-rules.ts. An unused exception fails the test. */
 export interface TidyException {
   readonly rule: string;
   readonly path: string;
@@ -9,7 +9,7 @@ export const tidyExceptions: readonly TidyException[] = [
   {
     rule: 'file-length',
     path: 'packages/core/src/node.ts',
-    because: 'the driver is one loop: the reader follows a turn from top to bottom',
+    because: 'the driver loop is easier to follow in one file',
   },
   {
     rule: 'environment',
@@ -19,61 +19,61 @@ export const tidyExceptions: readonly TidyException[] = [
   {
     rule: 'environment',
     path: 'packages/dev-cluster/src/free-ports.ts',
-    because: 'test workers are told their number by the environment',
+    because: 'test workers read their ID from the environment',
   },
   {
     rule: 'module-state',
     path: 'packages/dev-cluster/src/free-ports.ts',
-    because: 'ports belong to the whole process: two calls must not return the same',
+    because: 'port allocation is process-wide, so that no port is returned twice',
   },
   {
     rule: 'clock-and-chance',
     path: 'packages/client/src/grpc-channel.ts',
-    because: 'grpc-js takes deadlines by the wall clock',
+    because: 'grpc-js requires wall-clock deadlines',
   },
   {
     rule: 'clock-and-chance',
     path: 'packages/dev-cluster/src/cluster-files.ts',
-    because: 'makes certificates for a real cluster now',
+    because: 'issues certificates that must be valid at the current time',
   },
   {
     rule: 'clock-and-chance',
     path: 'packages/server/src/node/open-node.ts',
-    because: 'opens a real node: here the real clock is given to all others',
+    because: 'injects the real clock into all other components',
   },
   {
     rule: 'skipped-test',
     path: 'test/simulator/etcd-cases/cases.test.ts',
-    because: 'the name says where the cases were looked for',
+    because: 'the test name gives the expected location of the cases',
   },
   {
     rule: 'skipped-test',
     path: 'packages/x509/src/verify-csr.test.ts',
-    because: 'the name says that openssl makes the requests',
+    because: 'the test name states that openssl is required',
   },
   {
     rule: 'silenced-lint',
     path: 'test/simulator/check/observe-core.ts',
-    because: 'wraps a method of the core to watch it',
+    because: 'wraps a method of the Raft core to observe it',
   },
   {
     rule: 'sealing',
     path: 'packages/engine-transit/src/ciphers.ts',
-    because: 'what callers encrypt has the format that they can take elsewhere',
+    because: 'transit ciphertexts use an interoperable format',
   },
   {
     rule: 'inheritance',
     path: 'packages/core/src/peers/pinned-credentials.ts',
-    because: 'grpc-js takes connections of our own making only from its own class',
+    because: 'grpc-js accepts custom connections only from a subclass of its credentials',
   },
   {
     rule: 'inheritance',
     path: 'packages/server/src/listeners/http/list-verb.ts',
-    because: 'a stream of Node is made by extending Duplex',
+    because: 'a Node stream must extend Duplex',
   },
 ];
 
-/** Programs and modules that nothing imports, since something else starts or loads them. */
+/** Files that are executed or loaded directly, so the unused-file check ignores them. */
 export const entryPoints: readonly { readonly path: RegExp; readonly because: string }[] = [
   { path: /\.test\.ts$/, because: 'vitest runs it' },
   { path: /\.fixture\.ts$/, because: 'a test starts it as a process' },
@@ -82,7 +82,7 @@ export const entryPoints: readonly { readonly path: RegExp; readonly because: st
     path: /^packages\/database-plugin\/src\/example\/ledger\.ts$/,
     because: 'a node loads it as a plugin, and `lockstep plugin new` copies it',
   },
-  { path: /^scripts\/(run|setup)\.mjs$/, because: 'package.json starts it, on whatever Node there is' },
+  { path: /^scripts\/(run|setup)\.mjs$/, because: 'package.json starts it with the system Node' },
   {
     path: /^scripts\/(test|test-system|fix|generate|package|new)\.ts$/,
     because: 'package.json starts it',

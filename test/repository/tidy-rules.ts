@@ -1,11 +1,11 @@
 import { posix } from 'node:path';
 import { isTest, lineAt, type SourceFile } from '../../scripts/source-tree.ts';
 
-/** What CONTRIBUTING.md asks for and a search through the text can tell. */
+/** A convention from CONTRIBUTING.md that a text search can enforce. */
 export interface TidyRule {
   readonly name: string;
   readonly because: string;
-  /** What is wrong in a file; empty when nothing is. */
+  /** Returns the rule's violations in a file. */
   readonly check: (file: SourceFile) => readonly Finding[];
 }
 
@@ -15,14 +15,14 @@ export interface Finding {
 }
 
 export const linesMax = 400;
-/** A test that waits this long by the clock is slow on a good day and flaky on a bad one. */
+/** Shortest fixed sleep that is forbidden in tests, because sleeps make tests slow and flaky. */
 const waitMsMin = 50;
 
 const bannedWords: ReadonlySet<string> = new Set(
   'util utils helper helpers common misc shared base manager managers service services info stuff handler2'.split(' '),
 );
 
-/** Programs that people start; they print. */
+/** Paths of command-line programs, which may print to the console. */
 const printing = [
   /^(scripts|benchmarks|examples|packages\/cli)\//,
   /^test\/(faults|compatibility|console|docs|support)\//,
@@ -30,10 +30,10 @@ const printing = [
 ];
 const isPrinting = (path: string): boolean => printing.some((place) => place.test(path));
 
-/** In a browser, where time passes for whoever looks. */
+/** Reports whether the file runs in the browser, where reading the wall clock is allowed. */
 const isPage = (path: string): boolean => path.startsWith('packages/console/');
 
-/** Every node must fold a log into the same state, and a simulated run must go the same way twice. */
+/** Reports whether the file must be deterministic, so that replicas agree and simulations are reproducible. */
 const isDeterministic = (path: string): boolean =>
   !isTest(path) && (/\/apply(-transaction)?\.ts$/.test(path) || path.startsWith('packages/core/src/raft/'));
 
@@ -42,7 +42,7 @@ const keyParsers = [
   /^packages\/x509\/src\/(untrusted|stored)-key\.ts$/,
   // Calls checkPgpKey first.
   /^packages\/seal\/src\/pgp-keys\.ts$/,
-  // These do not run in a node.
+  // These packages do not run in a node.
   /^packages\/(cli|dev-cluster)\//,
   // These read the node's own key files, or a certificate that the TLS handshake has already parsed.
   /^packages\/core\/src\/peers\/(peer-pin|pinned-credentials)\.ts$/,
@@ -75,7 +75,7 @@ function search({ name, because, in: text, pattern, where = () => true }: Search
 export const tidyRules: readonly TidyRule[] = [
   {
     name: 'file-length',
-    because: `a file over ${linesMax} lines is two things`,
+    because: `split a file that exceeds ${linesMax} lines`,
     check: ({ path, text }) => {
       const lines = text.trimEnd().split('\n').length;
       return isTest(path) || path.endsWith('.generated.ts') || lines <= linesMax
@@ -85,12 +85,12 @@ export const tidyRules: readonly TidyRule[] = [
   },
   {
     name: 'file-name',
-    because: 'a file that cannot be named after a thing should not exist',
+    because: 'name a file after its subject, in kebab-case',
     check: ({ path }) => {
       const stem = posix.basename(path).replace(/(\.test|\.fixture|\.generated)?\.(tsx?|mjs)$/, '');
       if (!/^[a-z0-9]+(-[a-z0-9]+)*(\.config)?$/.test(stem)) return [{ line: 1, what: `${stem} is not kebab-case` }];
       const banned = stem.split('-').find((word) => bannedWords.has(word)) ?? (stem === 'data' ? stem : undefined);
-      return banned === undefined ? [] : [{ line: 1, what: `"${banned}" says nothing` }];
+      return banned === undefined ? [] : [{ line: 1, what: `"${banned}" is too generic` }];
     },
   },
   search({
@@ -109,7 +109,7 @@ export const tidyRules: readonly TidyRule[] = [
   }),
   search({
     name: 'default-export',
-    because: 'a thing has one name',
+    because: 'named exports keep names consistent',
     in: 'bare',
     pattern: /^export default\b.*/gm,
     where: (path) => !path.endsWith('.config.ts'),
@@ -126,7 +126,7 @@ export const tidyRules: readonly TidyRule[] = [
   }),
   {
     name: 'determinism',
-    because: 'every replica must come to the same state, and every seed to the same run',
+    because: 'replicas must reach the same state, and simulations must be reproducible',
     check: (file) => {
       if (!isDeterministic(file.path)) return [];
       const impure =
@@ -136,7 +136,7 @@ export const tidyRules: readonly TidyRule[] = [
   },
   search({
     name: 'clock-and-chance',
-    because: 'clock and randomness are arguments; only where a program starts are they made',
+    because: 'pass the clock and randomness as arguments from the entry point',
     in: 'bare',
     pattern: /\b(Date\.now|new Date\(\)|Math\.random)\b.*/g,
     where: (path) =>
@@ -144,7 +144,7 @@ export const tidyRules: readonly TidyRule[] = [
   }),
   search({
     name: 'sealing',
-    because: 'what is encrypted, with which nonce and bound to what, is decided in one file',
+    because: 'keep encryption, nonces and associated data in one file',
     in: 'bare',
     pattern: /\bcreate(C|Dec)ipheriv\b.*/g,
     where: (path) => path !== 'packages/seal/src/aead.ts',
@@ -183,32 +183,32 @@ export const tidyRules: readonly TidyRule[] = [
   }),
   search({
     name: 'open-end',
-    because: 'what is left open stands in an issue, which the comment names: TODO(#12)',
+    because: 'unfinished work must reference an issue: TODO(#12)',
     in: 'text',
     pattern: /\b(?:TO[D]O\b(?!\(#\d+\))|FIX[M]E|HAC[K]|XX[X])\b.*/g,
   }),
   search({
     name: 'silenced-compiler',
-    because: 'the compiler is right, or the type is wrong',
+    because: 'fix the type instead of suppressing the error',
     in: 'text',
     pattern: /\/[/*]\s*@ts-\w+.*/g,
   }),
   search({
     name: 'silenced-lint',
-    because: 'whoever switches a rule off says why: oxlint-disable-next-line rule -- reason',
+    because: 'give a reason for disabling a rule: oxlint-disable-next-line rule -- reason',
     in: 'text',
     pattern: /oxlint-disable(?!.* -- \S).*/g,
     where: (path) => !path.startsWith('test/repository/tidy'),
   }),
   search({
     name: 'swallowed-error',
-    because: 'an error is caught to add meaning, to clean up, or at a door; a comment says why else',
+    because: 'an empty catch block needs a comment that explains it',
     in: 'text',
     pattern: /\bcatch\s*(\([^)]*\))?\s*\{\s*\}/g,
   }),
   search({
     name: 'dead-code',
-    because: 'history is in git',
+    because: 'delete commented-out code',
     in: 'text',
     pattern:
       /^\s*\/\/ (?:(?:const|let|return|import|export|await|throw) .*;|(?:if|for|while) \(.*\{|\}|[\w.]+\(.*\);)$/gm,
@@ -221,7 +221,7 @@ export const tidyRules: readonly TidyRule[] = [
   }),
   search({
     name: 'module-state',
-    because: 'state belongs to an object that main.ts makes',
+    because: 'keep mutable state in objects, not at module level',
     in: 'bare',
     pattern: /^(export )?(let|var)\b.*/gm,
     where: (path) => !isTest(path),
@@ -234,7 +234,7 @@ export const tidyRules: readonly TidyRule[] = [
   }),
 ];
 
-/** Calls of setTimeout (of either kind), sleep and the like whose time is written out. */
+/** Finds calls to `setTimeout`, `sleep` or `delay` with a literal duration of at least `waitMsMin`. */
 function longWaits({ bare }: SourceFile): readonly Finding[] {
   return [...bare.matchAll(/(?<![.\w])(setTimeout|sleep|delay)\(/g)].flatMap((match) => {
     const args = argumentsAt(bare, match.index + match[0].length);
@@ -243,7 +243,7 @@ function longWaits({ bare }: SourceFile): readonly Finding[] {
   });
 }
 
-/** The arguments of a call, as text, from just after its opening parenthesis. */
+/** Returns the source text of a call's arguments. `from` is the offset after the opening parenthesis. */
 function argumentsAt(text: string, from: number): readonly string[] {
   const args: string[] = [];
   let depth = 0;

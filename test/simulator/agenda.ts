@@ -6,18 +6,18 @@ interface Event {
 
 const nothing = (): void => undefined;
 
-/** Everything that will happen, in virtual time. What is due at the same time happens in the order in which it was planned. */
+/** Discrete-event scheduler on a virtual clock. Simultaneous events run in the order in which they were scheduled. */
 export class Agenda {
   #nowMs = 0;
   #order = 0;
-  /** A binary heap. */
+  /** Pending events, as a binary min-heap. */
   readonly #events: Event[] = [];
 
   get nowMs(): number {
     return this.#nowMs;
   }
 
-  /** Plans `run`; the result cancels it. */
+  /** Schedules `run` after `ms` and returns a function that cancels it. */
   after(ms: number, run: () => void): () => void {
     const event = { atMs: this.#nowMs + ms, order: this.#order++, run };
     this.#events.push(event);
@@ -27,7 +27,7 @@ export class Agenda {
     };
   }
 
-  /** Lets the next event happen, if it is due at `untilMs`. False: none is, and it is `untilMs` now. */
+  /** Runs the next event due by `untilMs`. If there is none, advances the clock to `untilMs` and returns false. */
   step(untilMs: number): boolean {
     const next = this.#events[0];
     if (next === undefined || next.atMs > untilMs) {

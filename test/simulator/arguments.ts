@@ -2,13 +2,13 @@ import { randomInt } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import { freshSeedMax } from './limits.ts';
 
-/** An option's number, within its range; refused with its name. */
+/** Parses a command-line option. Throws `invalid-input` unless it is an integer within `range`. */
 export function integer(name: string, text: string, range: { readonly least: number; readonly most: number }): number {
   const value = Number(text);
   if (Number.isSafeInteger(value) && value >= range.least && value <= range.most) return value;
   throw new LockstepError(
     'invalid-input',
-    `--${name} must be an integer from ${range.least} to ${range.most}, is "${text}"`,
+    `--${name} must be an integer from ${range.least} to ${range.most}, got "${text}"`,
   );
 }
 
@@ -16,7 +16,7 @@ export function freshSeed(): string {
   return String(randomInt(freshSeedMax));
 }
 
-/** Runs a program to its exit code: 2, with the usage, for what it was not asked rightly. */
+/** Runs `main` and sets the exit code. Invalid arguments print the usage and set code 2. */
 export async function runProgram(main: () => Promise<number>, usage: string): Promise<void> {
   try {
     process.exitCode = await main();

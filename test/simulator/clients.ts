@@ -20,23 +20,23 @@ export interface ClientsOptions {
 
 type Operation = ClientOperation<RegisterInput, RegisterOutput>;
 
-/** What a client wants written. `request` 0: it asks once and does not repeat. */
+/** A client write. `request` is 0 if the write is never retried. */
 interface Write {
   readonly client: string;
   readonly request: number;
   readonly key: string;
   readonly expected: number | undefined;
-  /** What no other write writes. */
+  /** The value to write, unique across all writes. */
   readonly token: string;
 }
 
 /**
- * Clients of the cluster. Each asks, waits for the answer, thinks, and asks again; one whose write has an unknown outcome may
- * repeat it on another node, as the same request. All that they did and were told is `history`.
+ * Generates client load and records it in `history`. A client may retry a write with an unknown outcome on another
+ * node, using the same request number.
  */
 export class Clients {
   readonly counts = { applied: 0, refused: 0, unknown: 0, repeated: 0, read: 0, readRefused: 0, restored: 0 };
-  /** By number: those that are under way are unknown so far, those that were refused are gone. */
+  /** Operations by ID. In-flight writes have an unknown outcome, and refused writes are removed. */
   readonly #operations = new Map<number, Operation>();
   readonly #options: ClientsOptions;
   #operationCount = 0;
@@ -55,7 +55,7 @@ export class Clients {
     for (let client = 0; client < swarm.clients; client++) this.#live(`c${client}`, swarm, isOver);
   }
 
-  /** One write without repeats, through one node. */
+  /** Sends one write through `node`, without retries. */
   write(node: SimulatedNode, keys: number, done: (isApplied: boolean) => void): void {
     const write = this.#newWrite('o', 0, keys);
     const number = this.#called(write);
@@ -69,7 +69,7 @@ export class Clients {
     this.#read('o', { node, keys }, done);
   }
 
-  /** Orders, through one node, that every key has what `saved` holds of it: a write of each, all at one place of the log. */
+  /** Restores the values in `saved` through `node`, as one log entry with a write per key. */
   restore(node: SimulatedNode, saved: ReadonlyMap<string, string>): void {
     const { agenda, trace, servers } = this.#options;
     const mark = `r${this.#tokens++}`;
@@ -100,7 +100,7 @@ export class Clients {
         if (node === undefined || !isPatient) next();
         if (node === undefined) return;
         if (random.chance(swarm.readShare)) return this.#read(client, { node, keys: swarm.keys }, answered);
-        // Only who waits for each answer can repeat: its requests take effect one after the other.
+        // Only clients that wait for responses can retry, because deduplication requires sequential requests.
         const repeats = isPatient && random.chance(swarm.repeatShare) ? retriesMax : 0;
         const request = repeats > 0 ? ++requests : 0;
         this.#writeRepeatedly(this.#newWrite(client, request, swarm.keys), repeats, { node, answered });
@@ -133,7 +133,7 @@ export class Clients {
           agenda.after(repeatAfterMs, () => attempt(other, left - 1));
           return;
         }
-        // An attempt that was refused says nothing of an earlier one.
+        // A refused retry does not prove that an earlier attempt failed.
         this.#wrote(number, isUnknown && result.kind === 'refused' ? { kind: 'unknown' } : result);
         first.answered();
       });
@@ -178,7 +178,7 @@ export class Clients {
     servers.read(of.node, key, answer);
   }
 
-  /** A write is under way: whatever comes of it, it may take effect from now on. */
+  /** Adds a write to the history with an unknown outcome, and returns its operation ID. */
   #called({ client, key, expected, token }: Write): number {
     const number = this.#operationCount++;
     const input: RegisterInput =
@@ -188,7 +188,7 @@ export class Clients {
     return number;
   }
 
-  /** What was certainly refused did not happen: it is no part of the history. */
+  /** Records the result of a write. Refused writes had no effect, so they are removed from the history. */
   #wrote(number: number, result: WriteResult): void {
     const operation = this.#operations.get(number);
     if (operation === undefined) return;
@@ -204,7 +204,7 @@ export class Clients {
   }
 }
 
-/** How long a client waits before it repeats a write. */
+/** Delay before a client retries a write. */
 const repeatAfterMs = 20;
 
 function outputOf(outcome: Outcome): RegisterOutput {

@@ -20,31 +20,31 @@ test.each([
   [['--nodes', '10'], '--nodes must be an integer from 1 to 9'],
   [['--mutant', 'nonesuch'], 'mutant "nonesuch" does not exist'],
   [['--nonesuch'], 'nonesuch'],
-  [['--seed', '1', '--without', 'rain'], '--without: there is no "rain"; there are partition'],
-  [['--trace', '--minimise', '--seed', '1'], 'can not be had at once'],
+  [['--seed', '1', '--without', 'rain'], '--without: unknown name "rain"; expected partition'],
+  [['--trace', '--minimise', '--seed', '1'], 'are mutually exclusive'],
   [['--minimise'], '--minimise needs a --seed'],
-  [['--trace', '--seeds', '2'], 'that is for one seed'],
-  [['--trace', '--json'], '--json is for seeds'],
-  [['--state-trace', 'x', '--json'], '--json is for seeds'],
+  [['--trace', '--seeds', '2'], 'require a single seed'],
+  [['--trace', '--json'], '--json cannot be combined'],
+  [['--state-trace', 'x', '--json'], '--json cannot be combined'],
   [['--state-trace', '/none/such', '--seed', '1'], "--state-trace: /none/such can't be written"],
-  [['--state-trace', 'x', '--seeds', '2'], 'that is for one seed'],
-  [['--state-trace', 'x', '--minimise', '--seed', '1'], '--state-trace is of one run'],
+  [['--state-trace', 'x', '--seeds', '2'], 'require a single seed'],
+  [['--state-trace', 'x', '--minimise', '--seed', '1'], '--state-trace cannot be combined'],
   [['--clients', '101', '--seed', '1'], '--clients must be an integer from 0 to 100'],
-  [['--resume', 'x', '--mutant', 'vote-twice'], '--resume is for the source as it is'],
-])('%j is refused with the usage and exit code 2', async (args, message) => {
+  [['--resume', 'x', '--mutant', 'vote-twice'], '--resume cannot be combined'],
+])('rejects %j with the usage and exit code 2', async (args, message) => {
   const { code, stderr } = await simulateCommand(...args);
   expect(code).toBe(2);
   expect(stderr).toContain(message);
   expect(stderr).toContain('usage: npm run simulate');
 });
 
-test('seeds that pass are counted in the last line', async () => {
+test('prints the number of passing seeds on the last line', async () => {
   const { code, stdout } = await simulateCommand('--seed', '1', '--seeds', '2', '--seconds', '2');
   expect(stdout.trimEnd().split('\n').at(-1)).toBe('2 passed, 0 failed');
   expect(code).toBe(0);
 });
 
-test('the figures of seeds come as one JSON object, with the command and what they were measured on', async () => {
+test('--json reports statistics, the command and host details', async () => {
   const { code, stdout } = await simulateCommand('--seed', '7', '--seeds', '1', '--seconds', '2', '--json');
   const figures: unknown = JSON.parse(stdout);
   expect(code).toBe(0);
@@ -58,7 +58,7 @@ test('the figures of seeds come as one JSON object, with the command and what th
   for (const name of counts) expect(figures).toHaveProperty(name, expect.any(Number));
 });
 
-test('a mistake in the source fails with its seed, the broken invariant and the command that repeats it', async () => {
+test('reports the seed, invariant and reproduction command for a mutant', async () => {
   const args = ['--seed', '1', '--seeds', '4', '--seconds', '5', '--mutant', 'ack-before-fsync'];
   const { code, stdout } = await simulateCommand(...args);
   expect(code).toBe(1);
@@ -68,7 +68,7 @@ test('a mistake in the source fails with its seed, the broken invariant and the 
   expect(stdout.trimEnd().split('\n').at(-1)).toMatch(/^\d passed, [1-4] failed$/);
 });
 
-test('what is left of a failure can be repeated by the command that --minimise ends with', async () => {
+test('--minimise prints a command that reproduces the failure', async () => {
   const args = ['--seed', '1', '--seconds', '5', '--mutant', 'ack-before-fsync'];
   const { code, stdout } = await simulateCommand(...args, '--minimise');
   const command = /repeat: npm run simulate -- (.*)$/m.exec(stdout)?.[1] ?? '';
@@ -78,10 +78,10 @@ test('what is left of a failure can be repeated by the command that --minimise e
   );
   const repeated = await simulateCommand(...command.split(' '));
   expect(repeated.code).toBe(1);
-  expect(repeated.stdout).toContain('a term is durable before it is answered in');
+  expect(repeated.stdout).toContain('a term is durable before it is used in a reply');
 });
 
-test('a trace tells who said what to whom, and what each wrote', async () => {
+test('--trace prints messages and log writes', async () => {
   const { stdout } = await simulateCommand(
     '--seed',
     '1',
@@ -98,7 +98,7 @@ test('a trace tells who said what to whom, and what each wrote', async () => {
   expect(stdout).toMatch(/ s {4}n\d ← n\d {2}append-reply in term 1: has 1/);
 });
 
-test('the steps of the cores are written to a file, a line of JSON for each', async () => {
+test('--state-trace writes one JSON line per step', async () => {
   const file = join(folder, 'trace.ndjson');
   const args = ['--seed', '3', '--nodes', '3', '--seconds', '1', '--without', 'all', '--state-trace', file];
   const { code, stdout } = await simulateCommand(...args);
@@ -120,7 +120,7 @@ test('the steps of the cores are written to a file, a line of JSON for each', as
   for (const line of lines) expect(JSON.parse(line)).toMatchObject({ tag: 'trace' });
 });
 
-test('the result as JSON is one line', async () => {
+test('--json prints only the result', async () => {
   const { stdout } = await simulateCommand('--seed', '1', '--seconds', '2', '--json');
   expect(JSON.parse(stdout)).toMatchObject({ seed: 1, seeds: 1, passed: 1, failed: [] });
 });

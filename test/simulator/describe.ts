@@ -1,7 +1,7 @@
 import type { PeerMessage } from '@lockstep/core/peers/peers';
 import type { Message, Ready } from '@lockstep/core/raft/types';
 
-/** A message in a few words, for who reads a trace. */
+/** Formats a peer message for the trace. */
 export function describeMessage(message: PeerMessage): string {
   return message.kind === 'raft'
     ? `${message.message.type} in term ${message.message.term}${detailsOf(message.message)}`
@@ -38,13 +38,13 @@ function detailsOf(message: Message): string {
   }
 }
 
-/** What a core hands out besides messages; undefined where that is nothing. */
+/** Formats the writes and commits of a `Ready` for the trace. Returns undefined if there are none. */
 export function describeReady(ready: Ready): string | undefined {
   const { persist, committed, role, term } = ready;
   const parts: string[] = [];
   if (persist?.snapshot !== undefined)
     parts.push(`log begins after ${persist.snapshot.term}/${persist.snapshot.index}`);
-  if (persist?.truncateFrom !== undefined) parts.push(`cuts from ${persist.truncateFrom}`);
+  if (persist?.truncateFrom !== undefined) parts.push(`truncates from ${persist.truncateFrom}`);
   const [first, last] = [persist?.entries[0], persist?.entries.at(-1)];
   if (first !== undefined) parts.push(`writes ${first.term}/${first.index} to ${last?.term}/${last?.index}`);
   if (persist?.hardState !== undefined) {

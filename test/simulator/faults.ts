@@ -7,7 +7,7 @@ import type { Swarm } from './swarm.ts';
 import type { Trace } from './trace.ts';
 import type { Wires } from './wires.ts';
 
-/** How far a wall clock may jump at once, either way: past any lease. */
+/** Maximum wall clock jump in either direction. Longer than any lease. */
 const clockJumpMsMax = 120_000;
 
 export interface FaultsOptions {
@@ -22,7 +22,7 @@ export interface FaultsOptions {
 
 type FaultKind = keyof Swarm['every'];
 
-/** Makes things go wrong, each kind at its own pace, until `stop`. Whatever it breaks it also mends after a while. */
+/** Injects each kind of fault at its own rate until stopped, and schedules the recovery from each. */
 export class Faults {
   readonly #options: FaultsOptions;
   #isStopped = false;
@@ -31,7 +31,7 @@ export class Faults {
     this.#options = options;
   }
 
-  /** Each kind draws from a source of its own: one that is left out leaves the others as they were. */
+  /** Starts injecting. Each fault kind has its own random generator, so disabling one does not affect the others. */
   begin(): void {
     const { random, swarm } = this.#options;
     for (const kind of Object.keys(swarm.every) as FaultKind[]) this.#plan(kind, random.fork());
@@ -108,14 +108,14 @@ export class Faults {
     }
   }
 
-  /** Half of the time a node that leads: most mistakes show when leadership moves. */
+  /** Picks a node, preferring a leader half of the time, because most bugs appear when leadership changes. */
   #victim(random: Random): SimulatedNode {
     const nodes = this.#options.nodes();
     const leaders = nodes.filter((node) => node.consensus?.load().raft.role === 'leader');
     return random.pick(leaders.length > 0 && random.chance(0.5) ? leaders : nodes);
   }
 
-  /** One that is about to leave, where there is any: it may lead, and then has to see to its own leaving. */
+  /** Prefers an outgoing voter, to exercise a leader that must complete its own removal. */
   #campaigner(random: Random): SimulatedNode {
     const leaving = this.#options.nodes().filter((node) => {
       const { voters = [], votersOutgoing = [] } = node.consensus?.status().raft.membership ?? {};
@@ -138,13 +138,15 @@ export class Faults {
     wires.mendAll();
     for (const [from, to] of this.#cutWires(random)) wires.cut(from, to);
     this.#later(random, swarm.partitionMs, () => {
-      trace.note(agenda.nowMs, 'mend');
+      trace.note(agenda.nowMs, 'reconnect');
       wires.mendAll();
     });
     if (random.chance(0.5)) for (const [from, to] of this.#cutWires(random)) this.#options.network.disconnect(from, to);
   }
 
-  /** One shape of partition, drawn anew: two halves, one node alone, one node deaf or mute, a bridge between halves, or any wires. */
+  /**
+   * Generates a random partition: two halves, an isolated node, one-way isolation, bridged halves or arbitrary links.
+   */
   #cutWires(random: Random): [NodeId, NodeId][] {
     const ids = this.#options.nodes().map((node) => node.id);
     const victim = this.#victim(random).id;

@@ -1,4 +1,4 @@
-/** 32 bits of FNV-1a with a final mix: to compare, not to protect. */
+/** Computes a non-cryptographic 32-bit hash: FNV-1a with a final mixing step. */
 export function hashBytes(bytes: Uint8Array): number {
   let hash = 0x811c9dc5;
   for (let at = 0; at < bytes.length; at++) hash = Math.imul(hash ^ (bytes[at] ?? 0), 0x01000193);

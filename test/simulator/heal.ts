@@ -11,22 +11,23 @@ const nobody = { voters: [], votersOutgoing: [], learners: [], learnersNext: [],
 const rule = '28 a healed cluster works';
 
 /**
- * The second half of a run: nothing fails any more. There must be a leader soon, writes and reads through every node must
- * succeed, and then all nodes must hold the same, with everything that was ever acknowledged.
+ * Removes all faults and checks liveness: a leader is elected, reads and writes succeed, and all members converge on
+ * the committed state.
  */
 export function healAndConverge(cluster: Cluster): void {
   const { nodes, random, wires, agenda, trace } = cluster;
   trace.note(agenda.nowMs, 'heal');
-  // Nothing acknowledged may live in memory only.
+  // Crash all nodes in half of the runs, to verify that acknowledged writes are durable.
   if (random.chance(0.5)) for (const node of nodes) node.crash();
   cluster.misbehave(healed(cluster.swarm));
   wires.mendAll();
   const members = membersIn(cluster).map(({ id }) => id);
   for (const node of nodes) {
-    // Who is to join and was told only of nodes that have gone since is started anew, by whoever does so, with others.
+    // Restart a joining node whose contacts have all been removed, so that it gets a current list.
     if (node.isJoining && isLost(node, members) && node.consensus?.status().membership.voters.length === 0)
       node.crash();
-    // Who was removed may be there still, and disturbs nobody. Whose removal nobody was told may be needed, to tell the others of it.
+    // A removed node may keep running without disrupting the cluster. Retire it only if its removal was acknowledged;
+    // otherwise its peers may need it to learn of the change.
     if (cluster.operators.isToldRemoved(node.id) && random.chance(0.5)) node.retire();
     else node.heal();
   }
@@ -47,7 +48,7 @@ export function healAndConverge(cluster: Cluster): void {
   insist(rule, isConverged, () => `after ${convergeSeconds} s: ${differenceOf(cluster, lost)}`);
 }
 
-/** Asks a member again until it succeeds: a leader may still change, and what was begun before the heal may still remove a node. */
+/** Retries an operation until it succeeds, because leader and membership changes may still be in progress. */
 function succeed(
   cluster: Cluster,
   of: { readonly what: string; readonly count: number; readonly lost: ReadonlySet<NodeId> },
@@ -74,15 +75,15 @@ function succeed(
 }
 
 /**
- * Everybody whom it knew was removed while it was down, so that it hears nobody, and is a stranger to those that it does not know: the others go on
- * without it, until somebody removes it.
+ * Returns true if every peer that the node knows has been removed. Such a node cannot reach the cluster, which
+ * continues without it.
  */
 function isLost(node: SimulatedNode, members: readonly NodeId[]): boolean {
   const others = members.filter((member) => member !== node.id);
   return others.length > 0 && !node.knows.some((known) => others.includes(known));
 }
 
-/** Those that the log says are members now. */
+/** Returns the members according to the committed log. */
 function membersIn({ nodes, checker }: Cluster): readonly SimulatedNode[] {
   const { committed } = checker;
   const voting = committed.votingAt(committed.lastIndex);
@@ -95,7 +96,7 @@ function leaderOf(cluster: Cluster): SimulatedNode | undefined {
   return membersIn(cluster).find((node) => node.consensus?.load().raft.role === 'leader');
 }
 
-/** What the nodes still disagree about. */
+/** Describes why the cluster has not converged, or returns undefined if it has. */
 function differenceOf(cluster: Cluster, lost: ReadonlySet<NodeId>): string | undefined {
   const { committed } = cluster.checker;
   const last = committed.lastIndex;
@@ -105,10 +106,10 @@ function differenceOf(cluster: Cluster, lost: ReadonlySet<NodeId>): string | und
     if (lost.has(node.id)) continue;
     const state = node.machine?.state;
     if (state?.index !== last) return `node ${node.id} is at ${state?.index}, committed is ${last}`;
-    if (!committed.isState(last, state)) return `node ${node.id} holds another state at ${last}`;
+    if (!committed.isState(last, state)) return `node ${node.id} has a divergent state at ${last}`;
     const raft = node.consensus?.status().raft;
     if (raft?.lastIndex !== last) return `the log of node ${node.id} ends at ${raft?.lastIndex}, committed is ${last}`;
-    if (raft.commit !== last) return `node ${node.id} knows of ${raft.commit} as committed, committed is ${last}`;
+    if (raft.commit !== last) return `node ${node.id} has commit index ${raft.commit}, expected ${last}`;
   }
   const stuck = leaderOf(cluster)
     ?.consensus?.status()

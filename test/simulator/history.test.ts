@@ -5,7 +5,7 @@ import { type RegisterInput, type RegisterOutput, uniqueRegister } from './versi
 type Input = { readonly kind: 'read' } | { readonly kind: 'write'; readonly value: string };
 type Operation = ClientOperation<Input, string>;
 
-/** A register: a read gives what was written last, a write gives nothing. */
+/** Model of a register whose reads return the last written value. */
 const register: ObjectModel<Input, string, string> = {
   initial: '',
   step: (state, input, output) => {
@@ -24,7 +24,7 @@ function read(key: string, value: string, at: readonly [number, number]): Operat
   return { client: 'reader', key, calledAt: at[0], returnedAt: at[1], input: { kind: 'read' }, output: value };
 }
 
-test('a stale read is found, with its key and the read itself', () => {
+test('reports a stale read and its key', () => {
   const stale = read('a', '1', [6, 7]);
   const history = [write('a', '1', [0, 1]), write('a', '2', [2, 3]), read('b', '', [4, 5]), stale];
   expect(checkHistory(history, register)).toEqual({
@@ -36,12 +36,12 @@ test('a stale read is found, with its key and the read itself', () => {
   });
 });
 
-test('keys are held to the model each by itself, though their operations are one list', () => {
+test('checks each key independently', () => {
   const history = [write('a', '1', [0, 1]), read('b', '', [2, 3]), write('b', '1', [4, 5]), read('a', '1', [6, 7])];
   expect(checkHistory(history, register)).toMatchObject({ keys: 2, violations: [], undecided: [] });
 });
 
-test('a write whose outcome is unknown stays open: a read long after may see it, and none may unsee it', () => {
+test('lets a write with an unknown outcome appear late but never disappear', () => {
   const lost = write('a', '1', [0]);
   const seen = [lost, read('a', '', [5, 6]), read('a', '1', [100, 101])];
   expect(checkHistory(seen, register)).toMatchObject({ unknown: 1, violations: [] });
@@ -49,7 +49,7 @@ test('a write whose outcome is unknown stays open: a read long after may see it,
   expect(checkHistory([...seen, unseen], register).violations).toEqual([{ key: 'a', stuckAt: unseen }]);
 });
 
-test('a key whose search is given up is named, and is no pass', () => {
+test('reports a key as undecided at the step limit', () => {
   const open = Array.from({ length: 30 }, (_, n) => write('a', `${n}`, [n]));
   const { undecided } = checkHistory([...open, read('a', 'nobody wrote it', [100, 101])], register, 50);
   expect(undecided).toEqual(['a']);
@@ -57,7 +57,7 @@ test('a key whose search is given up is named, and is no pass', () => {
 
 type RegisterStep = ClientOperation<RegisterInput, RegisterOutput>;
 
-/** What a real register did: of the writes whose answer was lost half took effect. Every operation overlaps a few others. */
+/** Builds a valid history of overlapping operations in which half of the writes with lost responses took effect. */
 function longHistory(count: number): readonly RegisterStep[] {
   let [version, value] = [0, ''];
   return Array.from({ length: count }, (_, n): RegisterStep => {
@@ -76,7 +76,7 @@ function longHistory(count: number): readonly RegisterStep[] {
   });
 }
 
-test('a long history with a tenth of its outcomes unknown is decided, in order or not', () => {
+test('decides long valid and invalid histories with 10% unknown outcomes', () => {
   const history = longHistory(3000);
   expect(checkHistory(history, uniqueRegister, 20_000)).toMatchObject({ unknown: 300, violations: [], undecided: [] });
   const stale: RegisterStep = {
@@ -90,7 +90,7 @@ test('a long history with a tenth of its outcomes unknown is decided, in order o
   expect(checkHistory([...history, stale], uniqueRegister, 500_000).violations).toEqual([{ key: 'k', stuckAt: stale }]);
 });
 
-test('a check-and-set of unknown outcome that was seen has won, so that another one with the same version has not', () => {
+test('rejects two observed check-and-set writes with the same expected version', () => {
   const cas = (client: string, value: string): RegisterStep => ({
     client,
     key: 'k',
@@ -113,10 +113,10 @@ test('a check-and-set of unknown outcome that was seen has won, so that another 
 });
 
 test.each<[string, RegisterInput, RegisterOutput]>([
-  ['a read that wrote', { kind: 'read' }, { kind: 'written', version: 1 }],
-  ['a write that found', { kind: 'write', value: 'x' }, { kind: 'found', version: 1, value: 'x' }],
-  ['a write that was refused for its version', { kind: 'write', value: 'x' }, { kind: 'mismatch' }],
-])('%s is an outcome that no register has', (_name, input, output) => {
+  ['a read with a write result', { kind: 'read' }, { kind: 'written', version: 1 }],
+  ['a write with a read result', { kind: 'write', value: 'x' }, { kind: 'found', version: 1, value: 'x' }],
+  ['an unconditional write with a version mismatch', { kind: 'write', value: 'x' }, { kind: 'mismatch' }],
+])('rejects %s', (_name, input, output) => {
   const history = [{ client: 'a', key: 'k', calledAt: 0, returnedAt: 1, input, output }];
   expect(checkHistory(history, uniqueRegister).violations).toHaveLength(1);
 });

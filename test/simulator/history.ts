@@ -1,37 +1,37 @@
 import { checkLinearizable, type HistoryOperation, type SequentialModel } from './linearizability.ts';
 import { linearizabilityStepsMax } from './limits.ts';
 
-/** One operation of one client on one object. `key` names the object; `client` is for the reader of a report only. */
+/** One client operation on the object named by `key`. `client` is used only in reports. */
 export interface ClientOperation<Input, Output> {
   readonly client: string;
   readonly key: string;
   readonly calledAt: number;
-  /** Undefined: the outcome is unknown, and it may take effect at any time after the call, or never. */
+  /** Response time. Undefined if the outcome is unknown: the operation may take effect at any later time, or never. */
   readonly returnedAt: number | undefined;
   readonly input: Input;
-  /** Undefined where the outcome is unknown. An operation that certainly changed nothing does not belong into a history. */
+  /** The result, or undefined if unknown. Omit operations that definitely failed from the history. */
   readonly output: Output | undefined;
 }
 
-/** What an object with these inputs and outputs does, one operation after the other. */
+/** Sequential specification of an object. */
 export interface ObjectModel<Input, Output, State> {
   readonly initial: State;
-  /** The state after the operation; undefined when `output` can't come of this state. An unknown output fits every state. */
+  /** Returns the next state, or undefined if `output` is impossible in `state`. An unknown output fits every state. */
   readonly step: (state: State, input: Input, output: Output | undefined) => State | undefined;
-  /** Equal for equal states only. */
+  /** Returns a string that uniquely identifies the state. */
   readonly keyOf: (state: State) => string;
-  /** Whether neither this state nor any that may follow admits the operation: counted versions tell. It shortens the search; default never. */
+  /** Optional pruning hint. Returns true if the operation is impossible in this state and all later ones. */
   readonly isPast?: (state: State, input: Input, output: Output | undefined) => boolean;
-  /** Where each write of a key writes what no other one writes, the search is far shorter. */
+  /** Speeds up the search if every write to a key has a unique value. */
   readonly unique?: UniqueWrites<Input, Output>;
 }
 
 export interface UniqueWrites<Input, Output> {
-  /** What only this operation writes; undefined when it writes nothing. */
+  /** Returns the unique value that the operation writes, or undefined if it is not a write. */
   readonly tokenOf: (input: Input) => string | undefined;
-  /** Whose write this output shows, and the output that the writer must then have had. */
+  /** Returns the write observed by this output, with the output that the write must have produced. */
   readonly seenIn: (input: Input, output: Output) => { readonly token: string; readonly output: Output } | undefined;
-  /** Whether it takes effect in whatever state it comes upon. */
+  /** Returns true if the operation succeeds in every state. */
   readonly isUnconditional: (input: Input) => boolean;
 }
 
@@ -39,15 +39,17 @@ export interface HistoryReport<Input, Output> {
   readonly keys: number;
   readonly operations: number;
   readonly unknown: number;
-  /** For each key that no order explains: the operation that no attempt got past. */
+  /** Keys that are not linearizable, each with the operation at which the search failed. */
   readonly violations: readonly { readonly key: string; readonly stuckAt: ClientOperation<Input, Output> }[];
-  /** Keys whose search was given up at the limit. They prove nothing: a test with one of them has not passed. */
+  /** Keys whose search reached the step limit. Tests must treat these as failures. */
   readonly undecided: readonly string[];
 }
 
 /**
- * Holds a history of many clients to a model, key by key: linearizability is local (Herlihy and Wing, 1990). `stepsMax` bounds the
- * search of each key; default `linearizabilityStepsMax`.
+ * Checks a history for linearizability one key at a time, which suffices because linearizability is a local property
+ * (Herlihy and Wing, 1990).
+ *
+ * @param stepsMax - Maximum search steps per key.
  */
 export function checkHistory<Input, Output, State>(
   history: readonly ClientOperation<Input, Output>[],
@@ -62,7 +64,7 @@ export function checkHistory<Input, Output, State>(
     step: (state, { input, output }) => model.step(state, input, output),
     keyOf: model.keyOf,
     isPast: (state, { input, output }) => isPast?.(state, input, output) ?? false,
-    // Those that somebody saw are no longer unknown.
+    // Observed writes are resolved first, so the remaining unconditional writes are interchangeable.
     isAnonymous: ({ input }) => unique?.tokenOf(input) !== undefined && unique.isUnconditional(input),
   };
   const ofKey = Map.groupBy(history, (operation) => operation.key);
@@ -76,7 +78,7 @@ export function checkHistory<Input, Output, State>(
   return { keys: ofKey.size, operations: history.length, unknown, violations, undecided };
 }
 
-/** A write of unknown outcome that another operation saw did happen, before the first that saw it returned. */
+/** Marks unknown writes that another operation observed as completed by the time the first observer returned. */
 function settleSeen<Input, Output>(
   operations: readonly ClientOperation<Input, Output>[],
   unique: UniqueWrites<Input, Output>,

@@ -1,22 +1,22 @@
 import { hashBytes, hashNumbers, hashText } from './hashing.ts';
 import { decodeMachineEntry, decodeRestore, type Transaction } from './machine-entry.ts';
 
-/** What one key holds: who wrote it last, and how often it was written. */
+/** A key's latest value and its version, which counts the writes. */
 export interface Value {
   readonly version: number;
   readonly value: string;
 }
 
-/** What became of a write: the version that it made, or that it found another one than it expected. */
+/** Result of a write: the new version, or a check-and-set mismatch. */
 export type Outcome = { readonly kind: 'written'; readonly version: number } | { readonly kind: 'mismatch' };
 
-/** The last request of a client that took effect, with what it was answered. */
+/** A client's last applied request and its result, for deduplication. */
 interface Session {
   readonly request: number;
   readonly outcome: Outcome;
 }
 
-/** The replicated state of a simulated cluster: values by key, the clients' sessions, and a hash over all that was ever applied, in order. */
+/** Replicated state of a simulated cluster: values, client sessions and a running hash of all applied entries. */
 export interface KeyValue {
   values: Map<string, Value>;
   sessions: Map<string, Session>;
@@ -42,17 +42,17 @@ export interface Applicable {
 
 export interface Applied {
   readonly transaction: Transaction;
-  /** Undefined for a request that is older than the client's last: nobody waits for it any more. */
+  /** The result, or undefined if a newer request from the same client has already been applied. */
   readonly outcome: Outcome | undefined;
   readonly isRepeat: boolean;
 }
 
-/** Folds one entry into the state, as every node must: it depends on nothing else. Returns what became of its transactions. */
+/** Applies one entry deterministically and returns the results of its transactions. */
 export function applyTo(state: KeyValue, entry: Applicable): readonly Applied[] {
   if (entry.index !== state.index + 1) throw new Error(`entry ${entry.index} applied to a state at ${state.index}`);
   state.index = entry.index;
   state.hash = hashNumbers(state.hash, entry.index, entry.term, hashBytes(entry.data));
-  // Versions go on and sessions stay: what a client was told before is not forgotten.
+  // A restore increments versions and keeps sessions, so that retries are still deduplicated.
   if (entry.type === 'control') return decodeRestore(entry.data).map((write) => run(state, write));
   if (entry.type !== 'transactions') return [];
   const { index, term, timeMs, transactions } = decodeMachineEntry(entry.data);
@@ -83,7 +83,7 @@ function take(state: KeyValue, { key, expected, value }: Transaction): Outcome {
   return { kind: 'written', version };
 }
 
-/** All that the state holds, whatever the order in which it came. */
+/** Hashes the values and sessions, independently of insertion order. */
 export function contentsHash({ values, sessions }: KeyValue): number {
   let hash = 0;
   for (const [key, { version, value }] of values) hash ^= hashNumbers(hashText(key), version, hashText(value));
@@ -98,7 +98,7 @@ export function encodeKeyValue(state: KeyValue): Uint8Array {
   return Buffer.from(JSON.stringify({ ...state, values, sessions }));
 }
 
-/** Undefined for bytes that are cut short. */
+/** Decodes a snapshot. Returns undefined if it is truncated. */
 export function decodeKeyValue(bytes: Uint8Array): KeyValue | undefined {
   const text = Buffer.from(bytes).toString();
   if (!text.endsWith('}')) return undefined;

@@ -1,56 +1,56 @@
-/** Bytes of one chunk of a simulated snapshot: small, so that a snapshot is several and a pull can break in its middle. */
+/** Size of a simulated snapshot chunk. Small, so that transfers span several chunks and can be interrupted. */
 export const snapshotChunkBytes = 200;
 
-/** Snapshots that a node keeps: the one that is being pulled and the one that was taken meanwhile. */
+/** Snapshots retained per node: the one being transferred and one newer. */
 export const snapshotsKept = 2;
 
-/** Events of one run: a hundred times what a minute needs. More is a cluster that spins. */
+/** Maximum events per run, about 100 times a typical simulated minute. Exceeding it indicates a livelock. */
 export const eventsMax = 20_000_000;
 
-/** Simulated seconds without a fault that a cluster may need, after all was healed, to agree on everything. */
+/** Simulated time within which the cluster must converge after faults stop. */
 export const convergeSeconds = 120;
 
-/** Raft must have a leader within so many election timeouts of the heal. */
+/** Maximum election timeouts until a leader is elected after faults stop. */
 export const leaderTimeoutsMax = 20;
 
-/** Writes and reads that must succeed on the healed cluster. */
+/** Number of writes, and of reads, that must succeed after faults stop. */
 export const healedOperations = 10;
 
-/** A client that hears nothing for so long stops waiting; it does not learn the outcome. */
+/** Time after which a client stops waiting and treats the outcome as unknown. */
 export const clientTimeoutMs = 1_000;
 
-/** States that an operator has saved and may restore: old ones and new ones. */
+/** Maximum backups that the simulated operator retains for restores. */
 export const savedStatesMax = 3;
 
-/** How often a client repeats a write whose outcome it does not know. */
+/** Maximum retries of a write with an unknown outcome. */
 export const retriesMax = 8;
 
-/** A mutant must be caught within so many seeds. */
+/** Maximum seeds tried per mutant. */
 export const mutantSeedsMax = 500;
 
-/** Of the thirty mistakes that are listed so many must be noticed. */
+/** Minimum number of the 30 listed mutants that must be detected. */
 export const mutantScoreMin = 28;
 
-/** Simulated seconds with faults for each seed of a mutant: most show in the first few, and a seed that does not is better followed by another. */
+/** Simulated seconds per seed for a mutant. Most fail early, so many short runs work better than a few long ones. */
 export const mutantSeconds = 20;
 
-/** The time between two lines of progress. */
+/** Interval between progress reports. */
 export const progressMs = 5_000;
 
-/** The largest seed that may be given. */
+/** Maximum value of `--seed`. */
 export const seedMax: number = 2 ** 32;
 
-/** Fresh seeds are below this: short enough to type. */
+/** Upper bound for generated seeds, to keep them easy to type. */
 export const freshSeedMax = 1_000_000_000;
 
-/** Runs that shrinking one failure may take: each is as long as the failing one, or shorter. */
+/** Maximum simulations used to minimize one failure. */
 export const minimiseRunsMax = 300;
 
-/** The last lines of a run's trace that are shown. */
+/** Default number of trailing trace lines to print. */
 export const traceLinesShown = 60;
 
-/** Steps of the search for an order that explains one key's history. One that is in order takes about one for each operation. */
+/** Maximum linearizability search steps per key. A valid history needs about one per operation. */
 export const linearizabilityStepsMax = 1_000_000;
 
-/** Nodes that one run ever has, those that were removed included: enough to replace a cluster of five. */
+/** Maximum nodes created per run, including removed ones. Enough to replace a five-node cluster. */
 export const nodesMax = 12;

@@ -22,16 +22,16 @@ const verdictOf = (...history: readonly Step[]): string => checkLinearizable(his
 
 describe('a history is linearizable', () => {
   test.each<[string, readonly Step[]]>([
-    ['nothing happened', []],
-    ['one after the other', [at(0, 1, write('a', 1)), at(2, 3, read(1, 'a')), at(4, 5, set(1, 'b', 2))]],
+    ['an empty history', []],
+    ['sequential operations', [at(0, 1, write('a', 1)), at(2, 3, read(1, 'a')), at(4, 5, set(1, 'b', 2))]],
     ['a read during a write sees it', [at(0, 9, write('a', 1)), at(2, 3, read(1, 'a'))]],
     ['a read during a write does not see it', [at(0, 9, write('a', 1)), at(2, 3, read(0, ''))]],
     ['an unknown write is seen', [at(0, undefined, write('a')), at(5, 6, read(1, 'a'))]],
     ['an unknown write is never seen', [at(0, undefined, write('a')), at(5, 6, read(0, ''))]],
     ['an unknown write comes late', [at(0, undefined, write('a')), at(5, 6, read(0, '')), at(7, 8, read(1, 'a'))]],
     ['an unknown write explains a version', [at(0, undefined, write('a')), at(5, 6, write('b', 2))]],
-    ['two overlap', [at(0, 9, write('a', 2)), at(1, 8, write('b', 1)), at(10, 11, read(2, 'a'))]],
-    ['a mismatch by a write under way', [at(0, 9, write('a', 1)), at(1, 2, { kind: 'mismatch', expected: 0 })]],
+    ['overlapping writes', [at(0, 9, write('a', 2)), at(1, 8, write('b', 1)), at(10, 11, read(2, 'a'))]],
+    ['a mismatch caused by an in-flight write', [at(0, 9, write('a', 1)), at(1, 2, { kind: 'mismatch', expected: 0 })]],
   ])('%s', (_name, history) => {
     expect(verdictOf(...history)).toBe('linearizable');
   });
@@ -41,8 +41,8 @@ describe('a history is not linearizable', () => {
   test.each<[string, readonly Step[]]>([
     ['a stale read', [at(0, 1, write('a', 1)), at(2, 3, read(0, ''))]],
     ['a lost write', [at(0, 1, write('a', 1)), at(2, 3, write('b', 2)), at(4, 5, read(1, 'a'))]],
-    ['a read that goes back', [at(0, 9, write('a', 1)), at(1, 2, read(1, 'a')), at(3, 4, read(0, ''))]],
-    ['a write that was done twice', [at(0, 1, write('a', 1)), at(2, 3, read(2, 'a'))]],
+    ['non-monotonic reads', [at(0, 9, write('a', 1)), at(1, 2, read(1, 'a')), at(3, 4, read(0, ''))]],
+    ['a write applied twice', [at(0, 1, write('a', 1)), at(2, 3, read(2, 'a'))]],
     ['an unknown write that takes effect twice', [at(0, undefined, write('a')), at(2, 3, write('b', 3))]],
     ['an unknown write seen before it was called', [at(0, 1, read(1, 'a')), at(2, undefined, write('a'))]],
     ['two winners of one check-and-set', [at(0, 9, set(0, 'a', 1)), at(1, 8, set(0, 'b', 1))]],
@@ -55,20 +55,20 @@ describe('a history is not linearizable', () => {
     expect(verdictOf(...history)).toBe('violation');
   });
 
-  test('and the verdict names what could not be explained', () => {
+  test('and the verdict identifies the failing operation', () => {
     const stale = at(4, 5, read(1, 'a'));
     const history = [at(0, 1, write('a', 1)), at(2, 3, write('b', 2)), stale, at(6, 7, read(2, 'b'))];
     expect(checkLinearizable(history, versionedRegister, 1000)).toMatchObject({ kind: 'violation', stuckAt: stale });
   });
 });
 
-test('a search that takes too long says that it proves nothing', () => {
+test('returns undecided at the step limit', () => {
   const open = Array.from({ length: 30 }, (_, n) => at(n, undefined, write(`v${n}`)));
   const history = [...open, at(100, 101, read(31, 'v1'))];
   expect(checkLinearizable(history, versionedRegister, 50)).toEqual({ kind: 'undecided' });
 });
 
-/** A history of a real register: each operation takes effect at an instant between its call and its return. */
+/** Generates valid histories, in which each operation takes effect between its call and its return. */
 const honest = fc
   .array(
     fc.record({
@@ -95,12 +95,12 @@ const honest = fc
       });
   });
 
-test('every history of a real register is accepted', () => {
+test('accepts every valid register history', () => {
   const property = fc.property(honest, (history) => verdictOf(...history) === 'linearizable');
   fc.assert(property, { numRuns: 200 });
 });
 
-test('a read that goes back behind what was acknowledged is found', () => {
+test('detects a read that misses an acknowledged write', () => {
   const isAcknowledged = ({ operation, returnedAt }: Step): boolean =>
     (operation.kind === 'write' || operation.kind === 'check-and-set') && returnedAt !== undefined;
   const spoiled = honest

@@ -1,6 +1,6 @@
 /**
- * One operation in a history. Times are of one clock; an operation whose outcome is unknown has no end: it may take effect at any
- * time after its call, or never.
+ * An operation with its call and return times, all from one clock. If `returnedAt` is undefined, the outcome is
+ * unknown: the operation may take effect at any time after the call, or never.
  */
 export interface HistoryOperation<Operation> {
   readonly calledAt: number;
@@ -8,27 +8,27 @@ export interface HistoryOperation<Operation> {
   readonly operation: Operation;
 }
 
-/** What a history is held to: an object that does one operation after the other. */
+/** Sequential specification against which a history is checked. */
 export interface SequentialModel<Operation, State> {
   readonly initial: State;
-  /** The state after the operation; undefined when its recorded result can't come of this state. */
+  /** Returns the next state, or undefined if the recorded result is impossible in `state`. */
   readonly step: (state: State, operation: Operation) => State | undefined;
-  /** Equal for equal states only. */
+  /** Returns a string that uniquely identifies the state. */
   readonly keyOf: (state: State) => string;
   /**
-   * Whether nothing tells this operation of unknown outcome from the others of which that is true: it fits every state, and no
-   * result shows which of them it was. Then they are taken in the order of their calls, which is as good as any.
+   * Returns true if an operation with an unknown outcome is valid in every state and never observed. The search tries
+   * such operations only in call order.
    */
   readonly isAnonymous?: (operation: Operation) => boolean;
-  /** Whether neither this state nor any that may follow admits the operation. It shortens the search; default never. */
+  /** Optional pruning hint. Returns true if the operation is impossible in this state and all later ones. */
   readonly isPast?: (state: State, operation: Operation) => boolean;
 }
 
 export type Verdict<Operation> =
   | { readonly kind: 'linearizable' }
-  /** No order explains it. `stuckAt` is the operation that no attempt got past. */
+  /** No valid order exists. `stuckAt` is the operation at which the search failed. */
   | { readonly kind: 'violation'; readonly stuckAt: HistoryOperation<Operation> }
-  /** Given up after `stepsMax`: it proves nothing. */
+  /** The search reached `stepsMax`, so the result is inconclusive. */
   | { readonly kind: 'undecided' };
 
 interface Placed<Operation> extends HistoryOperation<Operation> {
@@ -40,14 +40,17 @@ interface Frame<State> {
   readonly state: State;
   readonly candidates: readonly number[];
   next: number;
-  /** The operation that was taken, to be put back. */
+  /** Index of the chosen operation, to undo when backtracking. */
   taken: number;
 }
 
 /**
- * Whether some order of the operations, in which none comes before another that had returned when it was called, explains every
- * result. The search is Wing and Gong's ("Testing and Verifying Concurrent Objects", 1993) with Lowe's memory of configurations
- * ("Testing for linearizability", 2017). Check each key by itself: linearizability is local (Herlihy and Wing, 1990).
+ * Searches for a sequential order that respects real time and explains every result.
+ *
+ * Uses Wing and Gong's algorithm ("Testing and Verifying Concurrent Objects", 1993) with Lowe's memoization ("Testing
+ * for linearizability", 2017). Call it once per key, since linearizability is local (Herlihy and Wing, 1990).
+ *
+ * @param stepsMax - Number of search steps after which the verdict is `undecided`.
  */
 export function checkLinearizable<Operation, State>(
   history: readonly HistoryOperation<Operation>[],
@@ -66,11 +69,11 @@ const none: readonly never[] = [];
 class Search<Operation, State> {
   readonly #operations: readonly Placed<Operation>[];
   readonly #model: SequentialModel<Operation, State>;
-  /** One bit for each operation that has been placed. */
+  /** Bit set of the operations already placed in the sequential order. */
   readonly #placed: Uint32Array;
   readonly #seen = new Set<string>();
   #isOpenLeft: number;
-  /** How many operations, from the first on, have all been placed. */
+  /** Index of the first operation not yet placed. */
   #firstLeft = 0;
   #furthest = -1;
   #stuckAt: Placed<Operation> | undefined;
@@ -95,7 +98,7 @@ class Search<Operation, State> {
     return { kind: 'linearizable' };
   }
 
-  /** Takes the next candidate that fits, going back as far as it must. Undefined when nothing is left to try. */
+  /** Places the next valid candidate, backtracking as needed. Returns undefined when the search is exhausted. */
   #advance(frames: Frame<State>[]): { readonly state: State } | undefined {
     for (let frame = frames.at(-1); frame !== undefined; frame = frames.at(-1)) {
       if (frame.taken >= 0) this.#putBack(frame);
@@ -113,7 +116,10 @@ class Search<Operation, State> {
     return undefined;
   }
 
-  /** What may come next: called before any that is left has returned. Those whose outcome is known come first. None if one of them came too late. */
+  /**
+   * Returns the operations called before any unplaced one returned, with known outcomes first. Returns none if one of
+   * them has become impossible.
+   */
   #candidates(state: State): readonly number[] {
     const known: number[] = [];
     const unknown: number[] = [];
@@ -142,7 +148,7 @@ class Search<Operation, State> {
     return [...known, ...unknown];
   }
 
-  /** The one that returned first among those left, at the deepest point that the search reached, is where it failed. */
+  /** Records the earliest-returning unplaced operation at the deepest point of the search, for the failure report. */
   #noteStuck(operation: Placed<Operation>): void {
     const depth = operation.returnedAt ?? 0;
     if (depth <= this.#furthest) return;
@@ -151,7 +157,7 @@ class Search<Operation, State> {
   }
 
   #requireStuck(): Placed<Operation> {
-    if (this.#stuckAt === undefined) throw new Error('a search without open operations is over');
+    if (this.#stuckAt === undefined) throw new Error('the search failed without a pending operation');
     return this.#stuckAt;
   }
 
@@ -162,7 +168,7 @@ class Search<Operation, State> {
     return true;
   }
 
-  /** Tells sets of placed operations apart. All before `firstLeft` are placed, and zeros at the end say nothing. */
+  /** Encodes the set of placed operations as a cache key, omitting the fully placed prefix and trailing zeros. */
   #placedKey(): string {
     const from = this.#firstLeft >> 5;
     let until = this.#placed.length;

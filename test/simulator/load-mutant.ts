@@ -5,7 +5,7 @@ import { mutants } from './mutants/mutants.ts';
 
 const root: string = new URL('../..', import.meta.url).href;
 
-/** Refuses a name that no mutant has. */
+/** Returns the named mutant. Throws `invalid-input` if it does not exist. */
 export function mutantOf(name: string): Mutant {
   const mutant = mutants.find((candidate) => candidate.name === name);
   if (mutant !== undefined) return mutant;
@@ -13,7 +13,9 @@ export function mutantOf(name: string): Mutant {
   throw new LockstepError('invalid-input', `mutant "${name}" does not exist; there are ${names}`);
 }
 
-/** From now on this thread loads the mutant's files with its mistakes in them. To be called before any of them is imported. */
+/**
+ * Registers a module hook that applies the mutant's edits in this thread. Call it before importing the affected files.
+ */
 export function loadMutant(mutant: Mutant): void {
   registerHooks({
     load: (url, context, nextLoad) => {
@@ -30,13 +32,16 @@ function textOf(source: LoadFnOutput['source']): string {
   return source === undefined || source === null ? '' : Buffer.from(source as Uint8Array).toString();
 }
 
-/** Refuses an edit whose line is not there exactly once: the source has changed, and the mutant must follow. */
+/**
+ * Applies an edit. Throws `failed-precondition` unless its text occurs exactly once, which means the mutant is out of
+ * date.
+ */
 export function withMistake(source: string, edit: Edit): string {
   const parts = source.split(`${edit.from}\n`);
   if (parts.length !== 2) {
     throw new LockstepError(
       'failed-precondition',
-      `mutant: the line to change is ${parts.length - 1} times in ${edit.file}, must be once: ${edit.from.trim()}`,
+      `mutant: target text occurs ${parts.length - 1} times in ${edit.file}, expected once: ${edit.from.trim()}`,
     );
   }
   return parts.join(`${edit.to}\n`);

@@ -18,7 +18,7 @@ const plan: RunPlan = { seed: 10, seeds: 4, seconds: 1, nodes: 3 };
 const result = simulate({ seed: 1, seconds: 1 });
 const open = (): LongRun => new LongRun(path, plan, () => 500);
 
-test('a run that is taken up again does the seeds that are left, though others after them are done', () => {
+test('resumes with the remaining seeds after out-of-order completion', () => {
   const first = open();
   for (const seed of [10, 12]) first.done({ ...result, seed });
   first.save();
@@ -28,7 +28,7 @@ test('a run that is taken up again does the seeds that are left, though others a
   expect(again.record).toMatchObject({ next: 14, doneBeyond: [], elapsedS: 1, totals: { passed: 4, failed: [] } });
 });
 
-test('a seed that fails is kept with the rule that it broke', () => {
+test('saves a failing seed with the violated rule', () => {
   const run = open();
   const failure = { rule: '7 x', message: 'it did', atMs: 5 };
   run.done({ ...result, seed: 10, failure });
@@ -37,16 +37,16 @@ test('a seed that fails is kept with the rule that it broke', () => {
 });
 
 test.each([
-  ['another run', JSON.stringify({ ...plan, seed: 9, next: 9, doneBeyond: [], elapsedS: 0 }), 'is a run with --seed 9'],
-  ['something else', '{"seed":10}', 'is not the record of a run'],
-  ['no JSON', 'x', 'is not the record of a run'],
-])('a file that is %s is refused and left alone', (_name, text, why) => {
+  ['from another run', JSON.stringify({ ...plan, seed: 9, next: 9, doneBeyond: [], elapsedS: 0 }), 'is a run with --seed 9'],
+  ['unrelated JSON', '{"seed":10}', 'is not a simulation checkpoint'],
+  ['not JSON', 'x', 'is not a simulation checkpoint'],
+])('rejects and preserves a file that is %s', (_name, text, why) => {
   writeFileSync(path, text);
   expect(open).toThrow(why);
   expect(readFileSync(path, 'utf8')).toBe(text);
 });
 
-test('the command goes on with the run in its file, and has nothing to do when that is over', async () => {
+test('--resume loads the checkpoint and does not repeat a finished run', async () => {
   const first = await runProgram('main.ts', ['--seed', '1', '--seeds', '2', '--seconds', '1', '--resume', path]);
   expect([first.code, first.stdout.trimEnd().split('\n').at(-1)]).toEqual([0, '2 passed, 0 failed']);
   const before = readFileSync(path, 'utf8');

@@ -3,7 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { noTotals, type Totals, withResult } from './totals.ts';
 import type { SimulationResult } from './simulate.ts';
 
-/** What is asked of a run of many seeds. A run that is taken up again must be asked for the same. */
+/** Parameters of a multi-seed run. They must not change when the run is resumed. */
 export interface RunPlan {
   readonly seed: number;
   readonly seeds: number;
@@ -11,7 +11,7 @@ export interface RunPlan {
   readonly nodes: number | undefined;
 }
 
-/** As it is written: a run up to `next`, and the seeds after it that are done already. */
+/** Saved progress: all seeds below `next` are complete, as are those in `doneBeyond`. */
 export interface RunRecord extends RunPlan {
   readonly next: number;
   readonly doneBeyond: readonly number[];
@@ -19,14 +19,14 @@ export interface RunRecord extends RunPlan {
   readonly totals: Totals;
 }
 
-/** A run of many seeds that is written to a file now and then, so that it can be stopped at any time and taken up again. */
+/** A multi-seed run that saves checkpoints to a file, so that it can be stopped and resumed. */
 export class LongRun {
   readonly #path: string;
   #record: RunRecord;
   readonly #doneBeyond: Set<number>;
   readonly #sinceMs: () => number;
 
-  /** Takes up what is in the file, or begins it. Refuses a file that is another run, or none. */
+  /** Resumes from `path` if it exists. Throws `invalid-input` if the file is invalid or belongs to another run. */
   constructor(path: string, plan: RunPlan, sinceMs: () => number) {
     this.#path = path;
     const known = recordIn(path);
@@ -41,7 +41,7 @@ export class LongRun {
     return { ...this.#record, doneBeyond, elapsedS: this.#record.elapsedS + this.#sinceMs() / 1000 };
   }
 
-  /** Seeds that are still to be done, in order. */
+  /** Yields the remaining seeds in order. */
   *left(): Generator<number> {
     const { seed, seeds, next } = this.#record;
     for (let at = next; at < seed + seeds; at++) if (!this.#doneBeyond.has(at)) yield at;
@@ -54,14 +54,14 @@ export class LongRun {
     this.#record = { ...this.#record, next, totals: withResult(this.#record.totals, result) };
   }
 
-  /** Replaces the file as a whole: a kill at any moment leaves the old or the new one. */
+  /** Replaces the checkpoint file atomically. */
   save(): void {
     writeFileSync(`${this.#path}.new`, `${JSON.stringify(this.record, undefined, 2)}\n`);
     renameSync(`${this.#path}.new`, this.#path);
   }
 }
 
-/** Undefined where there is no file. */
+/** Reads a checkpoint, or returns undefined if the file does not exist. */
 export function recordIn(path: string): RunRecord | undefined {
   let text: string;
   try {
@@ -71,7 +71,7 @@ export function recordIn(path: string): RunRecord | undefined {
     throw new LockstepError('invalid-input', `--resume: "${path}" can't be read`, { cause });
   }
   const record = parsed(text);
-  if (record === undefined) throw new LockstepError('invalid-input', `--resume: "${path}" is not the record of a run`);
+  if (record === undefined) throw new LockstepError('invalid-input', `--resume: "${path}" is not a simulation checkpoint`);
   return record;
 }
 
@@ -94,7 +94,7 @@ function isRecord(value: unknown): value is RunRecord {
 function requireSame(path: string, known: RunPlan, plan: RunPlan): void {
   for (const name of ['seed', 'seeds', 'seconds', 'nodes'] as const) {
     if (known[name] === plan[name]) continue;
-    const message = `--resume: "${path}" is a run with --${name} ${known[name] ?? 'drawn'}, asked for is ${plan[name] ?? 'drawn'}`;
+    const message = `--resume: "${path}" is a run with --${name} ${known[name] ?? 'random'}, not ${plan[name] ?? 'random'}`;
     throw new LockstepError('invalid-input', message);
   }
 }

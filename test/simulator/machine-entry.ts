@@ -1,4 +1,4 @@
-/** What the simulated state machine's entries hold. `index` and `term` are the place it was encoded for. */
+/** Payload of a simulated log entry. `index` and `term` are the log position for which it was encoded. */
 export interface MachineEntry {
   readonly index: number;
   readonly term: number;
@@ -7,15 +7,15 @@ export interface MachineEntry {
 }
 
 /**
- * One attempt of a client's write; `id` is never used twice. `request` is the client's number for the write, the same for every attempt:
- * a client's requests count up, and one that is not later than the last that took effect is a repeat. 0: it is never repeated.
+ * One attempt of a client write, with a unique `id`. `request` is a per-client sequence number that all attempts share,
+ * for deduplication. It is 0 for writes that are never retried.
  */
 export interface Transaction {
   readonly id: string;
   readonly client: string;
   readonly request: number;
   readonly key: string;
-  /** The version that the key must have; undefined: any. */
+  /** Required current version of the key, or undefined for an unconditional write. */
   readonly expected: number | undefined;
   readonly value: string;
 }
@@ -36,7 +36,7 @@ export function encodeMachineEntry(
   return Buffer.from(lines.join('\n'));
 }
 
-/** A control entry: the state is replaced by what was saved of it earlier, one write for each key. */
+/** Encodes a control entry that restores a backup, with one write per key. */
 export function encodeRestore(writes: readonly Transaction[]): Uint8Array {
   return Buffer.from(writes.map((write) => Buffer.from(encodeTransaction(write)).toString()).join('\n'));
 }
@@ -50,14 +50,14 @@ export function decodeMachineEntry(data: Uint8Array): MachineEntry {
   const [head = '', ...lines] = Buffer.from(data.buffer, data.byteOffset, data.length).toString().split('\n');
   const [index, term, timeMs] = head.split(' ').map(Number);
   if (index === undefined || term === undefined || timeMs === undefined)
-    throw new Error(`entry head "${head}" is cut short`);
+    throw new Error(`entry header "${head}" is truncated`);
   return { index, term, timeMs, transactions: lines.map(decodeTransaction) };
 }
 
 function decodeTransaction(line: string): Transaction {
   const [id, client, request, key, expected, value] = line.split(' ');
   if (id === undefined || client === undefined || key === undefined || value === undefined)
-    throw new Error(`transaction "${line}" is not one`);
+    throw new Error(`invalid transaction "${line}"`);
   return {
     id,
     client,

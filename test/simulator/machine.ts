@@ -15,10 +15,10 @@ import { encodeMachineEntry } from './machine-entry.ts';
 import type { Random } from './random.ts';
 import { insist } from './violation.ts';
 
-/** What the state machine's disk holds. A crash keeps all of it but the entries after `synced`, of which it keeps some. */
+/** Disk contents of the state machine. A crash preserves `synced` and a random prefix of `unsynced`. */
 export interface MachineDisk {
   synced: KeyValue;
-  /** Applied after `synced`, oldest first. */
+  /** Entries applied after `synced`, oldest first. */
   unsynced: CommittedEntry[];
   installed: SnapshotMeta | undefined;
   readonly snapshots: Map<string, Uint8Array>;
@@ -31,21 +31,21 @@ export function emptyMachineDisk(): MachineDisk {
 
 export interface MachineOptions {
   readonly disk: MachineDisk;
-  /** Names this run of this node, so that no two snapshots have one name. */
+  /** Snapshot ID prefix, unique per node and restart. */
   readonly name: string;
-  /** Runs `done` after the disk has worked, unless the node crashes before. */
+  /** Calls `done` after a simulated disk delay, unless the node crashes first. */
   readonly later: (done: () => void) => void;
-  /** The same for work on the whole state. */
+  /** Like `scheduleIo`, with a longer delay for operations on the whole state. */
   readonly muchLater: (done: () => void) => void;
   readonly onApply: (entry: CommittedEntry, applied: readonly Applied[], state: KeyValue) => void;
   readonly onInstall: (state: KeyValue, meta: SnapshotMeta) => void;
-  /** Entries were refused, and may be offered again. */
+  /** Called when the state machine can accept entries again. */
   readonly onReady: () => void;
-  /** A restored state is in place, and the process gone that put it there. */
+  /** Called if a restore became durable just before the process crashed. */
   readonly onRestored: (entry: CommittedEntry, state: KeyValue) => void;
 }
 
-/** Every unsealed node has the same keys, so the place is all that there is to check. */
+/** Fake sealer that checks only the encryption context, since all unsealed nodes share the same keys. */
 const memberSealer: MemberSealer = {
   mac: (message) => message,
   seal: (place, words) => Buffer.concat([place, words]),
@@ -53,7 +53,7 @@ const memberSealer: MemberSealer = {
     Buffer.compare(sealed.subarray(0, place.length), place) === 0 ? sealed.slice(place.length) : undefined,
 };
 
-/** The far side of the consensus port on one simulated node. */
+/** The key-value state machine of one simulated node. */
 export class Machine implements StateMachine {
   isSealed = false;
   readonly #options: MachineOptions;
@@ -61,9 +61,9 @@ export class Machine implements StateMachine {
   #state: KeyValue;
   #installing: { readonly state: KeyValue; readonly meta: SnapshotMeta } | undefined;
   #snapshotsTaken = 0;
-  /** A restored state is being put in place, up to the switch. */
+  /** The restore entry currently being applied. */
   #restoring: CommittedEntry | undefined;
-  /** The last control entry that was offered at its commit. */
+  /** Index of the last entry passed to `control`. */
   #controlled = 0;
 
   constructor(options: MachineOptions) {
@@ -103,7 +103,7 @@ export class Machine implements StateMachine {
   apply(entries: readonly CommittedEntry[]): boolean {
     if (this.isSealed || this.#restoring !== undefined) return false;
     for (const entry of entries) {
-      // Offered again, after a restore was put in place.
+      // Skip entries that are redelivered after a restore.
       if (entry.index <= this.#state.index) continue;
       if (entry.type === 'control') {
         this.#restore(entry);
@@ -128,19 +128,19 @@ export class Machine implements StateMachine {
     this.#options.onApply(entry, applyTo(this.#state, entry), this.#state);
   }
 
-  /** Nothing that follows is applied before the restored state is in place, durably. */
+  /** Starts a restore. Later entries are not applied until the restored state is durable. */
   #restore(entry: CommittedEntry): void {
     insist(
       'control entries are offered before they are applied',
       entry.index <= this.#controlled,
-      () => `control entry ${entry.index} came to be applied, and had not been offered`,
+      () => `control entry ${entry.index} was applied before it was offered`,
     );
     this.#restoring = entry;
     this.#options.muchLater(() => {
-      // A snapshot has overtaken it.
+      // A snapshot has superseded the restore.
       if (this.#restoring !== entry) return;
       this.#restoring = undefined;
-      // Who is sealed is offered it again.
+      // The entry is redelivered after the node is unsealed.
       if (this.isSealed) return;
       this.#apply(entry);
       this.#isSynced(copyOf(this.#state));
@@ -148,7 +148,7 @@ export class Machine implements StateMachine {
     });
   }
 
-  /** Fsyncs the state as it is now; `done` is told up to where. */
+  /** Fsyncs the current state and passes the durable index to `done`. */
   sync(done: (index: LogIndex) => void): void {
     const state = copyOf(this.#state);
     this.#options.later(() => {
@@ -201,7 +201,7 @@ export class Machine implements StateMachine {
     if (state === undefined || state.index !== meta.index) return done(false);
     this.#installing = { state, meta };
     this.#options.muchLater(() => {
-      // A restore has brought the state further meanwhile.
+      // A concurrent restore has already advanced the state to or past the snapshot.
       if (this.#state.index >= meta.index) {
         this.#installing = undefined;
         return done(false);
@@ -216,7 +216,10 @@ export class Machine implements StateMachine {
     return this.#disk.installed;
   }
 
-  /** Leaves the disk as a crash at this moment may: some of what was not synced is lost, a switch of the state is done or not. */
+  /**
+   * Simulates a crash: loses a random suffix of the unsynced data, and completes or discards a pending install or
+   * restore.
+   */
   crash(random: Random): void {
     const { meta } = this.#installing ?? {};
     if (meta !== undefined && meta.index > this.#state.index && random.chance(0.5)) this.#switch();

@@ -8,7 +8,7 @@ const passed = simulate({ seed: 1, seconds: 1 });
 const seed = 3;
 const run: Smaller = { seed, seconds: 40, simplified: {} };
 
-/** A run that fails while this holds. */
+/** Returns a fake `simulate` that fails whenever `isBroken` returns a rule. */
 function failing(
   isBroken: (options: SimulationOptions) => string | undefined,
 ): (o: SimulationOptions) => SimulationResult {
@@ -21,23 +21,23 @@ function failing(
 const shrink = (isBroken: (options: SimulationOptions) => string | undefined): Smaller | undefined =>
   minimise(run, { simulate: failing(isBroken), swarmOf, say: () => undefined });
 
-test('everything that a failure does not need is taken away', () => {
+test('removes everything that the failure does not depend on', () => {
   const [needed = ''] = active(swarmOf(run));
   const least = shrink((options) => (active(swarmOf(options)).includes(needed) ? 'a' : undefined));
   expect(least).toMatchObject({ seed, seconds: 1, simplified: { clients: 1, keys: 1 } });
   expect(active(swarmOf(least ?? run))).toEqual([needed]);
 });
 
-test('what breaks another rule is not taken for it', () => {
+test('discards reductions that violate a different rule', () => {
   const least = shrink((options) => ((options.simplified?.without ?? []).length > 0 ? 'another' : 'a'));
   expect(least?.simplified.without).toBeUndefined();
 });
 
-test('a run that breaks nothing has nothing to shrink', () => {
+test('returns undefined for a passing run', () => {
   expect(shrink(() => undefined)).toBeUndefined();
 });
 
-test('shrinking ends at its bound', () => {
+test('stops at the run limit', () => {
   let runs = 0;
   shrink(() => {
     runs++;

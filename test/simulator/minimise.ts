@@ -3,12 +3,12 @@ import { active, type Simplified } from './simplify.ts';
 import type { SimulationOptions, SimulationResult } from './simulate.ts';
 import type { Swarm } from './swarm.ts';
 
-/** What of a run's options can be made less. */
+/** The simulation options that minimization can reduce. */
 export type Smaller = Pick<SimulationOptions, 'seed' | 'seconds' | 'nodes'> & { readonly simplified: Simplified };
 
 /**
- * Takes one trouble after the other away from a run that breaks a rule, as long as it breaks that rule, and then time, clients and
- * keys: what is left is what the failure needs, or nearly. `simulate` is given, since a mutant may be in it.
+ * Shrinks a failing run by removing faults, time, clients and keys for as long as it violates the same rule. Returns
+ * undefined if the run passes. `simulate` is injected so that the caller can load a mutant first.
  */
 export function minimise(
   run: Smaller,
@@ -32,7 +32,7 @@ export function minimise(
     if (runs >= minimiseRunsMax) return false;
     const failure = failureOf(tried);
     if (failure?.rule !== first.rule) return false;
-    of.say(`${what}: still, after ${(failure.atMs / 1000).toFixed(3)} s`);
+    of.say(`${what}: still fails, after ${(failure.atMs / 1000).toFixed(3)} s`);
     least = tried;
     atMs = failure.atMs;
     return true;
@@ -49,16 +49,16 @@ export function minimise(
 
 interface Step {
   readonly what: string;
-  /** The run with one thing less; undefined where that is gone already. */
+  /** Returns the reduced run, or undefined if the reduction does not apply. */
   readonly less: (run: Smaller, swarm: Swarm, atMs: number) => Smaller | undefined;
 }
 
-/** Boldest first: a run that fails at once is cheap to shrink further. */
+/** Lists the reductions, largest first, because a shorter run is cheaper to shrink further. */
 function steps(swarm: Swarm): readonly Step[] {
   return [
-    // With a second more the failure is still within the time of faults.
-    { what: 'no longer', less: (run, _swarm, atMs) => shorter(run, Math.ceil(atMs / 1000) + 1) },
-    { what: 'without everything', less: (run, now) => without(run, active(now)) },
+    // Add one second so that the failure stays within the fault injection phase.
+    { what: 'shorter run', less: (run, _swarm, atMs) => shorter(run, Math.ceil(atMs / 1000) + 1) },
+    { what: 'without any faults', less: (run, now) => without(run, active(now)) },
     ...active(swarm).map((name): Step => {
       return {
         what: `without ${name}`,
@@ -73,7 +73,7 @@ function steps(swarm: Swarm): readonly Step[] {
       };
     }),
     { what: '1 key', less: (run, now) => (now.keys > 1 ? simpler(run, { keys: 1 }) : undefined) },
-    // After them, less time with faults may do.
+    // After the other reductions, a shorter fault injection phase may suffice.
     { what: 'half the time', less: (run) => shorter(run, Math.floor((run.seconds ?? 60) / 2)) },
   ];
 }

@@ -17,18 +17,18 @@ export interface OperatorsOptions {
   readonly trace: Trace;
   readonly committed: Committed;
   readonly nodes: () => readonly SimulatedNode[];
-  /** Makes a node that is to join, and starts it. */
+  /** Creates and starts a joining node. */
   readonly newNode: (id: NodeId) => SimulatedNode;
 }
 
 /**
- * Those who change the membership, through whichever node: they bring in nodes as learners, promote, demote, remove, replace, and
- * hand leadership over. They hold every answer to what the log says.
+ * Requests random membership changes and leadership transfers through random nodes, and checks the results against the
+ * committed log.
  */
 export class Operators {
   readonly counts = { changed: 0, refused: 0, unknown: 0 };
   readonly #options: OperatorsOptions;
-  /** Nodes that they were told are removed: these may be switched off. */
+  /** Nodes whose removal was acknowledged, and which can therefore be shut down. */
   readonly #removed = new Set<NodeId>();
   #names = 0;
   #isStopped = false;
@@ -56,7 +56,7 @@ export class Operators {
     return this.#removed.has(node);
   }
 
-  /** What the log says of the membership now, as far as anything is known. */
+  /** The latest committed membership. */
   get #voting(): Voting | undefined {
     const { committed } = this.#options;
     return committed.votingAt(committed.lastIndex);
@@ -97,7 +97,7 @@ export class Operators {
     }
   }
 
-  /** A node that nobody knows yet, or one that was refused before. */
+  /** Adds a learner: either a new node or one whose earlier join failed. */
   #join(asked: SimulatedNode): void {
     const { random, nodes, newNode } = this.#options;
     const waiting = nodes().filter((node) => node.isJoining && !this.#isMember(node.id) && !node.isRetired);
@@ -114,13 +114,13 @@ export class Operators {
 
   #remove(asked: SimulatedNode, { voters, learners }: Voting): void {
     const { random } = this.#options;
-    // Operators keep a quorum that bears something, mostly.
+    // Usually keep at least three voters, so that the cluster tolerates a failure.
     const isVoter = learners.length === 0 || random.chance(0.5);
     if (isVoter && voters.length <= 3 && !random.chance(0.1)) return;
     this.#ask(asked, { steps: [step('remove', random.pick(isVoter ? voters : learners))], members: [] });
   }
 
-  /** One or two at once: both majorities must agree until the old one is left. */
+  /** Replaces one or two voters with learners through joint consensus. */
   #replace(asked: SimulatedNode, { voters, learners }: Voting): void {
     const { random } = this.#options;
     const count = Math.min(1 + random.below(2), learners.length, voters.length);
@@ -145,14 +145,14 @@ export class Operators {
     if (outcome.kind !== 'changed') return;
     const voting = committed.votingAt(outcome.index);
     insist(
-      '16 a change that was told is in force',
+      '16 an acknowledged membership change is in effect',
       voting !== undefined && request.steps.every((made) => isMade(made, voting)),
-      () => `node ${asked.id} said that ${JSON.stringify(request.steps)} is in force at ${outcome.index}`,
+      () => `node ${asked.id} reported ${JSON.stringify(request.steps)} as applied at ${outcome.index}`,
     );
     this.#decommission(request.steps);
   }
 
-  /** What was removed is switched off after a while, or goes on until the end. */
+  /** Shuts down most removed nodes after a delay, and leaves the others running. */
   #decommission(steps: readonly MembershipStep[]): void {
     const { nodes, agenda, random } = this.#options;
     for (const { kind, node: id } of steps) {

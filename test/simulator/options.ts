@@ -16,20 +16,20 @@ export const usage: string = `usage: npm run simulate -- [--seed N] [--seeds K] 
 
 Runs whole clusters on a virtual clock, network and disk, one for each seed, with faults; then heals them and checks that they agree.
   --seed N          the first seed; default: a fresh one, which is printed
-  --seeds K         how many; default 1
+  --seeds K         number of seeds; default 1
   --seconds S       simulated seconds with faults for each seed; default 60, with a mutant 20
-  --nodes 3|5       nodes that the cluster begins with; default: drawn from the seed
+  --nodes 3|5       initial cluster size; default: derived from the seed
   --threads T       default: one for each core
-  --resume FILE     keeps the run in FILE, and goes on with the one that is there
+  --resume FILE     save progress to FILE, and resume from it if it exists
   --json            the result as one JSON object, and nothing else
-  --trace           one seed: the last lines of what happened, and what the run came to
-  --lines L         with --trace: so many lines; default ${traceLinesShown}
-  --state-trace FILE  one seed: writes what each core did in the terms of etcd's TLA+ specification, a line of JSON for each step;
-                    the specification knows no crash in a write, no joint membership, and no later term but in a vote or an append
-  --minimise        one seed that fails: takes away what the failure does not need, and says how to repeat what is left
-  --without NAME,…  without these kinds of faults, and without loss, late, duplicates, reordering, membership, leases, repeats; all
-  --clients C       so many clients; --keys K: so many keys; default: drawn from the seed
-  --mutant NAME     with this mistake in the source: ${mutants.map(({ name }) => name).join(', ')}
+  --trace           one seed: print the end of the trace and the result
+  --lines L         with --trace: number of lines; default ${traceLinesShown}
+  --state-trace FILE  one seed: write a trace for etcd's TLA+ specification, one JSON line per step;
+                    the specification excludes partial writes, joint consensus, and term changes outside votes and appends
+  --minimise        one failing seed: shrink the run and print a command that reproduces it
+  --without NAME,…  disable these fault kinds, or loss, late, duplicates, reordering, membership, leases, repeats; all
+  --clients C       number of clients; --keys K: number of keys; default: derived from the seed
+  --mutant NAME     inject this bug: ${mutants.map(({ name }) => name).join(', ')}
 `;
 
 export interface Options {
@@ -77,14 +77,14 @@ export function readOptions(): Options | 'help' {
   const seeds = countOf(values, record);
   const simplified = simplifiedIn(values);
   const isOne = trace || minimise || stateTrace !== undefined || Object.keys(simplified).length > 0;
-  if (trace && minimise) throw refused('--trace and --minimise can not be had at once');
-  if (isOne && (seeds !== 1 || resume !== undefined)) throw refused('that is for one seed, and not for --resume');
+  if (trace && minimise) throw refused('--trace and --minimise are mutually exclusive');
+  if (isOne && (seeds !== 1 || resume !== undefined)) throw refused('these options require a single seed and cannot be combined with --resume');
   if (minimise && values.seed === undefined) throw refused('--minimise needs a --seed that fails');
-  if (minimise && stateTrace !== undefined) throw refused('--state-trace is of one run, not for --minimise');
+  if (minimise && stateTrace !== undefined) throw refused('--state-trace cannot be combined with --minimise');
   if (values.json && (trace || minimise || stateTrace !== undefined))
-    throw refused('--json is for seeds, not for --trace, --state-trace or --minimise');
+    throw refused('--json cannot be combined with --trace, --state-trace or --minimise');
   if (mutant !== undefined && resume !== undefined)
-    throw refused('--resume is for the source as it is, not for a mutant');
+    throw refused('--resume cannot be combined with --mutant');
   return {
     seed: integer('seed', values.seed ?? String(record?.seed ?? freshSeed()), { least: 0, most: seedMax }),
     seeds,
@@ -125,7 +125,7 @@ function simplifiedIn(values: {
     ...(clients === undefined ? {} : { clients: integer('clients', clients, { least: 0, most: 100 }) }),
     ...(keys === undefined ? {} : { keys: integer('keys', keys, { least: 1, most: 1_000 }) }),
   };
-  // Whatever the seed, the same names are known.
+  // Validate the `--without` names early. They are the same for every seed.
   simplify(drawSwarm(new Random(0), undefined), simplified);
   return simplified;
 }
@@ -134,7 +134,7 @@ function refused(message: string): LockstepError {
   return new LockstepError('invalid-input', message);
 }
 
-/** The command that runs this seed again, alone. */
+/** Builds the command that reproduces the run of one seed. */
 export function repeatOf(
   of: Pick<Options, 'seconds' | 'nodes' | 'mutant' | 'simplified'> & { readonly seed: number },
   look: '--trace' | '--minimise' = '--trace',

@@ -1,7 +1,7 @@
-/** Thrown by an effect of a node to end it right there: the rest of its turn never happens. */
+/** Thrown from a node's I/O call to simulate a crash in the middle of an event loop turn. */
 export class ProcessDied extends Error {
   constructor() {
-    super('the process dies here');
-    this.name = 'ProcessDied';
+    super('simulated process crash');
+    this.name = 'SimulatedCrashError';
   }
 }

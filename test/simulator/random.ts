@@ -1,6 +1,6 @@
 /**
- * The only randomness of a simulation: sfc32 (Chris Doty-Humphrey's small fast counting generator), so that a seed gives the same
- * run on every machine.
+ * The simulation's only source of randomness. Uses sfc32 (Chris Doty-Humphrey), so a seed gives the same run on every
+ * machine.
  */
 export class Random {
   #a: number;
@@ -15,20 +15,20 @@ export class Random {
     for (let round = 0; round < 15; round++) this.#next();
   }
 
-  /** A generator of its own, so that one part's draws don't shift another's. */
+  /** Returns an independent generator, so that components do not affect each other's sequences. */
   fork(): Random {
     return new Random(this.#next() * 2 ** 20 + (this.#next() & 0xfffff));
   }
 
-  /** In [0, 1). */
+  /** Returns a number in [0, 1). */
   fraction(): number {
     return this.#next() / 2 ** 32;
   }
 
-  /** An integer in [0, below). */
+  /** Returns an integer in [0, below). */
   readonly below = (below: number): number => Math.floor(this.fraction() * below);
 
-  /** In [from, to). */
+  /** Returns a number in [from, to). */
   between(from: number, to: number): number {
     return from + this.fraction() * (to - from);
   }
@@ -37,7 +37,7 @@ export class Random {
     return this.fraction() < probability;
   }
 
-  /** Exponentially distributed: the time to the next of many independent happenings. */
+  /** Returns an exponentially distributed number, which models the time between independent events. */
   around(mean: number): number {
     return -Math.log(1 - this.fraction()) * mean;
   }

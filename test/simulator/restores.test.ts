@@ -13,7 +13,7 @@ const write = (id: string, key: string, value: string, more: Partial<Transaction
   ...more,
 });
 
-test('a restore is a write of every key at one place, and forgets no request', () => {
+test('a restore writes every key in one entry and preserves client sessions', () => {
   const state = emptyKeyValue();
   const transactions = [write('t1', 'k0', 'first', { request: 1 }), write('t2', 'k1', 'other')];
   const data = encodeMachineEntry({ index: 1, term: 1 }, 5, transactions.map(encodeTransaction));
@@ -35,17 +35,17 @@ test('a restore is a write of every key at one place, and forgets no request', (
   ]);
 });
 
-/** The first seeds whose operator restores. */
+/** Returns the first `count` seeds that enable restores. */
 function seeds(count: number): readonly number[] {
   const found: number[] = [];
   for (let seed = 1; found.length < count; seed++) if (swarmOf({ seed }).restoreMs > 0) found.push(seed);
   return found;
 }
 
-/** Seconds of work; a machine that does ten other things takes minutes. */
+/** These tests take seconds, but can take minutes on a loaded machine. */
 const timeout = 180_000;
 
-test('a state that is restored under faults is the same on every node, and what clients saw is explained by it', {
+test('restores under faults keep nodes consistent and the history linearizable', {
   timeout,
 }, () => {
   let restored = 0;
@@ -57,7 +57,7 @@ test('a state that is restored under faults is the same on every node, and what 
   expect(restored).toBeGreaterThan(3);
 });
 
-test('a run can do without restores', { timeout }, () => {
+test('restores can be disabled', { timeout }, () => {
   for (const seed of seeds(1)) {
     const simplified = { without: ['restores'] };
     expect(swarmOf({ seed, simplified }).restoreMs).toBe(0);

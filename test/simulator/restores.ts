@@ -13,10 +13,10 @@ export interface RestoresOptions {
   readonly swarm: Swarm;
 }
 
-/** An operator who saves the whole state of the cluster now and then, and has it go back to one of those that were saved. */
+/** Simulates an operator who periodically backs up the cluster state and restores a random backup. */
 export class Restores {
   readonly #options: RestoresOptions;
-  /** By key. The oldest first. */
+  /** Backups as key-value maps, oldest first. */
   readonly #saved: ReadonlyMap<string, string>[] = [];
   #isStopped = false;
 
@@ -46,12 +46,12 @@ export class Restores {
     else clients.restore(node, random.pick(this.#saved));
   }
 
-  /** What a node holds, which may be behind: a file is of the past in any case. */
+  /** Backs up a node's state. The node may lag, which is acceptable for a backup. */
   #save({ machine }: SimulatedNode): void {
     if (machine === undefined) return;
     const { values } = machine.state;
     const saved = new Map<string, string>();
-    // A restore brings back what was written, not that it was brought back before.
+    // Strip the prefix that an earlier restore added to the value.
     for (let at = 0; at < this.#options.swarm.keys; at++)
       saved.set(`k${at}`, (values.get(`k${at}`)?.value ?? '').replace(/^r\d+=/, ''));
     if (this.#saved.length >= savedStatesMax) this.#saved.shift();

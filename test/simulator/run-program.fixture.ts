@@ -7,7 +7,7 @@ export interface Outcome {
   readonly stderr: string;
 }
 
-/** Runs a program of this package as a process of its own, to its end. */
+/** Runs one of this package's programs in a child process and waits for it to exit. */
 export function runProgram(file: string, args: readonly string[]): Promise<Outcome> {
   const path = fileURLToPath(new URL(file, import.meta.url));
   return new Promise((resolve) => {

@@ -8,7 +8,7 @@ import type { SimulationResult } from './simulate.ts';
 
 type Say = (line: string) => void;
 
-/** Simulates many seeds, and tells what they came to. Answers the exit code. */
+/** Simulates a range of seeds, prints the totals and returns the exit code. */
 export async function runSeeds(options: Options, say: Say): Promise<number> {
   const { json, seed, seeds, resume } = options;
   const startMs = performance.now();
@@ -51,7 +51,7 @@ function planOf({ seed, seeds, seconds: each, nodes }: Options): Pick<Options, '
   return { seed, seeds, seconds: each, nodes };
 }
 
-/** How the figures are had again, and what they were measured on. */
+/** Returns the reproduction command and host details for the JSON report. */
 function whereOf({ seed, seeds, seconds: each, nodes, threads }: Options): Readonly<Record<string, string | number>> {
   const command = `npm run simulate -- --seed ${seed} --seeds ${seeds} --seconds ${each}`;
   return { command: nodes === undefined ? command : `${command} --nodes ${nodes}`, ...machine(), threads };
@@ -61,7 +61,10 @@ function* countUp(from: number, until: number): Generator<number> {
   for (let at = from; at < until; at++) yield at;
 }
 
-/** The first Ctrl-C or SIGTERM lets the seeds that are under way come to their end; the second ends the process. */
+/**
+ * Returns a predicate that becomes true on SIGINT or SIGTERM, so that running seeds can finish. Repeating the signal
+ * kills the process.
+ */
 function stopOnSignal(): () => boolean {
   let isStopped = false;
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => (isStopped = true));

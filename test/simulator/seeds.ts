@@ -4,19 +4,19 @@ import type { SimulationOptions, SimulationResult } from './simulate.ts';
 import type { WorkerInput } from './worker.ts';
 
 export interface SeedsOptions {
-  /** Taken in their order, each once. */
+  /** Seeds to simulate, in order. */
   readonly left: Iterator<number>;
   readonly seconds: number;
   readonly nodes: number | undefined;
   readonly simplified?: Simplified;
   readonly mutant: string | undefined;
-  /** Threads that simulate side by side. A seed's run is the same on any. */
+  /** Number of worker threads. Does not affect the results. */
   readonly threads: number;
-  /** Sees each result as it comes; false: enough, no further seed is begun. */
+  /** Called with each result. Return false to start no further seeds. */
   readonly onResult: (result: SimulationResult) => boolean;
 }
 
-/** Simulates many seeds. Rejects when a thread itself fails. */
+/** Simulates seeds on worker threads. Rejects if a worker fails. */
 export async function simulateSeeds(options: SeedsOptions): Promise<void> {
   let isOver = false;
   const take = (): number | undefined => {
@@ -63,13 +63,13 @@ function simulateOnThread(options: SeedsOptions, take: () => number | undefined,
   return promise;
 }
 
-/** Plays a scenario in a thread of its own, with a mutant in its source. Resolves to the rule that was broken; undefined for none. */
+/** Runs a scenario with a mutant in a worker thread. Resolves to the violated rule, if any. */
 export function playScenario(scenario: string, mutant: string): Promise<string | undefined> {
   const workerData: WorkerInput = { mutant, scenario };
   const worker = new Worker(new URL('./worker.ts', import.meta.url), { workerData });
   const { promise, resolve, reject } = Promise.withResolvers<string | undefined>();
   worker.on('message', resolve);
   worker.on('error', reject);
-  worker.on('exit', () => reject(new Error(`the thread that played "${scenario}" ended without a word`)));
+  worker.on('exit', () => reject(new Error(`the worker for scenario "${scenario}" exited without a result`)));
   return promise;
 }

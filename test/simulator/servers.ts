@@ -7,7 +7,7 @@ import { insist } from './violation.ts';
 
 export type WriteResult =
   | { readonly kind: 'applied'; readonly outcome: Outcome }
-  /** Certainly nothing happened. */
+  /** The write is guaranteed to have had no effect. */
   | { readonly kind: 'refused' }
   | { readonly kind: 'unknown' };
 
@@ -18,7 +18,7 @@ export type ReadResult =
 
 type WriteDone = (result: WriteResult) => void;
 
-/** Somebody who waits on one node for an index: a writer for its entry, a reader for a state that is new enough. */
+/** A read or write that waits for a node to apply an index. */
 type Waiting =
   | { readonly for: 'write'; readonly place: Place; readonly transaction: Transaction; readonly done: WriteDone }
   | { readonly for: 'read'; readonly index: number; readonly go: () => void; readonly fail: () => void };
@@ -31,15 +31,15 @@ interface AppliedEntry {
 }
 
 /**
- * The part of a server that stands between clients and the consensus port on each node: it waits for what was appended to be applied
- * here, and for the state to be new enough for a read. It holds every node to the one history.
+ * Models each node's request layer: waits for writes to be applied locally and for the state to reach a read index.
+ * Checks the results against the committed history.
  */
 export class Servers {
   readonly #committed: Committed;
   readonly #waiting = new Map<SimulatedNode, Set<Waiting>>();
-  /** What each node has applied in this run and may still be asked for. */
+  /** Entries that each node has applied since its last restart or snapshot install. */
   readonly #applied = new Map<SimulatedNode, Map<number, AppliedEntry>>();
-  /** The newest index that a client has seen the effect of. */
+  /** The highest index whose effect any client has observed. */
   #seen = 0;
 
   constructor(committed: Committed) {
@@ -50,7 +50,7 @@ export class Servers {
     node.propose(encodeTransaction(transaction), (outcome) => this.#proposed(node, outcome, { transaction, done }));
   }
 
-  /** The whole state at once: one control entry, which is so many writes. `done` is called for each. */
+  /** Proposes a restore as one control entry. Calls `done` for each of its writes. */
   restore(
     node: SimulatedNode,
     writes: readonly { readonly transaction: Transaction; readonly done: WriteDone }[],
@@ -74,7 +74,7 @@ export class Servers {
         return done({ kind: 'unknown' });
       case 'appended':
         this.#waitingAt(node).add({ for: 'write', place: outcome, transaction, done });
-        // A follower may have applied the entry before the leader's answer came.
+        // A follower may apply the entry before the leader's response arrives.
         return this.#go(node, node.machine?.state.index ?? 0);
       default:
         outcome satisfies never;
@@ -89,13 +89,13 @@ export class Servers {
     });
   }
 
-  /** A node has applied an entry: its writers and readers go on. */
+  /** Records an applied entry and resumes the requests that wait for it. */
   onApply(node: SimulatedNode, entry: CommittedEntry, applied: readonly Applied[]): void {
     entryOf(this.#applied, node, () => new Map()).set(entry.index, { term: entry.term, applied });
     this.#go(node, entry.index);
   }
 
-  /** A node jumped to a snapshot: what became of writes before it can't be told. */
+  /** Resumes requests after a snapshot install. Writes covered by the snapshot get an unknown outcome. */
   onInstall(node: SimulatedNode, index: number): void {
     this.#applied.get(node)?.clear();
     this.#go(node, index);
@@ -126,19 +126,19 @@ export class Servers {
     const entry = this.#applied.get(node)?.get(index);
     if (entry === undefined) return { kind: 'unknown' };
     if (entry.term !== term) {
-      // Another entry was committed where this one was appended.
+      // A different entry was committed at this index.
       this.#committed.refused(transaction.id);
       return { kind: 'refused' };
     }
     const found = entry.applied[ordinal];
     insist(
-      '20 a write is where its leader said',
+      '20 a write is at the position that the leader reported',
       found?.transaction.id === transaction.id,
-      () => `${transaction.id} was said to be at ${index}/${ordinal}, there is ${found?.transaction.id}`,
+      () => `expected ${transaction.id} at ${index}/${ordinal}, found ${found?.transaction.id}`,
     );
     this.#seen = Math.max(this.#seen, index);
     const outcome = found?.outcome;
-    // A later request of the same client has taken effect: nobody can tell any more what this one came to.
+    // The outcome is no longer stored if a later request from the same client has been applied.
     return outcome === undefined ? { kind: 'unknown' } : { kind: 'applied', outcome };
   }
 
@@ -154,7 +154,7 @@ export class Servers {
       () => `a read on node ${node.id} was confirmed at ${index}, a client had seen ${floor}`,
     );
     insist(
-      'a read is not earlier than what it reads',
+      'a read\'s timestamp is not earlier than the entry that it reads',
       timeMs >= this.#committed.timeAt(index),
       () => `a read at ${index} was given time ${timeMs}, the entry has ${this.#committed.timeAt(index)}`,
     );

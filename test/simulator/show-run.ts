@@ -5,16 +5,16 @@ import { minimise } from './minimise.ts';
 import { type Options, repeatOf } from './options.ts';
 import type { SimulationOptions } from './simulate.ts';
 
-/** Runs one seed in this thread and shows the end of what happened in it, or shrinks it. Answers the exit code. */
+/** Runs one seed in this thread to trace or minimize it. Returns the exit code. */
 export async function showRun(options: Options, say: (line: string) => void): Promise<number> {
   const { mutant } = options;
   if (mutant !== undefined) loadMutant(mutantOf(mutant));
-  // Only now, so that the mutant's files are loaded with its mistakes.
+  // Import after `loadMutant`, so that the mutant's edits apply.
   const { simulate, swarmOf } = await import('./simulate.ts');
   if (options.look === 'minimise') {
     const least = minimise(runOf(options), { simulate, swarmOf, say });
     if (least === undefined) {
-      say(`seed ${options.seed} breaks nothing`);
+      say(`seed ${options.seed} does not fail`);
       return 1;
     }
     say(`repeat: ${repeatOf({ ...options, ...least, seconds: least.seconds ?? options.seconds, nodes: least.nodes })}`);

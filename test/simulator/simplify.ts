@@ -1,36 +1,36 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { healed, type Swarm } from './swarm.ts';
 
-/** What a run does without, so that what is left is easier to read. */
+/** Overrides that reduce a run, to make its trace easier to read. */
 export interface Simplified {
-  /** Names of `troubles`. */
+  /** Faults to disable, from `listFaultNames`. */
   readonly without?: readonly string[];
   readonly clients?: number;
   readonly keys?: number;
 }
 
-/** Everything besides the faults' kinds that makes a run hard to read. */
+/** Behaviors that can be disabled in addition to the scheduled fault kinds. */
 const others = ['loss', 'late', 'duplicates', 'reordering', 'membership', 'leases', 'repeats', 'restores'] as const;
 
-/** Every name that `without` takes: the kinds of faults, and the rest. */
+/** Returns all fault and behavior names that `without` accepts. */
 export function troubles({ every }: Swarm): readonly string[] {
   return [...Object.keys(every), ...others];
 }
 
-/** Those that this swarm suffers from. */
+/** Returns the names of the faults and behaviors enabled in the configuration. */
 export function active(swarm: Swarm): readonly string[] {
   const before = JSON.stringify(swarm);
   return troubles(swarm).filter((name) => JSON.stringify(simplify(swarm, { without: [name] })) !== before);
 }
 
-/** The same swarm without these; refuses a name that there is not. */
+/** Returns the configuration with the overrides applied. Throws `invalid-input` for an unknown fault name. */
 export function simplify(swarm: Swarm, { without = [], clients, keys }: Simplified): Swarm {
   const names = troubles(swarm);
   const stranger = without.find((name) => name !== 'all' && !names.includes(name));
   if (stranger !== undefined)
     throw new LockstepError(
       'invalid-input',
-      `--without: there is no "${stranger}"; there are ${names.join(', ')}, and all`,
+      `--without: unknown name "${stranger}"; expected ${names.join(', ')} or all`,
     );
   const calm = healed(swarm);
   const isOff = (name: string): boolean => without.includes(name) || without.includes('all');

@@ -13,13 +13,13 @@ test.each(seeds)('seed %i breaks no invariant', (seed) => {
   expect(simulate({ seed, seconds: 8 }).failure).toBeUndefined();
 });
 
-test('a seed gives the same run twice, and another seed another', () => {
+test('runs are deterministic per seed and differ between seeds', () => {
   const [first, again, other] = [7, 7, 8].map((seed) => simulate({ seed, seconds: 8 }));
   expect(again).toEqual(first);
   expect(other?.traceHash).not.toBe(first?.traceHash);
 });
 
-test('the seeds are worth running: clusters commit, elect, crash, install snapshots, change their members and serve clients', () => {
+test('the seeds exercise commits, elections, crashes, snapshots, membership changes and client requests', () => {
   const results = seeds.slice(0, 10).map((seed) => simulate({ seed, seconds: 8 }));
   const total = (of: (result: (typeof results)[number]) => number): number =>
     results.reduce((sum, result) => sum + of(result), 0);
@@ -32,27 +32,27 @@ test('the seeds are worth running: clusters commit, elect, crash, install snapsh
   expect(total((result) => result.counts.read)).toBeGreaterThan(300);
 });
 
-test('the number of nodes can be given', () => {
+test('accepts an explicit node count', () => {
   expect(simulate({ seed: 1, seconds: 2, nodes: 1 })).toMatchObject({ nodes: 1, failure: undefined });
 });
 
-test.each(mutants)('the line that mutant $name changes is there', ({ edits }) => {
+test.each(mutants)('mutant $name matches the current source', ({ edits }) => {
   for (const edit of edits) {
     const source = readFileSync(new URL(`../../${edit.file}`, import.meta.url), 'utf8');
     expect(withMistake(source, edit)).toContain(edit.to);
   }
 });
 
-test('a mutant whose line is gone is refused', () => {
+test('rejects a mutant whose target text is missing', () => {
   const edit = { file: 'raft/raft.ts', from: 'no such line', to: '' };
-  expect(() => withMistake('a\nb\n', edit)).toThrow('is 0 times in raft/raft.ts, must be once');
+  expect(() => withMistake('a\nb\n', edit)).toThrow('occurs 0 times in raft/raft.ts, expected once');
 });
 
-test('a mutant that does not exist is refused by name', () => {
+test('rejects an unknown mutant name', () => {
   expect(() => mutantOf('nonesuch')).toThrow('mutant "nonesuch" does not exist; there are commit-old-term');
 });
 
-test('a write that was refused and comes all the same is noticed', () => {
+test('detects a refused write that is later applied', () => {
   const committed = new Committed();
   committed.refused('t1');
   const data = Buffer.from('1 1 0\nt1 c 0 k - v');

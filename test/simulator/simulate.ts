@@ -25,24 +25,24 @@ import type { SimulatedNodeOptions, World } from './world.ts';
 
 export interface SimulationOptions {
   readonly seed: number;
-  /** Simulated seconds with faults; those that the healed cluster takes to agree come after. Default 60. */
+  /** Simulated seconds of fault injection, excluding the convergence phase. Defaults to 60. */
   readonly seconds?: number;
-  /** Default: drawn from the seed. */
+  /** Initial cluster size. Derived from the seed by default. */
   readonly nodes?: number;
-  /** What the run does without. Default: nothing. */
+  /** Faults to disable and load to reduce. None by default. */
   readonly simplified?: Simplified;
-  /** In place of what is drawn from the seed. */
+  /** Overrides the configuration derived from the seed. */
   readonly swarm?: Swarm;
-  /** Sees every line of the trace. */
+  /** Called with each trace line. */
   readonly watch?: (line: string) => void;
-  /** Sees every line of the trace in the terms of etcd's specification, and makes the cores tell it. */
+  /** Enables tracing for etcd's TLA+ specification. Called with each JSON line. */
   readonly stateTrace?: (line: string) => void;
 }
 
 export interface SimulationResult {
   readonly seed: number;
   readonly nodes: number;
-  /** Undefined: nothing that must never happen did. */
+  /** The violated invariant, or undefined if the run passed. */
   readonly failure: { readonly rule: string; readonly message: string; readonly atMs: number } | undefined;
   readonly traceHash: string;
   readonly events: number;
@@ -51,12 +51,12 @@ export interface SimulationResult {
   readonly committed: number;
   readonly crashes: number;
   readonly snapshotsInstalled: number;
-  /** Changes of the membership that took effect. */
+  /** Number of committed membership changes. */
   readonly membershipChanges: number;
   readonly counts: Clients['counts'];
 }
 
-/** Runs one cluster from one seed: first everything goes wrong, then everything works and the cluster must agree. */
+/** Simulates one cluster deterministically from a seed: injects faults, then removes them and checks convergence. */
 export function simulate(options: SimulationOptions): SimulationResult {
   const cluster = new Cluster(options);
   const unobserve = observeCores(cluster.observer);
@@ -67,7 +67,7 @@ export function simulate(options: SimulationOptions): SimulationResult {
   }
 }
 
-/** How the run of these options misbehaves. */
+/** Returns the fault and load configuration derived from the options. */
 export function swarmOf({ seed, nodes, simplified = {} }: SimulationOptions): Swarm {
   return simplify(drawSwarm(new Random(seed).fork(), nodes), simplified);
 }
@@ -75,7 +75,7 @@ export function swarmOf({ seed, nodes, simplified = {} }: SimulationOptions): Sw
 export class Cluster {
   readonly agenda: Agenda = new Agenda();
   readonly checker: Checker;
-  /** In the order of their ids. It grows. */
+  /** All nodes created so far, in ID order. */
   readonly nodes: SimulatedNode[] = [];
   readonly clients: Clients;
   readonly servers: Servers;
@@ -99,10 +99,10 @@ export class Cluster {
     this.trace = new Trace(options.watch);
     this.random = new Random(options.seed);
     this.swarm = options.swarm ?? swarmOf(options);
-    // What the swarm was drawn from.
+    // Skip the first fork, which `getSwarmConfig` uses.
     this.random.fork();
     const { agenda, trace, swarm } = this;
-    // A turn's length and a round-off less than the ticks that a follower counts at the least.
+    // The shortest election timeout, minus 1 ms for turn latency and rounding.
     const quietMs = (swarm.electionTicks - 1) * swarm.tickMs - 1;
     this.checker = new Checker({
       nowMs: () => agenda.nowMs,
@@ -127,14 +127,14 @@ export class Cluster {
       nodes,
       newNode: (id) => this.#newcomer(id),
     });
-    // A run without restores draws what it drew before there were any.
+    // Fork the generator only if restores are enabled, so that other seeds keep their random sequences.
     const { clients } = this;
     this.#restores =
       swarm.restoreMs === 0 ? undefined : new Restores({ agenda, random: this.random.fork(), clients, nodes, swarm });
     this.#faults = new Faults({ agenda, random: this.random.fork(), trace, nodes, wires: this.wires, network, swarm });
   }
 
-  /** Sees what cores are asked and hand out, in the turns of their nodes. */
+  /** Observer that forwards the active node's Raft calls to the trace and the checker. */
   get observer(): CoreObserver {
     return {
       ready: (ready) => {
@@ -177,30 +177,30 @@ export class Cluster {
     for (const node of this.nodes) node.start();
   }
 
-  /** Everything works again: the cluster must agree, and what clients saw must have been in order. */
+  /** Removes all faults, then checks convergence and linearizability. */
   finish(): void {
     healAndConverge(this);
     this.#checkHistory();
   }
 
-  /** A node that is to join; it runs, and knows those that are there. */
+  /** Starts a joining node with the existing nodes as its contacts. */
   newNode(): SimulatedNode {
     return this.#newcomer(NodeId(this.nodes.length + 1));
   }
 
-  /** From now on. */
+  /** Replaces the fault configuration for the rest of the run. */
   misbehave(swarm: Swarm): void {
     this.swarm = swarm;
     this.wires.swarm = swarm;
   }
 
-  /** Lets `ms` of simulated time pass, or less if `isEnough`. False: it never was. */
+  /** Advances simulated time by up to `ms`. Returns true as soon as `isDone` holds, or false on timeout. */
   pass(ms: number, isEnough: () => boolean = () => false): boolean {
     const untilMs = this.agenda.nowMs + ms;
     while (!isEnough()) {
       if (!this.agenda.step(untilMs)) return isEnough();
       this.#events++;
-      insist('a cluster does not spin', this.#events < eventsMax, () => `more than ${eventsMax} events`);
+      insist('the cluster does not livelock', this.#events < eventsMax, () => `more than ${eventsMax} events`);
     }
     return true;
   }
@@ -267,7 +267,7 @@ export class Cluster {
     };
   }
 
-  /** Of nodes that stand still nobody reads. */
+  /** Returns the current read leases, excluding paused nodes, which cannot serve reads. */
   #leases(): readonly { readonly node: NodeId; readonly index: number }[] {
     if (!this.swarm.hasLeases) return [];
     return this.nodes.flatMap((node) => {
@@ -279,14 +279,14 @@ export class Cluster {
   #checkHistory(): void {
     const { violations, undecided } = checkHistory(this.clients.history, uniqueRegister);
     insist(
-      '19 what clients saw is linearizable',
+      '19 the client history is linearizable',
       violations.length === 0,
-      () => `no order explains what was seen of ${violations[0]?.key}: ${JSON.stringify(violations[0]?.stuckAt)}`,
+      () => `no valid order for key ${violations[0]?.key}: ${JSON.stringify(violations[0]?.stuckAt)}`,
     );
     insist(
-      '19 what clients saw can be judged',
+      '19 the linearizability check completes',
       undecided.length === 0,
-      () => `the search was given up for ${undecided.join(', ')}`,
+      () => `step limit reached for ${undecided.join(', ')}`,
     );
   }
 

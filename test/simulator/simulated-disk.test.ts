@@ -13,7 +13,7 @@ function disk(): { readonly disk: SimulatedDisk; readonly done: string[]; readon
   return { disk: new SimulatedDisk(agenda), done, pass };
 }
 
-test('a stalled disk does nothing, however long, until it goes on; then what was held up is done in its order', () => {
+test('holds operations while stalled and completes them in order on resume', () => {
   const { disk: one, done, pass } = disk();
   one.work(10, () => done.push('slow'));
   one.work(5, () => done.push('quick'));
@@ -24,7 +24,7 @@ test('a stalled disk does nothing, however long, until it goes on; then what was
   expect(pass(10)).toEqual(['slow', 'quick', 'late']);
 });
 
-test('a slow disk takes a multiple of the time, without a bound, and a healed one is done soon', () => {
+test('multiplies latency while slow and completes promptly once healed', () => {
   const { disk: one, done, pass } = disk();
   one.slowness = 1000;
   one.work(10, () => done.push('slow'));
@@ -33,7 +33,7 @@ test('a slow disk takes a multiple of the time, without a bound, and a healed on
   expect(pass(1)).toEqual(['slow']);
 });
 
-test('work of a process that is gone is never done', () => {
+test('never completes canceled operations', () => {
   const { disk: one, done, pass } = disk();
   one.work(1, () => done.push('gone'));
   one.forget();

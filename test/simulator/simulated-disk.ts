@@ -5,35 +5,32 @@ interface Job {
   cancel: () => void;
 }
 
-/**
- * The disk under a node: each piece of work takes its time, on a slow disk a multiple of it, and on one that stalls until it goes on,
- * however long that is. Work that was begun is not made faster by a crash; it is gone.
- */
+/** Models disk latency, slowdowns and indefinite stalls. A crash cancels pending operations. */
 export class SimulatedDisk {
   readonly #agenda: Agenda;
   readonly #jobs = new Set<Job>();
   #isStalled = false;
-  /** How much slower than usual it is. */
+  /** Multiplier for the latency of new operations. */
   slowness = 1;
 
   constructor(agenda: Agenda) {
     this.#agenda = agenda;
   }
 
-  /** Work that takes `ms` of an idle disk. */
+  /** Schedules an operation that takes `ms` on a healthy disk. */
   work(ms: number, run: () => void): void {
     const job: Job = { run, cancel: () => undefined };
     this.#jobs.add(job);
     if (!this.#isStalled) this.#begin(job, ms * this.slowness);
   }
 
-  /** Nothing that is under way, or begins, is done before `goOn`. */
+  /** Suspends all pending and new operations until `resume` is called. */
   stall(): void {
     this.#isStalled = true;
     for (const job of this.#jobs) job.cancel();
   }
 
-  /** What was held up is done now, in the order in which it came. */
+  /** Completes the suspended operations in submission order. */
   goOn(): void {
     this.#isStalled = false;
     let ms = 0;
@@ -44,13 +41,13 @@ export class SimulatedDisk {
     }
   }
 
-  /** Fast, and nothing waits any longer. */
+  /** Restores normal latency and resumes suspended operations. */
   heal(): void {
     this.slowness = 1;
     this.goOn();
   }
 
-  /** The process that asked for the work is gone. */
+  /** Cancels all pending operations, as a process crash does. */
   forget(): void {
     for (const job of this.#jobs) job.cancel();
     this.#jobs.clear();
@@ -64,5 +61,5 @@ export class SimulatedDisk {
   }
 }
 
-/** How long each piece of work that was held up takes once the disk goes on. */
+/** Latency of each suspended operation after the disk resumes. */
 const healedWorkMs = 0.5;

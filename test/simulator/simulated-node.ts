@@ -26,7 +26,7 @@ interface Running {
   readonly log: MemoryLog;
 }
 
-/** One node: the real driver, on a disk, a clock and a process that can be made to fail. */
+/** Runs the production Raft driver with a simulated disk, clock and process lifecycle. */
 export class SimulatedNode {
   readonly id: NodeId;
   readonly disk: SimulatedDisk;
@@ -37,7 +37,7 @@ export class SimulatedNode {
   readonly #machineDisk: MachineDisk = emptyMachineDisk();
   #image: MemoryLogImage = emptyMemoryLogImage(nobody);
   #contacts: readonly FoundingMember[] = [];
-  /** How full its disk is. */
+  /** Free-space level reported to the driver. */
   freeSpace: DiskLevel = 'ok';
   readonly #footprints = new Map<NodeId, Footprint>();
   #run = 0;
@@ -45,14 +45,14 @@ export class SimulatedNode {
   #isPaused = false;
   #waiting: { readonly for: Wait; readonly run: () => void }[] = [];
   #wallOffsetMs = 0;
-  /** A write that begins now is the last one of this run. */
+  /** If true, the node crashes during its next write. */
   #isDoomed = false;
-  /** So many more effects, and the process dies in that one; 0: it does not. */
+  /** Number of I/O steps until the node crashes, or 0 if no crash is scheduled. */
   #effectsLeft = 0;
   #isDying = false;
   #isTurning = false;
   #isRetired = false;
-  /** It does not fail any more, not even by what was planned before. */
+  /** If true, previously scheduled crashes are ignored. */
   #isHealed = false;
 
   constructor(id: NodeId, { world, members, isJoining, incarnation }: SimulatedNodeOptions) {
@@ -68,13 +68,13 @@ export class SimulatedNode {
     return `node-${this.id}`;
   }
 
-  /** Whom it can hear: those that its membership names, or, as long as that names nobody, those that it was told of at its start. */
+  /** The nodes in this node's membership, or its startup contacts while the membership is empty. */
   get knows(): readonly NodeId[] {
     const { voters, votersOutgoing, learners } = this.consensus?.status().membership ?? nobody;
     return voters.length > 0 ? [...voters, ...votersOutgoing, ...learners] : this.#contacts.map(({ node }) => node);
   }
 
-  /** It was switched off for good. */
+  /** True if the node was shut down permanently. */
   get isRetired(): boolean {
     return this.#isRetired;
   }
@@ -87,7 +87,7 @@ export class SimulatedNode {
     return this.#isPaused;
   }
 
-  /** Undefined while it is down. */
+  /** The Raft driver, or undefined while the node is down. */
   get consensus(): ConsensusNode | undefined {
     return this.#running?.node;
   }
@@ -114,7 +114,7 @@ export class SimulatedNode {
     this.#syncState(run);
   }
 
-  /** A process that dies answers nobody. */
+  /** Proposes a transaction. `done` is never called if the node crashes first. */
   propose(transaction: Uint8Array, done: (outcome: ProposeOutcome) => void): void {
     const run = this.#run;
     this.#running?.node.propose(transaction, (outcome) => {
@@ -147,20 +147,20 @@ export class SimulatedNode {
     this.#running?.node.handOver(to, () => undefined);
   }
 
-  /** Switched off, and never on again. */
+  /** Shuts the node down permanently. */
   retire(): void {
     this.#isRetired = true;
     this.crash();
   }
 
-  /** Somebody wishes that it leads. */
+  /** Forces the node to start an election. */
   campaign(): void {
     if (this.#running === undefined) return;
     this.#world.checker.toldToCampaign(this.id);
     this.#running.node.campaign();
   }
 
-  /** Loses what was not fsynced, or some of it. */
+  /** Crashes the node, losing a random suffix of its unsynced writes. */
   crash(): void {
     if (this.#running === undefined) return;
     const { agenda, random, checker, network, trace, onCrash } = this.#world;
@@ -186,12 +186,12 @@ export class SimulatedNode {
     this.#isDoomed = true;
   }
 
-  /** Dies right before or after one of its next effects: what it sends, writes, applies, snapshots. */
+  /** Schedules a crash after `count` I/O steps. A step is the start or end of a send, write, apply or snapshot call. */
   crashAtEffect(count: number): void {
     if (this.#running !== undefined && !this.#isHealed) this.#effectsLeft = count;
   }
 
-  /** The next write of its log fails: the process must end. */
+  /** Makes the next log write fail, which must terminate the process. */
   failNextWrite(): void {
     this.#running?.log.failNextWrite(new Error('no space left on device'));
   }
@@ -200,14 +200,14 @@ export class SimulatedNode {
     if (this.#running !== undefined) this.#isPaused = true;
   }
 
-  /** What came meanwhile happens at once, timers first, as in a process that was stopped. */
+  /** Runs the events queued during the pause, with timers before I/O, as in a real resumed process. */
   resume(): void {
     if (!this.#isPaused) return;
     this.#isPaused = false;
     const [run, waiting] = [this.#run, this.#waiting];
     this.#waiting = [];
     for (const kind of ['turn', 'timer', 'network', 'disk'] as const) {
-      // The first of them may end the process, and what the rest was for is gone with it.
+      // Any event may crash the process, which discards the remaining ones.
       for (const wait of waiting) if (wait.for === kind && !this.#isPaused && this.#isAlive(run)) wait.run();
     }
   }
@@ -222,7 +222,7 @@ export class SimulatedNode {
     this.#running.node.resumeApply();
   }
 
-  /** Everything about this node works again. */
+  /** Clears all faults and restarts the node if it is down. */
   heal(): void {
     this.#isHealed = true;
     this.#isDoomed = false;
@@ -239,7 +239,7 @@ export class SimulatedNode {
     this.#wallOffsetMs += ms;
   }
 
-  /** Hands a frame that arrives here to this run of the node. */
+  /** Delivers an incoming frame to the node's current process. */
   arrive(arrive: () => void): void {
     this.#in(this.#run, 'network', arrive);
   }
@@ -302,10 +302,10 @@ export class SimulatedNode {
     this.#world.checker.turned(this.id, this.#running.node.load());
   }
 
-  /** What a dying process would still do it does not. */
+  /** Counts an I/O step, and throws `SimulatedCrashError` if the process has crashed or is due to. */
   #effect(run: number, name: string): void {
     if (run !== this.#run || this.#isDying) throw new ProcessDied();
-    // Outside of a turn the caller stands on the same stack: it is no part of the process.
+    // Crash only during a turn. Otherwise the exception would unwind the simulator's own stack.
     if (this.#effectsLeft === 0 || !this.#isTurning) return;
     this.#effectsLeft--;
     if (this.#effectsLeft > 0) return;
@@ -319,7 +319,7 @@ export class SimulatedNode {
     if (error instanceof ProcessDied) return this.#died();
     throw error instanceof Violation
       ? error
-      : new Violation('no node stops by itself', `node ${this.id}: ${String(error)}`);
+      : new Violation('no node exits unexpectedly', `node ${this.id}: ${String(error)}`);
   }
 
   #diskFailed(): void {
@@ -327,7 +327,7 @@ export class SimulatedNode {
     this.#died();
   }
 
-  /** Somebody starts it again. */
+  /** Crashes the node and schedules a restart. */
   #died(): void {
     const { agenda, random, swarm } = this.#world;
     this.crash();
@@ -362,7 +362,7 @@ export class SimulatedNode {
     return this.#run === run && this.#running !== undefined && !this.#isDying;
   }
 
-  /** Runs what happens to one run of this node: later while it is paused, never once it has crashed. */
+  /** Runs a callback in the process identified by `run`. Defers it during a pause and drops it after a crash. */
   #in(run: number, kind: Wait, happen: () => void): void {
     if (this.#run !== run || this.#running === undefined) return;
     if (this.#isPaused) this.#waiting.push({ for: kind, run: happen });

@@ -13,9 +13,9 @@ import { Violation } from './violation.ts';
 import { type Watch, watchedEvents, watchedMachine, watchedPeers, watchedStore } from './watched-parts.ts';
 import type { Wait, World } from './world.ts';
 
-/** Where a simulated wall clock starts: a day in 2026. */
+/** Initial simulated wall clock time, a date in 2026. */
 const wallStartMs = 1_780_000_000_000;
-/** From one turn of a loop to the next. */
+/** Simulated delay between event loop turns. */
 const turnMs = 0.02;
 
 export interface SimulatedDriverOptions {
@@ -31,15 +31,15 @@ export interface SimulatedDriverOptions {
   readonly watch: Watch;
   readonly wallOffsetMs: () => number;
   readonly freeSpace: () => DiskLevel;
-  /** Of the other nodes: they outlive this run. */
+  /** Durable high-water marks of the peers, preserved across restarts. */
   readonly footprints: Map<NodeId, Footprint>;
-  /** Lets something happen to this run of the node. */
+  /** Runs a callback in the node's process, subject to pauses and crashes. */
   readonly in: (kind: Wait, happen: () => void) => void;
   readonly turn: (turn: () => void) => void;
   readonly onFatal: (error: unknown) => void;
 }
 
-/** Starts the real driver on simulated parts. */
+/** Starts the production Raft driver with a simulated clock, network and storage. */
 export function startSimulatedDriver(options: SimulatedDriverOptions): ConsensusNode {
   const { node, world, log, machine, watch, footprints } = options;
   const { agenda, random, swarm, trace } = world;
@@ -62,7 +62,7 @@ export function startSimulatedDriver(options: SimulatedDriverOptions): Consensus
       return watchedPeers(endpoint.peers, watch);
     },
     pullSnapshot: (...call) => {
-      if (endpoint === undefined) throw new Error('invariant broken: a pull before the network');
+      if (endpoint === undefined) throw new Error('invariant broken: snapshot pulled before joining the network');
       return endpoint.pullSnapshot(...call);
     },
     machine: watchedMachine(machine, watch),
@@ -79,7 +79,7 @@ export function startSimulatedDriver(options: SimulatedDriverOptions): Consensus
       remember: (other, footprint) => void footprints.set(other, footprint),
     },
     onQuarantine: (why) => {
-      throw new Violation('no node is shut out whose disk is as it left it', `node ${node.id}: ${why}`);
+      throw new Violation('a node with an intact disk is never quarantined', `node ${node.id}: ${why}`);
     },
     schedule: (turn) => void agenda.after(turnMs, () => options.in('turn', () => options.turn(turn))),
   });

@@ -1,19 +1,22 @@
 import { defaultRaftLimits, type RaftLimits } from '@lockstep/core/raft/limits';
 import type { Random } from './random.ts';
 
-/** How one run misbehaves. Drawn anew for each seed, and most faults are off in most runs: too many at once hide each other. */
+/**
+ * Fault and load settings for one run. Each seed enables a random subset of the faults (swarm testing), because too
+ * many simultaneous faults mask each other.
+ */
 export interface Swarm {
   readonly nodes: number;
   readonly tickMs: number;
   readonly heartbeatTicks: number;
   readonly electionTicks: number;
-  /** A frame's way: at least this, and an exponentially distributed more. */
+  /** Network latency: a minimum plus an exponentially distributed extra delay. */
   readonly delayMs: { readonly least: number; readonly more: number };
   readonly lateShare: number;
   readonly lossShare: number;
   readonly duplicateShare: number;
   readonly isReordering: boolean;
-  /** Mean times between two faults of a kind; 0 for never. */
+  /** Mean interval between faults of each kind, in milliseconds. 0 disables the fault. */
   readonly every: {
     readonly partition: number;
     readonly disconnect: number;
@@ -32,11 +35,11 @@ export interface Swarm {
     readonly transfer: number;
     readonly campaign: number;
   };
-  /** The mean time between two wishes to change the membership; 0 for never. */
+  /** Mean interval between membership changes. 0 disables them. */
   readonly membershipMs: number;
-  /** The mean time between two saves or restores of the whole state; 0 for never. */
+  /** Mean interval between backups or restores. 0 disables them. */
   readonly restoreMs: number;
-  /** The cores keep leases: nobody reads by them, and they must be right all the same. */
+  /** Enables read leases. Clients do not use them, but the checker verifies them. */
   readonly hasLeases: boolean;
   readonly syncMs: { readonly least: number; readonly more: number };
   readonly downMs: number;
@@ -44,7 +47,7 @@ export interface Swarm {
   readonly pauseMs: number;
   readonly stallMs: number;
   readonly compaction: { readonly everyEntries: number; readonly tailEntries: number };
-  /** Small, so that windows fill, one append is not enough, and logs leave memory. */
+  /** Raft limits, kept small to exercise flow control, split appends and log reads from disk. */
   readonly raft: {
     readonly appendBytesMax: number;
     readonly inflightMessagesMax: number;
@@ -53,16 +56,16 @@ export interface Swarm {
     readonly uncommittedBytesMax: number;
   };
   readonly clients: number;
-  /** The share of requests whose answer a client waits for before its next one. */
+  /** Probability that a client waits for a response before its next request. */
   readonly patience: number;
-  /** The share of writes that a client repeats, as the same request, until it knows what became of them. */
+  /** Probability that a client retries a write whose outcome is unknown. */
   readonly repeatShare: number;
   readonly thinkMs: number;
   readonly readShare: number;
   readonly keys: number;
 }
 
-/** The limits of every core of a run. */
+/** Returns the Raft limits for all nodes in a run. */
 export function limitsOf({ raft }: Swarm): RaftLimits {
   return { ...defaultRaftLimits, inflightBytesMax: 8_000, ...raft };
 }
@@ -70,7 +73,7 @@ export function limitsOf({ raft }: Swarm): RaftLimits {
 export function drawSwarm(random: Random, nodes: number | undefined): Swarm {
   const maybe = (probability: number, from: number, to: number): number =>
     random.chance(probability) ? random.between(from, to) : 0;
-  // Drawn in any case, so that a count that is given leaves the rest as it was.
+  // Always consume this random value, so that an explicit node count does not change the other settings.
   const drawn = random.chance(0.7) ? 3 : 5;
   return {
     nodes: nodes ?? drawn,
@@ -121,12 +124,12 @@ export function drawSwarm(random: Random, nodes: number | undefined): Swarm {
     thinkMs: random.pick([10, 40, 150]),
     readShare: random.between(0.1, 0.6),
     keys: 1 + random.below(6),
-    // Drawn last, so that the seeds without it are what they were.
+    // Generated last, so that existing seeds keep their other settings.
     restoreMs: maybe(0.25, 1_000, 8_000),
   };
 }
 
-/** The same cluster with no faults at all. */
+/** Returns the configuration with all faults disabled. */
 export function healed(swarm: Swarm): Swarm {
   const never: Swarm['every'] = {
     partition: 0,

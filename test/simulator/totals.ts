@@ -1,6 +1,6 @@
 import type { SimulationResult } from './simulate.ts';
 
-/** A seed that broke a rule. */
+/** A seed that violated an invariant. */
 export interface Failed {
   readonly seed: number;
   readonly nodes: number;
@@ -9,7 +9,7 @@ export interface Failed {
   readonly atMs: number;
 }
 
-/** What many seeds came to. */
+/** Statistics aggregated over many seeds. */
 export interface Totals {
   readonly passed: number;
   readonly failed: readonly Failed[];

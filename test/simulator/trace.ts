@@ -1,4 +1,4 @@
-/** What happened, as one hash: two runs of a seed are the same run if theirs are equal. `watch` also sees it as text. */
+/** Hashes all simulation events, so that runs can be compared for determinism. Also passes them to `watch` as text. */
 export class Trace {
   readonly #watch: ((line: string) => void) | undefined;
   #low = 0x811c9dc5;
@@ -9,7 +9,7 @@ export class Trace {
     this.#watch = watch;
   }
 
-  /** Notes that something happened at a time: its kind, and what tells it from others of that kind. */
+  /** Adds an event to the hash and the text trace. */
   note(atMs: number, kind: string, ...details: readonly (number | string)[]): void {
     this.eventCount++;
     this.#number(atMs * 1000);
@@ -21,7 +21,7 @@ export class Trace {
     this.#watch?.(lineOf(atMs, `${kind} ${details.join(' ')}`));
   }
 
-  /** Tells who watches something that the hash need not have: what led to it is in there. `what` is made only if somebody watches. */
+  /** Adds a line to the text trace without affecting the hash. Calls `format` only if there is a watcher. */
   tell(atMs: number, what: () => string | undefined): void {
     if (this.#watch === undefined) return;
     const text = what();

@@ -1,28 +1,28 @@
 import type { ObjectModel } from './history.ts';
 import type { SequentialModel } from './linearizability.ts';
 
-/** What a register with versions holds: 0 before the first write. */
+/** State of a versioned register. The version is 0 before the first write. */
 export interface RegisterState {
   readonly version: number;
   readonly value: string;
 }
 
-/** An operation on one register, with what it answered; `version: undefined` where that is not known. */
+/** A register operation and its result. `version` is undefined if the outcome is unknown. */
 export type RegisterOperation =
   | { readonly kind: 'read'; readonly version: number; readonly value: string }
-  /** Takes the next version. */
+  /** An unconditional write, which increments the version. */
   | { readonly kind: 'write'; readonly value: string; readonly version: number | undefined }
-  /** Takes the next version if the newest is `expected`. */
+  /** A write that succeeds only if the current version is `expected`. */
   | {
       readonly kind: 'check-and-set';
       readonly expected: number;
       readonly value: string;
       readonly version: number | undefined;
     }
-  /** A check-and-set that was refused since the newest version was another. */
+  /** A check-and-set that failed because the current version differed. */
   | { readonly kind: 'mismatch'; readonly expected: number };
 
-/** One secret of a KV engine of version 2. */
+/** Sequential model of one KV version 2 secret. */
 export const versionedRegister: SequentialModel<RegisterOperation, RegisterState> = {
   initial: { version: 0, value: '' },
   step: (state, operation) => {
@@ -43,7 +43,7 @@ export const versionedRegister: SequentialModel<RegisterOperation, RegisterState
   isPast,
 };
 
-/** Versions only grow. */
+/** Returns true if the register has passed the operation's version. Versions never decrease. */
 function isPast(state: RegisterState, operation: RegisterOperation): boolean {
   switch (operation.kind) {
     case 'read':
@@ -72,13 +72,13 @@ export type RegisterInput =
   | { readonly kind: 'write'; readonly value: string }
   | { readonly kind: 'check-and-set'; readonly expected: number; readonly value: string };
 
-/** A write's `value` is its own. */
+/** Result of a register operation. Write results omit the value, which is in the input. */
 export type RegisterOutput =
   | { readonly kind: 'found'; readonly version: number; readonly value: string }
   | { readonly kind: 'written'; readonly version: number }
   | { readonly kind: 'mismatch' };
 
-/** The same register for `checkHistory`: no two writes of a key may have the same value, and none an empty one. */
+/** The versioned register model for `checkHistory`. Every write to a key must have a unique, non-empty value. */
 export const uniqueRegister: ObjectModel<RegisterInput, RegisterOutput, RegisterState> = {
   initial: versionedRegister.initial,
   keyOf: versionedRegister.keyOf,
@@ -101,7 +101,7 @@ export const uniqueRegister: ObjectModel<RegisterInput, RegisterOutput, Register
   },
 };
 
-/** Undefined for an output that such an input never has. */
+/** Combines an input and output into an operation. Returns undefined if their kinds are incompatible. */
 function operationOf(input: RegisterInput, output: RegisterOutput | undefined): RegisterOperation | undefined {
   switch (output?.kind) {
     case undefined:

@@ -1,15 +1,18 @@
-/** Something that must never happen did. `rule` names the invariant. */
+/** Thrown when the invariant named by `rule` is violated. */
 export class Violation extends Error {
   readonly rule: string;
 
   constructor(rule: string, message: string) {
     super(message);
-    this.name = 'Violation';
+    this.name = 'InvariantViolation';
     this.rule = rule;
   }
 }
 
-/** `message` is made only when the claim fails: most claims are checked after every event. */
+/**
+ * Throws `InvariantViolation` if `condition` is false. The message is built lazily, because most checks run after every
+ * event.
+ */
 export function insist(rule: string, claim: boolean, message: () => string): void {
   if (!claim) throw new Violation(rule, message());
 }

@@ -7,21 +7,20 @@ import type { Checker } from './check/checker.ts';
 import { describeMessage } from './describe.ts';
 import type { FrameKind } from './wires.ts';
 
-/** What the parts of a node are watched by. */
+/** Hooks for observing a node's I/O and injecting crashes. */
 export interface Watch {
   readonly id: NodeId;
   readonly checker: Checker;
-  /** Of the core, at this very moment. */
+  /** Returns the node's current Raft role. */
   readonly role: () => Role;
-  /** Comes before and after everything that leaves the node or reaches its disks. It may throw, and so end the process there. */
+  /** Called before and after each network or disk operation. May throw to simulate a crash. */
   readonly effect: (name: string) => void;
-  /** Says what the frames sent during `send` are. */
-  /** For who reads the trace. */
+  /** Adds a line to the text trace. */
   readonly tell: (what: () => string) => void;
   readonly sending: (kind: FrameKind, send: () => void) => void;
 }
 
-/** Raft's own messages travel in frames of their own: they may be repeated and reordered. */
+/** Instruments outgoing messages. Raft messages use separate frames, so that they can be duplicated and reordered. */
 export function watchedPeers(peers: Peers, { id, checker, effect, sending, tell }: Watch): Peers {
   return {
     ...peers,
@@ -80,7 +79,10 @@ export function watchedStore(store: LogStore, { id, checker, effect, role }: Wat
   };
 }
 
-/** The calls that come from the node's loop; those that come from the network or the disk are no place to die in that others have not. */
+/**
+ * Adds crash points around state machine calls from the driver loop. Calls from the network or disk would add no new
+ * crash states.
+ */
 export function watchedMachine(machine: StateMachine, { effect }: Watch): StateMachine {
   const watched = (name: string, call: () => void): void => {
     effect(name);

@@ -5,15 +5,18 @@ import type { Random } from './random.ts';
 import type { Swarm } from './swarm.ts';
 import type { Trace } from './trace.ts';
 
-/** A frame may take so long when it is late: longer than an election. */
+/** Maximum extra delay of a late frame. Longer than an election. */
 const lateMsMax = 2_000;
 
-/** What a frame may suffer. A real stream neither repeats nor reorders; Raft's own messages must bear it, the driver's need not. */
+/**
+ * Selects the faults that apply to a frame. Only Raft frames are duplicated or reordered; driver messages rely on
+ * stream ordering.
+ */
 export type FrameKind = 'raft' | 'driver';
 
 /**
- * The wires between the nodes: which are cut, and how long each frame takes. Frames on their way when a wire is cut are lost with it,
- * or arrive, as it happens.
+ * Simulates partitions, latency and loss between nodes. A frame is dropped if its link is cut when it is sent or due to
+ * arrive.
  */
 export class Wires {
   swarm: Swarm;
@@ -38,7 +41,7 @@ export class Wires {
     this.swarm = of.swarm;
   }
 
-  /** One way only. */
+  /** Cuts the link in one direction. */
   cut(from: NodeId, to: NodeId): void {
     this.#cut.set(wire(from, to), true);
   }
@@ -57,7 +60,7 @@ export class Wires {
   #send(delivery: MemoryDelivery, kind: FrameKind): void {
     const { from, to } = delivery;
     const isOrdered = kind === 'driver' || !this.swarm.isReordering;
-    // What is reordered overtakes only its own kind.
+    // Track arrival times per frame kind, so that reordered Raft frames do not affect the order of driver frames.
     const name = this.swarm.isReordering ? `${wire(from, to)} ${kind}` : wire(from, to);
     let atMs = this.#agenda.nowMs + this.#delay();
     if (isOrdered) atMs = Math.max(atMs, this.#lastArrival.get(name) ?? 0);

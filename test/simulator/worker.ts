@@ -3,7 +3,7 @@ import { loadMutant, mutantOf } from './load-mutant.ts';
 import type { SimulationOptions } from './simulate.ts';
 import { Violation } from './violation.ts';
 
-/** One thread that simulates the seeds it is sent, or plays one scenario, with a mutant or without. */
+/** Input of a worker thread, which runs one scenario or simulates the seeds sent to it, optionally with a mutant. */
 export interface WorkerInput {
   readonly mutant: string | undefined;
   readonly scenario: string | undefined;
@@ -11,7 +11,7 @@ export interface WorkerInput {
 
 const { mutant, scenario } = workerData as WorkerInput;
 if (mutant !== undefined) loadMutant(mutantOf(mutant));
-// The rest is loaded only now, so that the mutant's files are loaded with its mistakes.
+// Import after `loadMutant`, so that the mutant's edits apply.
 if (scenario === undefined) {
   const { simulate } = await import('./simulate.ts');
   parentPort?.on('message', (options: SimulationOptions) => parentPort?.postMessage(simulate(options)));

@@ -13,7 +13,7 @@ import type { Swarm } from './swarm.ts';
 import type { Trace } from './trace.ts';
 import type { FrameKind } from './wires.ts';
 
-/** What comes to a process from outside: while it stands still it waits. */
+/** Kinds of events that are queued while a process is paused. */
 export type Wait = 'turn' | 'timer' | 'network' | 'disk';
 
 export interface World {
@@ -23,9 +23,9 @@ export interface World {
   readonly checker: Checker;
   readonly network: MemoryNetwork;
   readonly swarm: () => Swarm;
-  /** Undefined: the driver makes its core as in production. */
+  /** Custom Raft core factory, or undefined for the production default. */
   readonly newRaft: ((options: RaftOptions) => Raft) | undefined;
-  /** Runs a node's turn, and tells the checker of what its core hands out meanwhile. */
+  /** Runs one turn of a node's event loop and reports its core's output to the checker. */
   readonly turning: (id: NodeId, turn: () => void) => void;
   readonly sending: (kind: FrameKind, send: () => void) => void;
   readonly onApply: (node: SimulatedNode, entry: CommittedEntry, applied: readonly Applied[]) => void;
@@ -35,9 +35,9 @@ export interface World {
 
 export interface SimulatedNodeOptions {
   readonly world: World;
-  /** Whom it is told of each time that it starts: it counts until a membership tells it. */
+  /** Returns the node's contacts at each start. They are used until the node has a membership. */
   readonly members: () => readonly FoundingMember[];
   readonly isJoining: boolean;
-  /** Of its disk. */
+  /** Incarnation ID of the node's disk. */
   readonly incarnation: number;
 }

@@ -1,6 +1,8 @@
 /**
- * Runs `clean`, which must be synchronous, when this process ends before its time: by a signal or an error that nobody caught.
- * Without it a node that is paused would stay so for ever. The result takes it back.
+ * Runs the synchronous `cleanup` when this process exits, including on a signal or an uncaught error. Without it, a
+ * paused node would stay paused forever.
+ *
+ * @returns A function that unregisters the cleanup.
  */
 export function atEnd(clean: () => void): () => void {
   const end = (signal: NodeJS.Signals): never => process.exit(signal === 'SIGINT' ? 130 : 143);

@@ -1,7 +1,7 @@
-/** A command line that can't be meant. */
+/** Thrown for invalid command-line arguments. */
 export class UsageError extends Error {}
 
-/** The options that were given to a benchmark, checked as they are read. */
+/** A benchmark's command-line options, validated on access. */
 export class Choices {
   readonly #values: { readonly [name: string]: string | boolean | undefined };
 
@@ -9,7 +9,7 @@ export class Choices {
     this.#values = values;
   }
 
-  /** A whole number from 1 to `max`. */
+  /** Returns an option as an integer from 1 to `max`. Throws `UsageError` otherwise. */
   count(name: string, fallback: number, max: number): number {
     const value = Number(this.#values[name] ?? fallback);
     if (!Number.isSafeInteger(value) || value < 1 || value > max)
@@ -26,7 +26,7 @@ export class Choices {
     if (given.length > 1) throw new UsageError(`--${given.join(' and --')} exclude each other`);
   }
 
-  /** Of the cluster that one of `nodes` is compared with. */
+  /** Returns `--against-nodes`, which must differ from `nodes`. */
   otherWidth(nodes: number, nodesMax: number): number {
     const againstNodes = this.count('against-nodes', 7, nodesMax);
     if (againstNodes === nodes) throw new UsageError('--against-nodes must differ from --nodes');

@@ -1,23 +1,23 @@
 import { readdirSync, readFileSync } from 'node:fs';
 
-/** Linux counts processor time in hundredths of a second towards programs, whatever the kernel's own tick. */
+/** Linux reports CPU time in hundredths of a second (USER_HZ), regardless of the kernel's tick rate. */
 const ticksPerSecond = 100;
 
-/** Seconds of processor time (user and system, all threads) that a process has used so far; undefined where the system doesn't tell. */
+/** Returns a process's user and system CPU time across all threads, or undefined if it is unavailable. */
 export function cpuSeconds(pid: number): number | undefined {
   return secondsOf(`/proc/${pid}/stat`);
 }
 
-/** The thread that takes V8's samples, which is there only while somebody profiles. */
+/** Name of V8's sampling thread, which exists only during profiling. */
 const profilersOwn = 'v8:ProfEvntProc';
 
-/** Seconds of processor time by kind of thread, the profiler's own left out, as the system names them; the one that runs JavaScript is `main`. */
+/** Returns CPU seconds by thread name, excluding the profiler's thread. The JavaScript thread is named `main`. */
 export function threadSeconds(pid: number): ReadonlyMap<string, number> {
   const seconds = new Map<string, number>();
   for (const thread of entriesOf(`/proc/${pid}/task`)) {
     const folder = `/proc/${pid}/task/${thread}`;
     const spent = secondsOf(`${folder}/stat`);
-    // A thread that has ended meanwhile.
+    // The thread exited after the directory was listed.
     if (spent === undefined) continue;
     const kind = thread === String(pid) ? 'main' : readFileSync(`${folder}/comm`, 'utf8').trim();
     if (kind === profilersOwn) continue;
@@ -41,7 +41,7 @@ function secondsOf(file: string): number | undefined {
   } catch {
     return undefined;
   }
-  // The second field, the program's name, may hold spaces; what follows its closing parenthesis is numbers (proc(5)).
+  // The second field, the command name, may contain spaces, so parse from its closing parenthesis (see proc(5)).
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   return (Number(fields[11]) + Number(fields[12])) / ticksPerSecond;
 }

@@ -3,9 +3,9 @@ const growth = 1.02;
 const logOfGrowth = Math.log(growth);
 const leastMs = 0.001;
 
-/** Durations in milliseconds, counted in buckets, so that millions take no memory and several processes' can be added up. */
+/** Latency histogram in milliseconds. Logarithmic buckets keep it small and allow merging across processes. */
 export class Histogram {
-  /** Plain numbers, so that it can be sent as JSON. */
+  /** Sample count per bucket, as a plain array so that it can be sent as JSON. */
   readonly counts: number[] = [];
   count = 0;
 
@@ -17,7 +17,7 @@ export class Histogram {
     for (const [bucket, count] of counts.entries()) if (count !== null && count > 0) this.#addTo(bucket, count);
   }
 
-  /** The duration that this share (0 to 1) does not exceed; NaN without any. */
+  /** Returns the duration at the given quantile (0 to 1), or NaN if the histogram is empty. */
   quantile(share: number): number {
     let left = Math.max(1, Math.ceil(this.count * share));
     for (const [bucket, count = 0] of this.counts.entries()) {
@@ -34,7 +34,7 @@ export class Histogram {
   }
 }
 
-/** Two decimals are all that a shared machine's milliseconds are worth. */
+/** Rounds to two decimals. Finer timings are noise on a shared machine. */
 export function rounded(ms: number): number {
   return Math.round(ms * 100) / 100;
 }

@@ -10,11 +10,11 @@ import { foundCluster } from '@lockstep/server/node/bootstrap/found-cluster';
 import { loadProtos, serviceOf } from '@lockstep/server/listeners/grpc/protos';
 import { NodeProcess } from '@lockstep/dev-cluster/node-process';
 
-/** On a busy machine an election, a start or a snapshot takes many times what it takes alone. */
+/** Generous timeout, because elections, startups and snapshots are much slower on a busy machine. */
 const readyWithinMs = 60_000;
 const askEveryMs = 50;
 
-/** Nodes that keep who they are themselves, each a process of its own, with a seal that opens itself. */
+/** A test cluster of auto-unsealing node processes that store their identities in their data directories. */
 export class KeptNodes {
   readonly directory: string = mkdtempSync(join(tmpdir(), 'lockstep-kept-'));
   readonly nodes: KeptNode[] = [];
@@ -24,16 +24,16 @@ export class KeptNodes {
     createStaticKey({ path: join(this.directory, 'seal.key'), random: randomBytes });
   }
 
-  /** Makes its folder and its configuration; it is not started. */
+  /** Creates a node's directory and configuration without starting it. */
   async make(name: string): Promise<KeptNode> {
     const [ports] = await pickPorts(1, anyBasePort());
-    if (ports === undefined) throw new Error('one port was asked for');
+    if (ports === undefined) throw new Error('no ports were allocated');
     const node = new KeptNode(this, { name, ports });
     this.nodes.push(node);
     return node;
   }
 
-  /** Founds a cluster on a first node, and initialises it. */
+  /** Bootstraps and initializes a cluster on a new node. */
   async found(name: string): Promise<KeptNode> {
     const first = await this.make(name);
     await foundCluster(first.configFile, { nowMs: Date.now(), isDryRun: false });
@@ -44,7 +44,7 @@ export class KeptNodes {
     return first;
   }
 
-  /** Kills them: a test is over. */
+  /** Kills all nodes and deletes their files. */
   async close(): Promise<void> {
     await Promise.all(this.nodes.map((node) => node.process.kill()));
     rmSync(this.directory, { recursive: true, force: true });
@@ -99,13 +99,13 @@ export class KeptNode {
     return existsSync(this.#logFile) ? readFileSync(this.#logFile, 'utf8') : '';
   }
 
-  /** Adds to its configuration. */
+  /** Merges settings into the node's configuration file. */
   configure(more: { readonly [name: string]: unknown }): void {
     const config: object = JSON.parse(readFileSync(this.configFile, 'utf8'));
     writeFileSync(this.configFile, JSON.stringify({ ...config, ...more }));
   }
 
-  /** What clients verify its door with. */
+  /** Path of the CA certificate that clients use to verify this node. */
   get caFile(): string {
     return join(this.folder, 'data', 'identity', 'ca.pem');
   }
@@ -123,8 +123,8 @@ export class KeptNode {
   }
 
   /**
-   * A call of ClusterService. Rejects with what the node refuses. A node that is in no cluster yet has a certificate that nobody vouches
-   * for: that it is not looked at is asked for by `trusts`.
+   * Calls a ClusterService method, and rejects with the gRPC error on failure. Set `trusts` to `anybody` to skip TLS
+   * verification for a node that still has a self-signed certificate.
    */
   async grpc(
     method: string,
@@ -160,7 +160,7 @@ export class KeptNode {
     }
   }
 
-  /** The data of an answer of 2xx. */
+  /** Sends a request and returns the response data. Throws unless the status is 200 or 204. */
   async data(
     method: string,
     path: string,
@@ -173,7 +173,10 @@ export class KeptNode {
     return typeof data === 'object' && data !== null ? { ...data } : answer.body;
   }
 
-  /** Asks until it is so. Rejects, with the last answer and the end of the node's log, when it never is or the node ends. */
+  /**
+   * Polls until the condition holds. On timeout or process exit, rejects with the last error and the tail of the node's
+   * log.
+   */
   async until(what: string, ask: (node: this) => Promise<boolean>): Promise<void> {
     const deadline = performance.now() + readyWithinMs;
     for (let last = ''; ; ) {
@@ -188,7 +191,7 @@ export class KeptNode {
     }
   }
 
-  /** Starts with a token of an invitation by that member, and serves once it is a learner. */
+  /** Starts this node with an invitation from `member`, and waits until it serves as a learner. */
   async joinBy(by: KeptNode): Promise<void> {
     const { token } = await by.data('POST', 'sys/cluster/invite', { note: this.name });
     this.startWith(String(token));
@@ -201,14 +204,14 @@ export class KeptNode {
     this.process.start();
   }
 
-  /** The members as this node sees them: `node-1 voter`. */
+  /** Lists the members that this node reports, as strings such as `node-1 voter`. */
   async membersSeen(): Promise<readonly string[]> {
     const { members } = await this.data('GET', 'sys/cluster/members');
     const all: readonly { readonly name: string; readonly role: string }[] = Array.isArray(members) ? members : [];
     return all.map(({ name, role }) => `${name} ${role}`).toSorted();
   }
 
-  /** Once it is caught up, whether that is asked for or done before. */
+  /** Requests promotion repeatedly until this node is a voter. */
   async untilVoter(by: KeptNode): Promise<void> {
     await by.until(`${this.name} votes`, async () => {
       if ((await by.membersSeen()).includes(`${this.name} voter`)) return true;
@@ -217,7 +220,7 @@ export class KeptNode {
     });
   }
 
-  /** Its process ended by itself: with that code. */
+  /** Waits for the process to exit on its own, and returns the exit code. */
   async untilEnded(): Promise<number | null> {
     const deadline = performance.now() + readyWithinMs;
     while (this.#exitCode === undefined) {

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { WebSocket } from 'ws';
 import type { RealNode } from './real-node.fixture.ts';
 
-/** A CloudEvent as it came, as far as tests read it. */
+/** The fields of a received CloudEvent that tests use. */
 export interface Heard {
   readonly id: string;
   readonly source: string;
@@ -17,15 +17,15 @@ export interface Heard {
 }
 
 export interface Listener {
-  /** Rejects where the connection ends first. */
+  /** Resolves with the next event. Rejects if the connection closes first. */
   readonly next: () => Promise<Heard>;
-  /** Resolves when the node ends it: with the code and reason. */
+  /** Resolves with the close code and reason when the connection closes. */
   readonly ended: () => Promise<string>;
   readonly socket: WebSocket;
   readonly close: () => void;
 }
 
-/** Subscribes by a real WebSocket client. Rejects with the answer's status and text where that is refused. */
+/** Subscribes over a WebSocket. Rejects with the response's status and body if the upgrade fails. */
 export async function listen(
   node: RealNode,
   types: string,

@@ -6,11 +6,11 @@ export interface MachineReport {
   readonly memoryGiB: number;
   readonly node: string;
   readonly openssl: string;
-  /** Processes that wanted a core during the last minute, ours among them: far above `cores`, rates are no measure. */
+  /** One-minute load average, including the benchmark. Results are unreliable if it is far above `cores`. */
   readonly loadAverage: number;
 }
 
-/** What a figure was measured on. */
+/** Returns the hardware and runtime details to record with a result. */
 export function machineReport(): MachineReport {
   const all = cpus();
   return {

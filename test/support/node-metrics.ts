@@ -1,7 +1,7 @@
 import { adminCall } from '@lockstep/dev-cluster/admin-call';
 import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
 
-/** A node's metrics without labels, by name, as it tells them now. */
+/** Fetches a node's unlabeled metrics, by name. */
 export async function nodeMetrics(cluster: DevCluster, node: DevNode): Promise<ReadonlyMap<string, number>> {
   const { text } = await adminCall({
     address: node.http,

@@ -2,14 +2,14 @@ import { registerHooks } from 'node:module';
 
 /** One change to a module's source, made as the module is loaded. */
 export interface SourcePatch {
-  /** The end of the module's address. */
+  /** Suffix of the module's URL. */
   readonly module: string;
-  /** Must stand in the source: a patch that no longer fits must not pass for an honest build. */
+  /** Text to replace. Loading fails if it is missing, so that an outdated patch cannot go unnoticed. */
   readonly from: string;
   readonly to: string;
 }
 
-/** Turns the process into another build of the program: for harnesses that must show that they can tell. */
+/** Patches modules as they load. Harnesses use this to verify that they detect deliberate bugs. */
 export function patchSources(patches: readonly SourcePatch[]): void {
   const left = new Set(patches);
   process.once('exit', () => {

@@ -1,7 +1,7 @@
 import { open } from 'node:fs/promises';
 import { patchSources } from './patch-sources.ts';
 
-/** Stands in for a sync: `honest` does it, `unsynced` does the rest of the call without it. */
+/** Intercepts an fsync. `realSync` performs the original call, and `unsynced` performs it without the fsync. */
 export type Sync = <T>(honest: () => Promise<T>, unsynced: () => Promise<T>) => Promise<T>;
 
 type BatchWrite = (
@@ -9,7 +9,10 @@ type BatchWrite = (
   native: (options: { readonly sync?: boolean }) => Promise<void>,
 ) => Promise<void>;
 
-/** Has every synced write of LevelDB and every sync of a file go through `sync`, in this process; before LevelDB is loaded. */
+/**
+ * Routes this process's synchronous LevelDB writes and file syncs through `sync`. Must be called before LevelDB is
+ * loaded.
+ */
 export async function patchSyncs(sync: Sync): Promise<void> {
   const write: BatchWrite = (options, native) => {
     if (options.sync !== true) return native(options);
@@ -38,7 +41,7 @@ async function patchFileHandles(sync: Sync): Promise<void> {
   }
 }
 
-/** LevelDB writes below Node, so its own calls are where its disk can be made to fail. */
+/** Patches the LevelDB binding, because native writes bypass `node:fs`. */
 function patchLevelDb(): void {
   patchSources([
     {

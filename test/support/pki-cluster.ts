@@ -6,12 +6,12 @@ import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
 export type Door = 'grpc' | 'http';
 export const doors: readonly Door[] = ['grpc', 'http'];
 
-/** A client of one node alone, so that the caller decides who is asked. */
+/** Opens a client that connects to a single node. */
 export function clientOf(cluster: DevCluster, node: DevNode, door: Door, options: Partial<ClientOptions> = {}): Client {
   return clientAt(cluster, [node], door, options);
 }
 
-/** A client that begins with the first of these nodes, and goes on with the others, as a service's would. */
+/** Opens a client that starts at the first node and fails over to the others. */
 export function clientAt(
   cluster: DevCluster,
   nodes: readonly DevNode[],

@@ -11,7 +11,7 @@ import { decodeControlEntry, foundingPlace, sealInForce } from '@lockstep/server
 import { hostMount, rootMounts } from '@lockstep/storage/mounts';
 import { openState, type StateDb } from '@lockstep/storage/state-db';
 
-/** What a stopped node's disk says to somebody who has its keys: for tests that look for what must not be there. */
+/** The decrypted disk contents of a stopped node, for tests that check that a secret was not stored. */
 export interface PlaintextOnDisk {
   readonly state: Buffer;
   readonly log: Buffer;
@@ -19,7 +19,7 @@ export interface PlaintextOnDisk {
 
 const everything = 10_000;
 
-/** Opens log and state of a stopped node with its own static seal, and puts every key, value and transaction in a row. */
+/** Decrypts a stopped node's log and state with its static seal, and concatenates the keys, values and transactions. */
 export async function plaintextOnDisk(config: NodeConfig): Promise<PlaintextOnDisk> {
   const barrier = new Barrier({ clusterId: config.clusterId, random: randomBytes });
   const onFatal = (fault: unknown): never => {
@@ -39,7 +39,7 @@ export async function plaintextOnDisk(config: NodeConfig): Promise<PlaintextOnDi
 }
 
 async function unseal(barrier: Barrier, state: StateDb, { seals: [seal] }: NodeConfig): Promise<void> {
-  if (seal?.type !== 'static' || state.controlRecord === undefined) throw new Error('not a node that opens by itself');
+  if (seal?.type !== 'static' || state.controlRecord === undefined) throw new Error('the node must be initialized and use a static seal');
   const configuration = sealInForce(state.controlRecord);
   const auto = await seal.open({ random: randomBytes, wallMs: Date.now });
   barrier.unseal(configuration, await openRootKey(configuration, [auto], new AbortController().signal));

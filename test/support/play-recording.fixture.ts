@@ -8,13 +8,16 @@ import { readEntries, readRecording, savedFiles } from './recording.fixture.ts';
 
 export type PlayedFrom = 'the first entry' | 'the snapshot';
 
-/** A node with a recording's log, once its state holds all of it. `directory` is empty, or holds the state as of the snapshot. */
+/**
+ * Starts a node on a recorded log and waits until all entries are applied. `directory` must be empty or contain the
+ * state at the recorded snapshot.
+ */
 export async function playRecording(
   folder: string,
   to: {
     readonly directory: string;
     readonly from: PlayedFrom;
-    /** In force instead of the recorded one. */
+    /** Overrides the recorded membership. */
     readonly membership?: Membership;
     readonly freeBytes?: (directory: string) => Promise<number>;
   },
@@ -40,7 +43,7 @@ export async function playRecording(
   return node;
 }
 
-/** All committed entries of a recording from `snapshot` on, as a log. */
+/** Builds an in-memory log from the committed entries after `snapshot`. */
 function imageOf(entries: readonly Entry[], snapshot: SnapshotMeta): MemoryLogImage {
   const last = entries.at(-1);
   if (last === undefined) throw new Error('the recording is empty');

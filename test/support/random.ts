@@ -1,4 +1,4 @@
-/** A small seeded generator (xorshift32, Marsaglia 2003), for choices that must be repeatable. Never for keys. */
+/** Returns a seeded xorshift32 generator (Marsaglia 2003) of numbers in [0, 1). Not cryptographically secure. */
 export function seededRandom(seed: number): () => number {
   let state = seed >>> 0 || 1;
   return () => {

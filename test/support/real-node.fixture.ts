@@ -10,25 +10,25 @@ import { type OpenNode, openNode } from '@lockstep/server/node/open-node';
 
 export interface RealCall {
   readonly body?: { readonly [name: string]: unknown };
-  /** The root token unless given. */
+  /** Token to send. Defaults to the root token. */
   readonly token?: string;
   readonly headers?: { readonly [name: string]: string };
 }
 
-/** An election of one, and the first entry's fsync. */
+/** Timeout for startup, which needs a single-node election and one fsync. */
 const readyWithinMs = 20_000;
 const askEveryMs = 10;
-/** Longer than any request may take, on a machine that does ten other things. */
+/** Request timeout, generous enough for a busy machine. */
 const answerWithinMs = 60_000;
 
 export interface RealNodeOptions {
-  /** Its HTTP door shows a certificate of the cluster's authority. */
+  /** Whether the HTTP listener uses TLS, with a certificate from the cluster's CA. */
   readonly hasTls?: boolean;
-  /** Makes another configuration of the usual one. */
+  /** Transforms the default configuration. */
   readonly change?: (config: NodeConfig) => NodeConfig;
-  /** What the cluster is initialised with. */
+  /** Request body for `sys/init`. */
   readonly init?: { readonly [name: string]: unknown };
-  /** Reads the root token, where it is told encrypted. */
+  /** Decrypts the root token if `sys/init` returns it encrypted. */
   readonly readToken?: (told: string) => string;
 }
 
@@ -45,14 +45,14 @@ export async function openRealNode(options: RealNodeOptions = {}): Promise<RealN
   return node;
 }
 
-/** A whole node in this process: real disk, real peers' port, real doors on loopback. A cluster of one, initialised and unsealed. */
+/** An initialized, unsealed single-node cluster in the test process, with real storage and listeners on loopback. */
 export class RealNode {
   readonly config: NodeConfig;
   readonly files: DevNodeFiles;
   rootToken = '';
-  /** What the initialisation answered. */
+  /** Response body of `sys/init`. */
   initialised: AdminAnswer['body'] = {};
-  /** On the disk under it, as it is told. */
+  /** Simulated free disk space. */
   freeBytes: number = 2 ** 40;
   readonly #cluster: ClusterFiles;
   readonly #lines: string[] = [];
@@ -63,7 +63,7 @@ export class RealNode {
 
   constructor(cluster: ClusterFiles, { change = (config) => config, init = {}, readToken = String }: RealNodeOptions) {
     const [files] = cluster.nodes;
-    if (files === undefined) throw new Error('a cluster of one has a node');
+    if (files === undefined) throw new Error('the cluster has no nodes');
     this.#cluster = cluster;
     this.files = files;
     this.config = change(readConfig(files.configFile));
@@ -71,12 +71,12 @@ export class RealNode {
     this.#readToken = readToken;
   }
 
-  /** All that it has logged. */
+  /** The node's log output so far. */
   get logged(): string {
     return this.#lines.join('');
   }
 
-  /** Reads its metrics even while it is sealed. */
+  /** Token that can read the node's metrics even while it is sealed. */
   get metricsToken(): string {
     return this.#cluster.metricsToken;
   }
@@ -93,7 +93,7 @@ export class RealNode {
     await this.#node?.reopenAudit();
   }
 
-  /** Opens it, initialises it the first time, and waits until it serves. */
+  /** Opens the node, initializes it on the first start, and waits until it serves requests. */
   async start(): Promise<void> {
     await this.open();
     await until(async () => (await this.call('GET', 'sys/leader')).body['is_self'] === true);
@@ -104,7 +104,7 @@ export class RealNode {
     await until(async () => (await this.call('GET', 'sys/mounts')).status === 200);
   }
 
-  /** Opens it, whether it will serve or not. */
+  /** Opens the node without waiting until it is ready. */
   async open(): Promise<void> {
     const wallMs = (): number => Date.now() + this.#aheadMs;
     const log = openLog({ node: this.files.name, wallMs, write: (line) => this.#lines.push(line) });
@@ -130,29 +130,29 @@ export class RealNode {
     });
   }
 
-  /** Moves the machine's clock. */
+  /** Advances the node's wall clock. */
   advance(ms: number): void {
     this.#aheadMs += ms;
   }
 
-  /** Leaves the folder to be looked at, or to be started from again. */
+  /** Stops the node and keeps its directory for inspection or a restart. */
   async stop(): Promise<void> {
     await this.#node?.close();
     this.#node = undefined;
   }
 
-  /** Stops, and removes the folder. */
+  /** Stops the node and deletes its directory. */
   async close(): Promise<void> {
     await this.stop();
     rmSync(this.#cluster.directory, { recursive: true, force: true });
   }
 }
 
-/** Asks again and again until it is so. */
+/** Polls until `condition` returns true. Throws after `readyTimeoutMs`. */
 export async function until(isSo: () => Promise<boolean>): Promise<void> {
   const deadline = performance.now() + readyWithinMs;
   while (!(await isSo())) {
-    if (performance.now() > deadline) throw new Error(`it did not come true within ${readyWithinMs} ms`);
+    if (performance.now() > deadline) throw new Error(`condition not met within ${readyWithinMs} ms`);
     await new Promise((resolve) => setTimeout(resolve, askEveryMs));
   }
 }

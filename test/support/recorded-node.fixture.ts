@@ -34,9 +34,9 @@ import { openState, type StateDb } from '@lockstep/storage/state-db';
 import { Waits } from '@lockstep/server/apply/wait';
 import { registerFeatures } from '@lockstep/server/node/register-features';
 
-/** The only voter of a recorded cluster. */
+/** ID of the only voter in a recorded cluster. */
 export const recordedNodeId: NodeId = NodeId(1);
-/** Longer than anything here takes; a wait that ends by it has failed. */
+/** Timeout for any operation while recording or replaying. */
 export const recordedDeadlineMs = 90_000;
 const pollMs = 5;
 
@@ -58,19 +58,19 @@ export interface RecordedNode {
   readonly machine: Machine;
   readonly restores: Restores;
   readonly folder: RestoreFolder;
-  /** What kept the node from unsealing itself, or a restore from being put in place. */
+  /** Errors from auto-unseal and snapshot restores. */
   readonly failures: readonly unknown[];
-  /** What the log holds. */
+  /** Returns the current contents of the Raft log. */
   readonly image: () => MemoryLogImage;
   readonly clock: SkippingClock;
-  /** As a door would. Throws where the request is refused. */
+  /** Sends a request through the pipeline, bypassing the listeners. Throws if the request fails. */
   readonly ask: (asked: Asked) => Promise<Reply>;
   readonly close: () => Promise<void>;
 }
 
 export interface RecordedNodeOptions {
   readonly image: MemoryLogImage;
-  /** Holds the state, and the audit trail. */
+  /** Directory for the state and the audit log. */
   readonly directory: string;
   readonly clusterId: string;
   readonly staticKey: Uint8Array;
@@ -79,8 +79,8 @@ export interface RecordedNodeOptions {
 }
 
 /**
- * The real driver, machine, state and request pipeline of a cluster's only node, on a log in memory, so that a recorded log can
- * be played and a new one recorded. It leads when this resolves.
+ * Starts a single-node cluster with the real driver, state machine, storage and request pipeline on an in-memory log,
+ * for recording or replay. Resolves once the node is the leader.
  */
 export async function openRecordedNode(of: RecordedNodeOptions): Promise<RecordedNode> {
   const clock = new SkippingClock(of.startMs);
@@ -120,7 +120,7 @@ export async function openRecordedNode(of: RecordedNodeOptions): Promise<Recorde
     logFault: throwIt,
   });
   consensus.campaign();
-  await until('the node leads', () => consensus.status().raft.role === 'leader');
+  await until('the node is the leader', () => consensus.status().raft.role === 'leader');
   return {
     ...own,
     clusterId: of.clusterId,
@@ -142,7 +142,10 @@ export async function openRecordedNode(of: RecordedNodeOptions): Promise<Recorde
   };
 }
 
-/** Time goes on by itself for consensus; the wall's stands still but for `skip`: answers must not depend on how long a machine takes. */
+/**
+ * A clock whose wall time changes only through `advance`, so that responses do not depend on machine speed. Monotonic
+ * time runs normally for Raft.
+ */
 export class SkippingClock implements Clock {
   readonly #startMs: number;
   #skippedMs = 0;
@@ -163,7 +166,7 @@ export class SkippingClock implements Clock {
   }
 }
 
-/** What is opened before consensus. */
+/** Opens the state machine and its dependencies, which must exist before Raft starts. */
 async function openMachine(
   of: RecordedNodeOptions,
   clock: Clock,
@@ -221,7 +224,7 @@ async function openMachine(
   return { state, keeper, pendingWrites, machine, restores, folder, failures, onUnsealed };
 }
 
-/** The driver of a cluster's only voter. What it sends to others is lost. */
+/** Starts the Raft driver as the only voter. Messages to peers are dropped. */
 function startAlone(of: { readonly machine: Machine; readonly log: MemoryLog; readonly clock: Clock }): ConsensusNode {
   const { machine, log, clock } = of;
   const network = new MemoryNetwork(() => undefined);
@@ -234,7 +237,7 @@ function startAlone(of: { readonly machine: Machine; readonly log: MemoryLog; re
     peers: (events) =>
       network.join(recordedNodeId, events, { read: (_id, _offset, _max, done) => done(undefined) }).peers,
     pullSnapshot: () => {
-      throw new Error('the only node has nobody to pull from');
+      throw new Error('a single node has no peer to pull a snapshot from');
     },
     machine,
     build: { speaks: newestFactVersion, program: version },
@@ -276,7 +279,7 @@ export function until(what: string, holds: () => boolean): Promise<void> {
       };
       look();
     },
-    (_, reject) => reject(new Error(`${what}: not within ${recordedDeadlineMs} ms`)),
+    (_, reject) => reject(new Error(`${what}: timed out after ${recordedDeadlineMs} ms`)),
   );
 }
 
@@ -288,7 +291,7 @@ async function auditIn(
   const trail = new Trail({ sink, wallMs: of.wallMs, run: randomUUID() });
   const lines = new Devices([{ name: 'file', form: usualForm, trail }]);
   const audit = new AuditedRequests({ lines, keeper: of.keeper });
-  // What the story enables is never opened.
+  // Audit devices that the scenario enables are never opened.
   const devices = { try: () => Promise.resolve() };
   const fingerprintOf = (text: string): string => audit.fingerprintOf(text);
   return { audit, auditRoutes: deviceRoutes({ configured: [], devices, fingerprintOf, newId: randomUUID }) };

@@ -18,21 +18,22 @@ import { openCell } from '@lockstep/storage/stored-value';
 import { decodeTransaction, type Transaction } from '@lockstep/server/apply/transaction';
 import type { Asked } from './recorded-node.fixture.ts';
 
-// A recording: testdata/recorded/<name>/recording.json   keys, and what the log must come to
-//                                      /log.jsonl        one committed entry a line
-//                                      /snapshot.snap    the state at one of them, as a node wrote it
-//                                      /<id>.saved       what the log restores the state from, from v2 on
+// Files in a recording's directory:
+// - recording.json: keys and expected results
+// - log.jsonl: one committed entry per line
+// - snapshot.snap: a Raft snapshot at one of those entries
+// - <id>.saved: the saved snapshot that the log restores (since v2)
 
-/** For ever what an earlier version wrote. */
+/** Keys and expected results for a log written by an earlier version. Recordings are never modified. */
 export interface Recording {
   readonly clusterId: string;
-  /** Guards this recording's keys, and nothing else anywhere. */
+  /** Hex-encoded static seal key, used only for this recording. */
   readonly staticKey: string;
   readonly rootToken: string;
-  /** The wall's time right after the recording. */
+  /** Wall-clock time at the end of the recording. */
   readonly endMs: number;
   readonly snapshot: SnapshotMeta;
-  /** Of (key, version, plaintext) in the snapshot, and after the last entry. */
+  /** Hash of every key, version and plaintext value in the snapshot. `digest` is the same hash after the last entry. */
   readonly snapshotDigest: string;
   readonly digest: string;
   readonly answers: readonly { readonly asked: Asked; readonly data: JsonObject }[];
@@ -41,7 +42,7 @@ export interface Recording {
 export const recordingsFolder: string = join(import.meta.dirname, '../integration/recordings/testdata');
 export const snapshotPath = (folder: string): string => join(folder, 'snapshot.snap');
 
-/** Refuses a folder that is there already: what was recorded stays as it is. */
+/** Writes a recording. Throws if the directory exists, so that recordings are never overwritten. */
 export function writeRecording(
   folder: string,
   recorded: {
@@ -66,7 +67,7 @@ export function readRecording(folder: string): Recording {
   return JSON.parse(readFileSync(join(folder, 'recording.json'), 'utf8'));
 }
 
-/** The files that the log restores the state from, by name. */
+/** Returns the file names of the saved snapshots that the recorded log restores. */
 export function savedFiles(folder: string): readonly string[] {
   return readdirSync(folder).filter((name) => name.endsWith('.saved'));
 }
@@ -80,14 +81,14 @@ export function readEntries(folder: string): readonly Entry[] {
   });
 }
 
-/** A hash over key, version and plaintext of every record in a snapshot, in the order of keys. */
+/** Hashes the key, version and plaintext of every record in a snapshot, in key order. */
 export async function digestOfSnapshot(path: string, id: string, staticKey: Uint8Array): Promise<string> {
   const reader = await SnapshotReader.open(path, id);
   try {
     const { clusterId, control } = reader.header;
     if (control === undefined) throw new Error('the snapshot has no control entry');
     const sealer = (await openBarrier({ clusterId, staticKey, seal: sealInForce(control.data) })).values();
-    if (sealer === undefined) throw new Error('the barrier is open');
+    if (sealer === undefined) throw new Error('the barrier must be unsealed');
     const hash = createHash('sha256');
     for await (const records of reader.records()) {
       for (const { key, value } of records) {
@@ -102,7 +103,7 @@ export async function digestOfSnapshot(path: string, id: string, staticKey: Uint
   }
 }
 
-/** The transactions of a log, in order, with the kind of the engine that each fact is for. */
+/** Decrypts log entries and returns their transactions in order. */
 export async function transactionsOf(
   entries: readonly Entry[],
   keys: { readonly clusterId: string; readonly staticKey: Uint8Array },
@@ -120,7 +121,10 @@ export async function transactionsOf(
   return transactions;
 }
 
-/** Which facts there are: `<kind of engine> <number>`, each once. The engine of a mount is the one that the log enabled there. */
+/**
+ * Returns the distinct fact types as `<engine kind> <fact number>`. A mount's engine is taken from the fact that
+ * enabled it.
+ */
 export function factKinds(transactions: readonly Transaction[]): ReadonlySet<string> {
   const engines = new Map<string, string>();
   const found = new Set<string>();
@@ -142,7 +146,7 @@ async function openBarrier(of: {
   readonly seal: SealConfiguration;
 }): Promise<Barrier> {
   const noRandom = (): never => {
-    throw new Error('reading draws nothing');
+    throw new Error('reading must not use randomness');
   };
   const barrier = new Barrier({ clusterId: of.clusterId, random: noRandom });
   const seal = staticSeal({ key: new Secret(Buffer.from(of.staticKey)), random: noRandom });

@@ -25,7 +25,7 @@ export interface RestoringNode {
   readonly close: () => Promise<void>;
 }
 
-/** A cluster's only node, with the recorded secrets in it, that saves and restores. */
+/** Opens a single-node cluster from a recording, with helpers to save and restore snapshots. */
 export async function openRestoringNode(
   of: { readonly membership?: Membership; readonly freeBytes?: (directory: string) => Promise<number> } = {},
 ): Promise<RestoringNode> {

@@ -1,7 +1,7 @@
 import type { RecordedNode } from './recorded-node.fixture.ts';
 import { SnapshotSaver } from '@lockstep/server/features/snapshots/save-snapshot';
 
-/** The saver of a node that a test opened. */
+/** Creates a snapshot saver for a test node. */
 export function saverOf(node: RecordedNode): SnapshotSaver {
   return new SnapshotSaver({
     state: node.state,
@@ -15,7 +15,7 @@ export function saverOf(node: RecordedNode): SnapshotSaver {
   });
 }
 
-/** A saved snapshot, whole. */
+/** Saves a snapshot and returns the whole file. */
 export async function saveToMemory(node: RecordedNode): Promise<Buffer> {
   const { chunks, close } = await saverOf(node).save();
   const pieces: Uint8Array[] = [];

@@ -4,17 +4,17 @@ import { join } from 'node:path';
 import { atEnd } from './at-end.ts';
 
 export interface TemporaryFolder {
-  /** Without symbolic links. */
+  /** Absolute path with symbolic links resolved. */
   readonly path: string;
   readonly remove: () => void;
-  /** Leaves it, whatever comes. */
+  /** Cancels the automatic removal at exit. */
   readonly keep: () => void;
 }
 
-/** A new folder, which goes with this process unless it is kept. */
+/** Creates a temporary directory that is removed at process exit unless `keep` is called. */
 export function temporaryFolder(prefix: string): TemporaryFolder {
   const path = realpathSync(mkdtempSync(join(tmpdir(), prefix)));
-  // Nodes that end with this process may still write there.
+  // Retry, because nodes that are exiting may still write to the directory.
   const remove = (): void => rmSync(path, { recursive: true, force: true, maxRetries: 5 });
   const forget = atEnd(remove);
   return {

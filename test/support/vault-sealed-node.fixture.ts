@@ -8,12 +8,12 @@ import { openRealNode, type RealNode } from './real-node.fixture.ts';
 export interface VaultSealedNode {
   readonly node: RealNode;
   readonly azure: AzureOfTests;
-  /** In base64. */
+  /** Base64-encoded recovery keys. */
   readonly recoveryKeys: readonly string[];
   readonly close: () => Promise<void>;
 }
 
-/** A node that a key file, a key vault named `azure`, and shares open. */
+/** Starts a node with three seals: a key file, an Azure Key Vault named `azure`, and recovery keys. */
 export async function openVaultSealedNode(init: {
   readonly recovery_shares: number;
   readonly recovery_threshold: number;

@@ -4,7 +4,7 @@ export function pause(ms: number): Promise<void> {
 
 const lookEveryMs = 20;
 
-/** Whether the condition came to hold in time. */
+/** Polls until the condition is true. Returns false on timeout. */
 export async function comesTrue(withinMs: number, holds: () => boolean | Promise<boolean>): Promise<boolean> {
   const deadline = performance.now() + withinMs;
   while (performance.now() < deadline) {
@@ -14,14 +14,14 @@ export async function comesTrue(withinMs: number, holds: () => boolean | Promise
   return false;
 }
 
-/** One of them, drawn. */
+/** Returns a random item. Throws if the list is empty. */
 export function pick<T>(from: readonly T[], random: () => number): T {
   const picked = from[Math.floor(random() * from.length)];
   if (picked === undefined) throw new Error('nothing to pick from');
   return picked;
 }
 
-/** All of them, in a drawn order (Fisher and Yates). */
+/** Returns a shuffled copy (Fisher-Yates). */
 export function shuffled<T>(from: readonly T[], random: () => number): readonly T[] {
   const left = [...from];
   const drawn: T[] = [];

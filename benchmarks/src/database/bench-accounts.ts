@@ -16,10 +16,10 @@ export interface AccountBenchOptions {
 }
 
 const warmUpMs = 5_000;
-/** Nobody's lease ends while it is measured: dropping is another matter. */
+/** Long enough that no lease expires during the run, so that revocation is not measured. */
 const ttlSeconds = 3_600;
 
-/** Measures accounts of a real PostgreSQL a second, each leased, made there and answered, through three nodes on this machine. */
+/** Measures how many leased PostgreSQL accounts per second a local three-node cluster issues. */
 export async function benchAccounts(options: AccountBenchOptions, report: (line: string) => void): Promise<object> {
   const folder = temporaryFolder('lockstep-bench-');
   const postgresql = await startDevPostgresql(18_400);
@@ -70,7 +70,7 @@ function summary({ counts, elapsedMs, latencies }: LoadResult): object {
   };
 }
 
-/** Each node is asked for an equal share. */
+/** Requests accounts for `ms` milliseconds, spreading the load evenly over the nodes. */
 async function askFor(
   cluster: DevCluster,
   { concurrency, door }: AccountBenchOptions,

@@ -16,7 +16,9 @@ export interface LeaseBenchOptions {
 const lookEveryMs = 250;
 const policy = 'path "ssh/creds/otp" { capabilities = ["update"] }';
 
-/** How long many leases take to be gone that fall due together, when the token that holds them is revoked, and how requests are served meanwhile. */
+/**
+ * Measures the time to revoke many leases after their token is revoked, and the latency of other requests meanwhile.
+ */
 export async function benchLeases(options: LeaseBenchOptions, report: (line: string) => void): Promise<object> {
   const folder = temporaryFolder('lockstep-bench-');
   try {
@@ -25,9 +27,9 @@ export async function benchLeases(options: LeaseBenchOptions, report: (line: str
     const clients = cluster.nodes.map((node) => clientOf(cluster, node, 'grpc'));
     try {
       const [root] = clients;
-      if (root === undefined) throw new Error('a cluster has nodes');
+      if (root === undefined) throw new Error('expected at least one node');
       const holder = await enableLeases(root);
-      report(`giving ${options.leases} leases to one token`);
+      report(`issuing ${options.leases} leases to one token`);
       await giveLeases(clients, holder, options);
       const given = await leaseCount(root);
       report(`${given} leases; revoking the token`);
@@ -62,7 +64,7 @@ export async function benchLeases(options: LeaseBenchOptions, report: (line: str
   }
 }
 
-/** Answers the token that will hold them. */
+/** Sets up the SSH engine and returns the token that will own the leases. */
 async function enableLeases(root: Client): Promise<string> {
   await must(root, ['write', 'sys/mounts/ssh', { type: 'ssh' }]);
   await must(root, ['write', 'ssh/roles/otp', { key_type: 'otp', default_user: 'web', cidr_list: '127.0.0.0/8' }]);
@@ -89,7 +91,7 @@ async function leaseCount(root: Client): Promise<number> {
   return Number(data['lease_count']);
 }
 
-/** What else is asked of the cluster meanwhile: each node for a secret, and to store one, again and again. */
+/** Continuously reads and writes a secret through each node. */
 class OtherRequests {
   readonly latencies: Histogram = new Histogram();
   failed = 0;

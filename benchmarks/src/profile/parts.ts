@@ -1,9 +1,9 @@
 import type { Runtime } from 'node:inspector';
 
-/** What a node, or its client, spends its time on. */
+/** A category of CPU time in a node or client. */
 export type Part = (typeof parts)[number];
 
-/** In the order of a request's life; what is left at the end. */
+/** Categories in request-processing order, followed by runtime overhead. */
 export const parts = [
   'client',
   'sockets and tls',
@@ -31,14 +31,14 @@ export const parts = [
 ] as const;
 
 interface Rule {
-  /** A part of the module's address. */
+  /** Substring of the module's URL. */
   readonly from: string;
   readonly part: Part;
-  /** Below these parts the time stays theirs: a library that both use. */
+  /** Calling categories that keep the time spent in this shared library. */
   readonly unlessFor?: readonly Part[];
 }
 
-// The first that matches decides. What Node and the libraries do for somebody (hash, encode, write) counts as that somebody's.
+// The first matching rule wins. Unmatched time in Node.js and libraries is attributed to the caller.
 const rules: readonly Rule[] = [
   { from: '/packages/client/', part: 'client' },
   { from: '/benchmarks/', part: 'client' },
@@ -86,7 +86,7 @@ const rules: readonly Rule[] = [
   { from: 'node:_http', part: 'door http', unlessFor: ['client'] },
 ];
 
-/** What a function's own time counts as, when its caller's counts as `callersPart`; undefined for what nobody called. */
+/** Returns the category of a frame's self time, or undefined if neither the frame nor its callers have one. */
 export function partOf(frame: Runtime.CallFrame, callersPart: Part | undefined): Part | undefined {
   if (frame.functionName === '(garbage collector)') return 'gc';
   if (frame.functionName === '(program)') return 'native';
@@ -95,13 +95,13 @@ export function partOf(frame: Runtime.CallFrame, callersPart: Part | undefined):
   return callersPart !== undefined && rule.unlessFor?.includes(callersPart) === true ? callersPart : rule.part;
 }
 
-/** What the event loop calls first: a socket that has something, a timer, a promise that goes on. */
+/** Categorizes a frame called directly by the event loop: socket I/O, a timer or a promise continuation. */
 function startedBy(frame: Runtime.CallFrame): Part | undefined {
   if (/^node:(net|tls|_tls|internal\/(stream|tls|js_stream))/.test(frame.url)) return 'sockets and tls';
   return frame.url.startsWith('node:') ? 'timers and promises' : undefined;
 }
 
-/** Neither work nor rest of the program: waiting for something to do, and the inspector itself. */
+/** Returns whether a frame is idle time or inspector overhead. */
 export function isOutside(frame: Runtime.CallFrame): boolean {
   return frame.functionName === '(idle)' || frame.url === 'node:inspector';
 }

@@ -1,5 +1,5 @@
-// Loaded into a node's process by --import, as recorder.ts?folder=FOLDER: the first SIGUSR2 starts a profile of its processor
-// time and writes FOLDER/PID.started, the second ends it and writes FOLDER/PID.cpuprofile.
+// Preloaded into a node with `--import recorder.ts?folder=FOLDER`. The first SIGUSR2 starts a CPU profile and creates
+// FOLDER/PID.started. The second stops it and writes FOLDER/PID.cpuprofile.
 import { renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { startProfile } from './start-profile.ts';
@@ -11,7 +11,7 @@ function recordInto(stem: string): void {
   process.once('SIGUSR2', () => {
     const stop = startProfile();
     process.once('SIGUSR2', () => {
-      // By renaming: who waits for the file finds a whole one.
+      // Write and rename, so that readers never see a partial file.
       writeFileSync(`${stem}.new`, JSON.stringify(stop()));
       renameSync(`${stem}.new`, `${stem}.cpuprofile`);
     });

@@ -1,12 +1,12 @@
 import { Session } from 'node:inspector';
 import type { Profiler } from 'node:inspector';
 
-/** Often enough that a function with a hundredth of the time shows in 20 s, seldom enough to cost little itself. */
+/** Sampling interval: resolves a function with 1% of the time in a 20 s run, at little overhead. */
 const sampleEveryMicroseconds = 500;
 
 export type StopProfile = () => Profiler.Profile;
 
-/** Samples what this thread is doing from now on, until the function that it returns is called. */
+/** Starts a CPU profile of this thread. Returns a function that stops it and returns the profile. */
 export function startProfile(): StopProfile {
   const session = new Session();
   session.connect();
@@ -15,12 +15,12 @@ export function startProfile(): StopProfile {
   session.post('Profiler.start');
   return () => {
     let taken: Profiler.Profile | undefined;
-    // In the same thread the inspector answers before `post` returns.
+    // A same-thread inspector session invokes the callback synchronously.
     session.post('Profiler.stop', (fault, result) => {
       if (fault === null) taken = result.profile;
     });
     session.disconnect();
-    if (taken === undefined) throw new Error('the inspector gave no profile');
+    if (taken === undefined) throw new Error('the inspector returned no profile');
     return taken;
   };
 }

@@ -20,7 +20,7 @@ function profileOf(rows: readonly Row[]): Profiler.Profile {
 
 const file = (path: string): string => `file:///a%20folder/packages/${path}.ts`;
 
-test('what Node does for a part counts towards it; idle time and the inspector count for nothing', () => {
+test('attributes Node.js internals to the caller and ignores idle and inspector time', () => {
   const shares = sumByPart(
     profileOf([
       [1, '(root)', '', [2, 5, 6, 7], 0],
@@ -35,7 +35,7 @@ test('what Node does for a part counts towards it; idle time and the inspector c
   expect(Object.fromEntries(shares)).toEqual({ other: 0, audit: 0.5, gc: 0.5 });
 });
 
-test('a library that two parts use counts towards the one that called it', () => {
+test('attributes a shared library to its caller', () => {
   const grpc = '/node_modules/@grpc/grpc-js/build/src/call.js';
   const shares = sumByPart(
     profileOf([
@@ -50,6 +50,6 @@ test('a library that two parts use counts towards the one that called it', () =>
   expect(shares.get('door grpc')).toBeCloseTo(0.7);
 });
 
-test('a profile without samples has no shares', () => {
+test('returns no shares for an idle profile', () => {
   expect(sumByPart(profileOf([[1, '(idle)', '', [], 5]])).size).toBe(0);
 });

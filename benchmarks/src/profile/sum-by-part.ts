@@ -1,10 +1,10 @@
 import type { Profiler } from 'node:inspector';
 import { isOutside, type Part, partOf } from './parts.ts';
 
-/** The share of the working time (0 to 1) that each part has. */
+/** Fraction of busy time (0 to 1) per category. */
 export type Shares = ReadonlyMap<Part, number>;
 
-/** Adds up a profile's own times. Each function counts towards one part, by its module or, where that says nothing, by its caller's. */
+/** Sums a profile's self time by category. A function's category comes from its module, or else from its caller. */
 export function sumByPart(profile: Profiler.Profile): Shares {
   const partByNode = partsOf(profile.nodes);
   const microseconds = new Map<Part, number>();
@@ -19,7 +19,7 @@ export function sumByPart(profile: Profiler.Profile): Shares {
   return new Map([...microseconds].map(([part, spent]) => [part, spent / total]));
 }
 
-/** By node id; nothing for the nodes that are outside of the program. */
+/** Returns categories by profile node ID, omitting idle and inspector frames. */
 function partsOf(nodes: readonly Profiler.ProfileNode[]): ReadonlyMap<number, Part> {
   const byId = new Map(nodes.map((node) => [node.id, node]));
   const found = new Map<number, Part>();

@@ -13,7 +13,7 @@ const busy = `
   console.log('started');
 `;
 
-test('another process is profiled while it works, into a folder whose name needs escaping', async () => {
+test('profiles another process into a directory whose name needs escaping', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'profile & 100% '));
   const child = spawn(process.execPath, [...recorderArguments(folder), '--eval', busy], {
     stdio: ['ignore', 'pipe', 'inherit'],

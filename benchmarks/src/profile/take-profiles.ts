@@ -3,11 +3,11 @@ import type { Profiler } from 'node:inspector';
 import { join } from 'node:path';
 import { startProfile } from './start-profile.ts';
 
-/** A processor's profile of 20 s is a few megabytes of JSON; a busy node writes it within a second. */
+/** Timeout for a profile file. A 20 s profile is a few megabytes, which a busy node writes within a second. */
 const writtenWithinMs = 30_000;
 const lookEveryMs = 20;
 
-/** What a node is started with, so that it can be profiled into `folder`. */
+/** Returns the Node.js arguments that let a process be profiled into `folder`. */
 export function recorderArguments(folder: string): readonly string[] {
   const recorder = new URL('./recorder.ts', import.meta.url);
   recorder.searchParams.set('folder', folder);
@@ -16,14 +16,17 @@ export function recorderArguments(folder: string): readonly string[] {
 
 export interface TakenProfiles {
   readonly own: Profiler.Profile;
-  /** In the order of `pids`. */
+  /** Node profiles, in the order of `pids`. */
   readonly nodes: readonly Profiler.Profile[];
 }
 
-/** Profiles this process and those with these ids, which were started with `recorderArguments(folder)`, until the returned function is called. */
+/**
+ * Profiles this process and `pids` until the returned function is called. The other processes must have been started
+ * with `buildProfilerArguments(folder)`.
+ */
 export async function startProfiles(folder: string, pids: readonly number[]): Promise<() => Promise<TakenProfiles>> {
   for (const pid of pids) process.kill(pid, 'SIGUSR2');
-  // Two signals that come close together may be taken for one.
+  // Wait for confirmation, because signals sent in quick succession may be coalesced.
   await Promise.all(pids.map((pid) => whenWritten(join(folder, `${pid}.started`))));
   const stop = startProfile();
   return async () => {
@@ -42,7 +45,7 @@ async function readProfile(file: string): Promise<Profiler.Profile> {
 async function whenWritten(file: string): Promise<void> {
   const deadline = performance.now() + writtenWithinMs;
   while (!existsSync(file)) {
-    if (performance.now() > deadline) throw new Error(`not there after ${writtenWithinMs / 1000} s: ${file}`);
+    if (performance.now() > deadline) throw new Error(`timed out after ${writtenWithinMs / 1000} s waiting for ${file}`);
     await new Promise((resolve) => setTimeout(resolve, lookEveryMs));
   }
 }

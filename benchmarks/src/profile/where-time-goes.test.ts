@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { whereTimeGoes } from './where-time-goes.ts';
 
-test("the main thread's time is split by the shares, the other threads stand beside it, nothings are left out", () => {
+test('splits main-thread time by category, lists other threads and omits zeros', () => {
   const threads = new Map([
     ['main', 2],
     ['libuv-worker', 0.5],

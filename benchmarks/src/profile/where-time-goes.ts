@@ -3,12 +3,12 @@ import type { Shares } from './sum-by-part.ts';
 
 export interface ProcessTime {
   readonly name: string;
-  /** By kind; `main` runs the JavaScript. */
+  /** CPU seconds by thread name. `main` is the JavaScript thread. */
   readonly threads: ReadonlyMap<string, number>;
   readonly shares: Shares;
 }
 
-/** Microseconds of processor time for each certificate, by process and part; what rounds to nothing is left out. */
+/** Returns CPU microseconds per certificate, by process and category. Omits values that round to zero. */
 export function whereTimeGoes(
   processes: readonly ProcessTime[],
   certificates: number,

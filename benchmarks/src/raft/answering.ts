@@ -1,6 +1,6 @@
 import type { Question } from './question.ts';
 
-/** What travels over a child's IPC channel, as JSON. */
+/** A request sent as JSON over a child process's IPC channel. */
 export interface Asked {
   readonly id: number;
   readonly question: Question;
@@ -12,7 +12,7 @@ export interface Answered {
   readonly error?: string;
 }
 
-/** The child's side: answers what its parent asks, until the parent is gone. */
+/** Handles IPC requests in a child process, and exits when the parent disconnects. */
 export function answerParent(answer: (question: Question) => Promise<unknown>): void {
   const reply = (answered: Answered): void => void process.send?.(JSON.stringify(answered));
   process.on('message', (text) => {

@@ -2,8 +2,8 @@ import { tmpdir } from 'node:os';
 import { expect, test } from 'vitest';
 import { benchRaft } from './bench-raft.ts';
 
-// Real processes: short, since it only shows that every figure is measured.
-test('every figure of the raft benchmark is measured, and the nodes end with equal states', {
+// Smoke test with real processes and very short phases.
+test('reports every Raft measurement and leaves the nodes with equal states', {
   timeout: 60_000,
 }, async () => {
   const lines: string[] = [];

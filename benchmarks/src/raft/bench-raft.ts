@@ -12,7 +12,7 @@ export interface RaftBenchOptions {
   readonly times: PhaseTimes;
   readonly rounds: number;
   readonly bytes: number;
-  /** Where the nodes' files are made; it must be on the disk that is meant. */
+  /** Directory for the nodes' files, on the disk to be measured. */
   readonly directory: string;
 }
 
@@ -63,7 +63,7 @@ async function runRounds(
   return results;
 }
 
-/** The leader may change between two rounds: then its callers go with it. */
+/** Builds one round's phases around the current leader, which may change between rounds. */
 async function phasesOf(of: { readonly cluster: RaftCluster; readonly bytes: number }): Promise<readonly Phase[]> {
   const { cluster, bytes } = of;
   const leader = await cluster.settled();

@@ -12,7 +12,7 @@ import { type Member, RaftCluster } from './raft-cluster.ts';
 
 export interface CatchUpOptions {
   readonly nodes: number;
-  /** Entries that the follower lacks. */
+  /** Number of entries that the follower misses. */
   readonly entries: number;
   readonly bytes: number;
   readonly snapshotMiB: number;
@@ -21,16 +21,16 @@ export interface CatchUpOptions {
 
 const MiB = 1024 * 1024;
 const inFlight = 64;
-/** The leader under load alone, for comparison. */
+/** Duration of the baseline measurement before the follower restarts. */
 const servingMs = 5_000;
 const pollMs = 50;
 const diskMs = 1_000;
-/** A follower this many entries behind a leader under load has caught up: it lacks what is on its way. */
+/** Lag, in entries, below which the follower counts as caught up. Allows for entries in flight. */
 const closeEntries = 1_000;
 const catchUpMsMax = 600_000;
 const snapshotsMax = 2;
 
-/** A follower is killed, comes back after so many entries, and catches up while the leader serves. */
+/** Kills a follower, appends entries, restarts it, and measures its catch-up while the leader is under load. */
 export async function benchCatchUp(options: CatchUpOptions, report: (line: string) => void): Promise<object> {
   const directory = mkdtempSync(join(options.directory, 'lockstep-bench-catch-up-'));
   const disk = diskRate(directory, diskMs);
@@ -56,7 +56,7 @@ async function measured(
   const behind = cluster.others(await cluster.settled()).at(-1);
   if (behind === undefined) throw new Error('a cluster of one has no follower');
   await cluster.kill(behind);
-  report(`node ${behind.id} is killed; the leader takes ${entries} entries`);
+  report(`killed node ${behind.id}; appending ${entries} entries`);
   const leader = await appended(cluster.others(behind), { cluster, entries, bytes });
 
   const load = { what: 'writes', pace: { inFlight }, bytes, warmUpMs: 0 } as const;
@@ -73,7 +73,7 @@ async function measured(
   return summary(options, { alone, during, before, after, follower, ms: caughtUp });
 }
 
-/** Resolves with the leader once it has all of them. Under such a load a slow disk may cost one leader its place: the next goes on. */
+/** Appends the entries and returns the leader. Continues with the next leader if a slow disk causes an election. */
 async function appended(
   members: readonly Member[],
   of: { readonly cluster: RaftCluster; readonly entries: number; readonly bytes: number },
@@ -87,7 +87,7 @@ async function appended(
   return leader;
 }
 
-/** Resolves with how long it took until the follower was close behind the leader, which goes on. */
+/** Waits until the follower has caught up with the leader, and returns the elapsed milliseconds. */
 async function untilCaughtUp(
   of: { readonly cluster: RaftCluster; readonly leader: Member; readonly behind: Member },
   report: (line: string) => void,

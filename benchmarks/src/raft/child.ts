@@ -4,7 +4,7 @@ import { runtimeArguments, runtimeEnvironment } from '@lockstep/dev-cluster/runt
 import type { Answered } from './answering.ts';
 import type { LoadSeen, Question, Usage } from './question.ts';
 
-/** What a child that hangs is given before the benchmark fails. */
+/** Time to wait for a child's response before failing the benchmark. */
 const answerMsMax = 120_000;
 
 interface Waiting {
@@ -13,7 +13,7 @@ interface Waiting {
   readonly timer: NodeJS.Timeout;
 }
 
-/** A process of the benchmark, asked over its IPC channel. */
+/** A benchmark child process, controlled over IPC. */
 export class Child {
   readonly name: string;
   readonly #process: ChildProcess;
@@ -25,7 +25,7 @@ export class Child {
     this.name = name;
     this.#process = fork(fileURLToPath(new URL(program, import.meta.url)), args, {
       stdio: ['ignore', 2, 2, 'ipc'],
-      // As a node of the product is started.
+      // Use the same runtime flags and environment as a production node.
       execArgv: [...process.execArgv, ...runtimeArguments],
       env: { ...process.env, ...runtimeEnvironment },
     });
@@ -34,7 +34,7 @@ export class Child {
     });
     this.#exited = new Promise((resolve) => {
       this.#process.once('exit', () => {
-        for (const [id] of this.#waiting) this.#answered({ id, error: 'the process is gone' });
+        for (const [id] of this.#waiting) this.#answered({ id, error: 'the process exited' });
         resolve();
       });
     });
@@ -48,7 +48,7 @@ export class Child {
     const id = this.#nextId++;
     return await new Promise((resolve, reject) => {
       const timer = setTimeout(
-        () => this.#answered({ id, error: `no answer to ${question.kind} in ${answerMsMax} ms` }),
+        () => this.#answered({ id, error: `no response to ${question.kind} within ${answerMsMax} ms` }),
         answerMsMax,
       );
       this.#waiting.set(id, { resolve, reject, timer });

@@ -11,7 +11,7 @@ export interface DiskRate {
   readonly fdatasync_p99_ms: number;
 }
 
-/** What this disk does now: 4 KiB appended and fdatasynced, one after the other, for so long. */
+/** Measures sequential 4 KiB appends, each followed by fdatasync, for `ms` milliseconds. */
 export function diskRate(directory: string, ms: number): DiskRate {
   const path = join(directory, 'disk-rate');
   const file = openSync(path, 'a', 0o600);

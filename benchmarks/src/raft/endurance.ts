@@ -19,7 +19,7 @@ export interface EnduranceOptions {
 const MiB = 1024 * 1024;
 const snapshotBytes = 4 * MiB;
 const sampleMs = 500;
-/** Medians of so many windows are compared, of which the first few are the warm-up. */
+/** Number of time windows whose medians are compared. The first `warmWindows` are warm-up. */
 const windowCount = 20;
 const warmWindows = 5;
 
@@ -27,11 +27,11 @@ interface Sample {
   readonly minute: number;
   readonly rssMiB: number;
   readonly heapMiB: number;
-  readonly outsideMiB: number;
+  readonly externalMiB: number;
   readonly diskMiB: number;
 }
 
-/** Loads a cluster for minutes with compaction on, and says how its memory and its logs' size went. */
+/** Runs a long load with compaction enabled and reports trends in memory use and log size. */
 export async function benchEndurance(options: EnduranceOptions, report: (line: string) => void): Promise<object> {
   const directory = mkdtempSync(join(options.directory, 'lockstep-bench-endurance-'));
   try {
@@ -67,7 +67,7 @@ async function measured(
         minute: (performance.now() - startMs) / 60_000,
         rssMiB: rssBytes / MiB,
         heapMiB: heapBytes / MiB,
-        outsideMiB: outsideHeapBytes / MiB,
+        externalMiB: outsideHeapBytes / MiB,
         diskMiB: folderBytes(join(directory, `node-${at + 1}`, 'log')) / MiB,
       });
     }
@@ -82,7 +82,7 @@ async function measured(
   await cluster.requireEqualStates();
   const usages = await cluster.usages();
   const sum = (of: (usage: Usage) => number): number => usages.reduce((total, usage) => total + of(usage), 0);
-  // The first is the one that the run begins with.
+  // Exclude the initial election.
   const elections = sum(({ electionsStarted }) => electionsStarted) - 1;
   const lostToDisk = sum(({ stallsThatCostLeadership }) => stallsThatCostLeadership);
   return {
@@ -108,7 +108,7 @@ async function measured(
   };
 }
 
-/** Medians of windows, so that one collection of garbage says nothing, and the slope over all but the first of them. */
+/** Returns per-window medians, which smooth out garbage collections, and their slope after warm-up. */
 function trendOf(samples: readonly Sample[]): object {
   const size = Math.max(1, Math.floor(samples.length / windowCount));
   const windows = Array.from({ length: Math.floor(samples.length / size) }, (_, at) =>
@@ -126,7 +126,7 @@ function trendOf(samples: readonly Sample[]): object {
   return {
     resident: told('rssMiB'),
     heap: told('heapMiB'),
-    outside_heap: told('outsideMiB'),
+    outside_heap: told('externalMiB'),
     log_on_disk: told('diskMiB'),
   };
 }
@@ -135,7 +135,7 @@ function median(values: readonly number[]): number {
   return values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)] ?? Number.NaN;
 }
 
-/** Least squares. */
+/** Returns the slope of the least-squares regression line. */
 function slope(xs: readonly number[], ys: readonly number[]): number {
   const mean = (of: readonly number[]): number => of.reduce((sum, one) => sum + one, 0) / of.length;
   const [meanX, meanY] = [mean(xs), mean(ys)];

@@ -17,13 +17,13 @@ export interface FailoverOptions {
 }
 
 const inFlightPerNode = 16;
-/** Under load before the kill, and drawn up to this much longer, so that kills fall anywhere between two heartbeats. */
+/** Time under load before each kill. Jitter is added so that kills fall anywhere between two heartbeats. */
 const loadedMs = 500;
 const loadedMoreMs = 300;
-/** After this the cluster is not slow but broken. */
+/** Recovery time after which the benchmark fails. */
 const recoveryMsMax = 30_000;
 const recoveryPollMs = 50;
-/** What is applied anew on each survivor before it counts as serving: more than was under way at the kill. */
+/** Transactions that each survivor must apply to count as recovered. Exceeds the number in flight at the kill. */
 const appliedAgainMin = 10 * inFlightPerNode;
 const diskMs = 1_000;
 const snapshotBytes = 1024 * 1024;
@@ -31,8 +31,8 @@ const snapshotBytes = 1024 * 1024;
 const targetMs = { p50: 2_000, p99: 4_000 };
 
 /**
- * Kills the leader (SIGKILL) again and again under load, with the default timings. The write gap is the longest time, around a
- * kill, in which callers on one of the other nodes had no write acknowledged; the worst node counts.
+ * Repeatedly kills the leader with SIGKILL under load, using default timings. Reports the write gap: the longest time
+ * without an acknowledged write on the worst surviving node.
  */
 export async function benchFailover(options: FailoverOptions, report: (line: string) => void): Promise<object> {
   const directory = mkdtempSync(join(options.directory, 'lockstep-bench-failover-'));
@@ -64,7 +64,7 @@ export async function benchFailover(options: FailoverOptions, report: (line: str
     load_average: loadavg().map(oneDecimal),
     ...disk,
     what_is_measured:
-      'the longest time around a SIGKILL of the leader in which callers on some surviving node had no write acknowledged; default timings, writes of all survivors under way all the time',
+      'longest time without an acknowledged write on any one surviving node after a SIGKILL of the leader; default timings, continuous writes on all survivors',
     write_gap_ms: { p50, p99, longest: at(1), all: sorted.map(Math.round) },
     targets: [
       { figure: 'write gap p50 (ms)', most: targetMs.p50, measured: p50, is_met: p50 <= targetMs.p50 },

@@ -1,6 +1,6 @@
 import type { PhaseResult } from './phase.ts';
 
-/** Of several results for one figure: each field's median by itself. */
+/** Combines several rounds by taking the median of each field independently. */
 export function medianOf(rounds: readonly PhaseResult[]): PhaseResult {
   const of = (field: (result: PhaseResult) => number): number => {
     const sorted = rounds.map(field).toSorted((a, b) => a - b);

@@ -7,14 +7,14 @@ import { type DiskRate, diskRate } from './disk-rate.ts';
 import type { LoadChoice, Pace, Usage } from './question.ts';
 
 export interface PhaseTimes {
-  /** The disk is asked right before each phase. */
+  /** Duration of the disk measurement before each phase. */
   readonly diskMs: number;
-  /** Before it is measured, so that code is compiled and windows are open. */
+  /** Warm-up time, which lets the JIT compile and flow-control windows grow. */
   readonly warmUpMs: number;
   readonly measureMs: number;
 }
 
-/** Who is loaded, and how, for one figure. */
+/** The load and the processes for one measurement. */
 export interface Phase {
   readonly name: string;
   readonly what: LoadChoice['what'];
@@ -22,7 +22,7 @@ export interface Phase {
   readonly bytes: number;
   /** All processes of the cluster, the leader first. */
   readonly children: readonly Child[];
-  /** Where the callers are: spread over these. */
+  /** Processes that generate the load, in equal shares. */
   readonly callersIn: readonly Child[];
 }
 
@@ -32,15 +32,15 @@ export interface PhaseResult extends DiskRate {
   readonly p99_ms: number;
   readonly refused: number;
   readonly unknown: number;
-  /** Of the leader, and the mean of the others. */
+  /** CPU time per operation on the leader and on the average follower. */
   readonly cpu_microseconds: { readonly leader: number; readonly follower: number };
-  /** Operations for each entry of the log and each fsync of the leader; 0 where that means nothing. */
+  /** Operations per log entry, or 0 for reads. `per_leader_sync` is the same per leader fsync. */
   readonly per_entry: number;
   readonly per_leader_sync: number;
   readonly other_busy_cores: number;
 }
 
-/** Loads a cluster for `ms` and says what came of it. Work is counted where the leader applied it, over the leader's own clock. */
+/** Runs one phase and returns its results. Write throughput is measured at the leader, using its clock. */
 export async function runPhase(
   phase: Phase,
   at: { readonly directory: string; readonly times: PhaseTimes },

@@ -1,44 +1,44 @@
 import type { PeerAddress } from '@lockstep/core/peers/peers';
 
-/** What a process of the benchmark can be asked. `what` names the answer's shape. */
+/** A command from the benchmark to a node process. */
 export type Question =
   | { readonly kind: 'start'; readonly members: readonly PeerAddress[] }
   | { readonly kind: 'address' }
   | { readonly kind: 'campaign' }
   | { readonly kind: 'load'; readonly load: LoadChoice }
-  /** Ends the load, and tells of it. */
+  /** Stops the load and returns its statistics. */
   | { readonly kind: 'end-load' }
   | { readonly kind: 'usage' }
-  /** `count` control entries, each a log entry by itself, as fast as the leader takes them. */
+  /** Appends `count` control entries as fast as the leader accepts them. */
   | { readonly kind: 'control-entries'; readonly count: number; readonly bytes: number }
   | { readonly kind: 'stop' };
 
-/** Callers who begin the next operation when their last one has ended; or operations that begin at that rate, whatever became of earlier ones. */
+/** A closed loop with fixed concurrency, or an open loop with a fixed request rate. */
 export type Pace = { readonly inFlight: number } | { readonly perSecond: number };
 
 export interface LoadChoice {
   readonly what: 'writes' | 'reads';
   readonly pace: Pace;
   readonly bytes: number;
-  /** Not counted. */
+  /** Initial period that is excluded from the statistics. */
   readonly warmUpMs: number;
 }
 
-/** What a load has seen since it was warm. */
+/** Statistics of a load after warm-up. */
 export interface LoadSeen {
   readonly done: number;
   readonly refused: number;
   readonly unknown: number;
-  /** For how long it was counted. */
+  /** Duration of the measurement. */
   readonly warmMs: number;
   readonly histogram: readonly number[];
-  /** Times without an acknowledged operation, as pairs of milliseconds on the machine's monotonic clock; only long ones. */
+  /** Long intervals without an acknowledged operation, in milliseconds on the system's monotonic clock. */
   readonly gaps: readonly (readonly [fromMs: number, toMs: number])[];
 }
 
 /** A process's counters since it started. */
 export interface Usage {
-  /** The machine's monotonic clock. */
+  /** Sample time on the system's monotonic clock. */
   readonly atMs: number;
   readonly cpuMicros: number;
   readonly rssBytes: number;
@@ -59,14 +59,14 @@ export interface Usage {
   readonly lateTicks: number;
   readonly electionsStarted: number;
   readonly diskStalls: number;
-  /** Times that this node, as leader, gave up its place right after its disk hung. */
+  /** Number of times the node lost leadership shortly after a disk stall. */
   readonly stallsThatCostLeadership: number;
   readonly snapshotsTaken: number;
   readonly snapshotsInstalled: number;
   readonly compactions: number;
 }
 
-/** The machine's monotonic clock, which all its processes share. */
+/** Returns the system's monotonic time, which is comparable across processes. */
 export function machineMs(): number {
   return Number(process.hrtime.bigint() / 1000n) / 1000;
 }

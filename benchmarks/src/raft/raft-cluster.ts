@@ -10,12 +10,12 @@ import { pause } from '@lockstep/test/support/wait';
 import { Child } from './child.ts';
 import type { Usage } from './question.ts';
 
-/** What a node's process is started with, as a JSON file. */
+/** Configuration passed to a node process as a JSON file. */
 export interface NodePlan {
   readonly id: number;
   readonly directory: string;
   readonly clusterId: string;
-  /** 0: any that is free. */
+  /** Peer port, or 0 for any free port. */
   readonly port: number;
   readonly pins: readonly (readonly [node: number, pin: string])[];
   readonly tls: PeerTls;
@@ -28,7 +28,7 @@ export interface ClusterChoice {
   readonly snapshotBytes: number;
 }
 
-/** A cluster that takes this long to agree on something is broken. */
+/** Timeout for the nodes to agree on a leader and apply its log. */
 const settledMsMax = 60_000;
 const settledPollMs = 20;
 
@@ -38,7 +38,7 @@ export interface Member {
   port: number;
 }
 
-/** Nodes as processes of their own on this machine, numbered from 1. */
+/** A cluster of local benchmark node processes, numbered from 1. */
 export class RaftCluster {
   readonly members: Member[] = [];
   readonly #plans: readonly NodePlan[];
@@ -73,7 +73,7 @@ export class RaftCluster {
     return Promise.all(members.map(({ child }) => child.usage()));
   }
 
-  /** Resolves with the leader once all of these know it, and have applied what it has. */
+  /** Waits until all `members` agree on a leader and have applied its whole log. Returns the leader. */
   async settled(members: readonly Member[] = this.members): Promise<Member> {
     const untilMs = performance.now() + settledMsMax;
     while (performance.now() < untilMs) {
@@ -88,7 +88,7 @@ export class RaftCluster {
     throw new Error(`the nodes did not agree on a leader and its log in ${settledMsMax} ms`);
   }
 
-  /** SIGKILL, and nothing else. */
+  /** Kills a node with SIGKILL. */
   async kill(member: Member): Promise<void> {
     await member.child.kill();
   }
@@ -100,7 +100,7 @@ export class RaftCluster {
     await member.child.ask({ kind: 'start', members: this.#addresses() });
   }
 
-  /** Every node has applied the same entries. */
+  /** Throws unless all nodes have applied the same entries. */
   async requireEqualStates(): Promise<void> {
     await this.settled();
     const states = (await this.usages()).map(

@@ -1,4 +1,4 @@
-/** What three nodes on two cores must reach, in operations a second. */
+/** Minimum operations per second for three nodes on two cores. */
 export const targets: readonly { readonly figure: string; readonly least: number }[] = [
   { figure: 'commits, 1 in flight on the leader', least: 200 },
   { figure: 'commits, 64 in flight on the leader', least: 9_000 },

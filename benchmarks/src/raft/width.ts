@@ -18,13 +18,13 @@ export interface WidthOptions {
   readonly directory: string;
 }
 
-/** Of commits: what three nodes are to do at least with 1, 64 and 256 in flight. */
+/** Commit rates to test: the three-node targets for 1, 64 and 256 requests in flight. */
 const rates = [200, 9_000, 18_000] as const;
 const inFlightChoices = [1, 64, 256] as const;
-/** A round in which a cluster did less of the rate says nothing of it. */
+/** Rounds that reach less than this fraction of the requested rate are discarded. */
 const rateShareMin = 0.95;
 const snapshotBytes = 1024 * 1024;
-/** Each cluster under load before anything is measured: V8 goes on compiling for about as long, and a slow wide cluster for longest. */
+/** Warm-up per cluster. V8 keeps optimizing for about this long, and longest in a large, slow cluster. */
 const compiledMs = 10_000;
 
 interface WidthLoad {
@@ -46,8 +46,8 @@ function figureOf(nodes: number, load: WidthLoad): string {
 }
 
 /**
- * What a commit costs the leader in a small and in a wide cluster, taken in turns: at the same rates, so that nothing differs but the
- * nodes; and with as many in flight, where each goes at its own speed, and on one machine the wide one's nodes take the time from each other.
+ * Compares the leader's CPU time per commit in a small and a large cluster, in alternating runs. Fixed-rate runs
+ * isolate the effect of cluster size. In fixed-concurrency runs, the larger cluster's nodes also compete for CPU.
  */
 export async function benchWidth(options: WidthOptions, report: (line: string) => void): Promise<object> {
   const directory = mkdtempSync(join(options.directory, 'lockstep-bench-width-'));
@@ -116,7 +116,7 @@ function summary(options: WidthOptions, results: ReadonlyMap<string, readonly Ph
     load_average: loadavg().map(oneDecimal),
     figures,
     targets: atRates.map((load) => ratioAt(load, ratioReport)),
-    // Two clusters at different rates: a slower one pays for the same commit with colder caches, and with more of what each second costs.
+    // These rates differ between clusters. The slower one has colder caches and more fixed overhead per commit.
     each_at_its_own_speed: atOwnSpeed.map((load) => ratioAt(load, ratioOf)),
   };
 }

@@ -6,7 +6,7 @@ import { encodeHardState } from '@lockstep/core/log/log-records';
 import type { LogStore, LogStoreStats } from '@lockstep/core/log/log-store';
 import type { Entry, PersistBatch, SnapshotMeta } from '@lockstep/core/raft/types';
 
-/** A file is closed when it is this long, and deleted when all in it is compacted. */
+/** Size at which a new segment starts. A segment is deleted once all its entries are compacted. */
 const segmentBytes = 64 * 1024 * 1024;
 const headBytes = 8;
 
@@ -26,8 +26,8 @@ interface Place {
 }
 
 /**
- * What the log in LevelDB is compared with: files that are only appended to, with the same checksums, and one fdatasync for each
- * write. For measuring alone: it knows where its records are as long as it is open, and is never opened again.
+ * Append-only baseline for the LevelDB log, with the same checksums and one fdatasync per write. For benchmarks only:
+ * its index is in memory, so it cannot be reopened.
  */
 export class AppendLog implements LogStore {
   readonly #directory: string;
@@ -133,7 +133,7 @@ export class AppendLog implements LogStore {
 
   #lastSegment(): Segment {
     const segment = this.#segments.at(-1);
-    if (segment === undefined) throw new Error('there is always a segment');
+    if (segment === undefined) throw new Error('expected at least one segment');
     return segment;
   }
 

@@ -15,7 +15,7 @@ function indexesRead(store: LogStore, from: number): Promise<readonly number[]> 
   });
 }
 
-test.each(variants.map(({ name, open }) => [name, open] as const))('%s holds what was written', async (_name, open) => {
+test.each(variants.map(({ name, open }) => [name, open] as const))('reads back written entries: %s', async (_name, open) => {
   const directory = mkdtempSync(join(tmpdir(), 'storage-'));
   const store = await open(join(directory, 'log'));
   const entries = [1, 2, 3, 4].map((index) => {
@@ -34,7 +34,7 @@ test.each(variants.map(({ name, open }) => [name, open] as const))('%s holds wha
   rmSync(directory, { recursive: true });
 });
 
-test('every layout is measured with every kind of write', { timeout: 60_000 }, async () => {
+test('measures every layout with every write pattern', { timeout: 60_000 }, async () => {
   const times = { diskMs: 5, warmUpMs: 1, measureMs: 1, settleMs: 0 };
   const result = await benchStorage({ times, rounds: 1, directory: tmpdir() }, () => undefined);
   expect(result).toMatchObject({ bench: 'storage', targets: [{ least: 0.3 }] });

@@ -14,14 +14,14 @@ export interface StorageBenchOptions {
     readonly diskMs: number;
     readonly warmUpMs: number;
     readonly measureMs: number;
-    /** How long a store must have been quiet before its work counts as done. */
+    /** Idle time after which a store's background work counts as finished. */
     readonly settleMs: number;
   };
   readonly rounds: number;
   readonly directory: string;
 }
 
-/** Small entries alone and together, and one that holds the transactions of a busy turn. */
+/** Write patterns: small entries in several batch sizes, and one large entry as produced under heavy load. */
 const kinds: readonly WriteKind[] = [
   { entries: 1, bytes: 256 },
   { entries: 8, bytes: 256 },
@@ -29,7 +29,7 @@ const kinds: readonly WriteKind[] = [
   { entries: 512, bytes: 256 },
   { entries: 1, bytes: 16 * 1024 },
 ];
-/** Where the default must be so much cheaper than the naive layout, in processor time for an entry. */
+/** Write pattern for which the default layout must save at least `gainMin` of the naive layout's CPU time. */
 const targetKind = nameOf({ entries: 64, bytes: 256 });
 const gainMin = 0.3;
 
@@ -40,7 +40,7 @@ interface Figure {
   readonly write_p99_ms: number;
 }
 
-/** The log's layouts and LevelDB's settings side by side, in turns within one run, behind the interface that the driver uses. */
+/** Compares log layouts and LevelDB settings through the `LogStore` interface, interleaved in one run. */
 export async function benchStorage(options: StorageBenchOptions, report: (line: string) => void): Promise<object> {
   const { diskMs, warmUpMs, measureMs, settleMs } = options.times;
   const directory = mkdtempSync(join(options.directory, 'lockstep-bench-storage-'));
@@ -105,7 +105,7 @@ function summary(
     other_busy_cores: of.otherCores,
     disk: of.disk,
     what_is_measured:
-      'one write under way, each with a hard state and an fsync, compacted every 10,000 entries with 5,000 kept; processor time of the whole process, with what LevelDB does afterwards. The median of the rounds',
+      'one write in flight, each with hard state and an fsync; compaction every 10,000 entries, retaining 5,000; process CPU time including LevelDB background work; median of the rounds',
     figures,
     read_in_order_cpu_microseconds_per_entry: Object.fromEntries(of.reads),
     gain_of_the_default_over_the_naive_layout: Object.fromEntries(

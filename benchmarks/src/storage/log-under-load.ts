@@ -4,7 +4,7 @@ import type { LogStore } from '@lockstep/core/log/log-store';
 import type { Entry, PersistBatch } from '@lockstep/core/raft/types';
 import { Histogram } from '@lockstep/test/support/histogram';
 
-/** As the driver compacts: every so many entries, leaving so many behind. */
+/** Entries between compactions, and entries retained, as in the Raft driver. */
 const compactionEntries = 10_000;
 const tailEntries = 5_000;
 
@@ -21,7 +21,9 @@ export interface WriteCost {
   readonly histogram: Histogram;
 }
 
-/** One store that is written to as a leader's is: one write under way, each with its hard state and an fsync, and compacted behind. */
+/**
+ * Drives a log store like a leader: one write in flight, each with hard state and an fsync, plus periodic compaction.
+ */
 export class LogUnderLoad {
   readonly #store: LogStore;
   readonly #settleMs: number;
@@ -62,7 +64,7 @@ export class LogUnderLoad {
     };
   }
 
-  /** Reads all that is there as a follower that catches up is served, and answers how much processor time an entry took. */
+  /** Reads the whole log in order, as for a follower's catch-up. Returns the entry count and total CPU time. */
   async readAll(): Promise<{ readonly entries: number; readonly cpuMicros: number }> {
     const cpuBefore = process.cpuUsage();
     let entries = 0;
@@ -104,7 +106,7 @@ export class LogUnderLoad {
     });
   }
 
-  /** What LevelDB still does in its own thread, and the deletes that a compaction left, belong to the writes that caused them. */
+  /** Waits for background work and pending deletes, so that their cost is attributed to the writes that caused them. */
   async #settle(): Promise<void> {
     for (let before = -1; before !== this.#store.stats().writes; ) {
       before = this.#store.stats().writes;

@@ -6,7 +6,7 @@ import { AppendLog } from './append-log.ts';
 
 const MiB = 1024 * 1024;
 
-/** What LevelDB does when nobody says otherwise, and what one writes first: a record for each entry. */
+/** Name of the baseline variant: one record per entry, with LevelDB's default settings. */
 export const naiveName = 'a record for each entry, LevelDB as it comes';
 export const defaultName = 'the default: a record for each write';
 

@@ -15,16 +15,18 @@ import { type Summary, summaryOf } from './summary.ts';
 export interface AgainstOptions extends Shape {
   readonly nodes: number;
   readonly scenarios: readonly Scenario[];
-  /** For each cluster and round. */
+  /** Measurement time per cluster and round. */
   readonly seconds: number;
   readonly rounds: number;
-  /** Whom Lockstep is compared with: OpenBao's program, or Lockstep's own nodes started with further options for Node. */
+  /** The system to compare with: an OpenBao executable, or Lockstep with additional Node.js arguments. */
   readonly other: { readonly bao: string } | { readonly nodeArguments: readonly string[] };
 }
 
 type Report = (line: string) => void;
 
-/** The same load on two clusters in turns, so that both see the same machine; the median of the rounds' ratios counts. */
+/**
+ * Alternates the same load between two clusters, so that both see the same conditions, and reports the median ratio.
+ */
 export async function benchAgainst(options: AgainstOptions, report: Report): Promise<Drawn> {
   const folder = temporaryFolder('lockstep-bench-');
   const targets: RunningTarget[] = [];
@@ -34,7 +36,7 @@ export async function benchAgainst(options: AgainstOptions, report: Report): Pro
     targets.push(await startOther(options, `${folder.path}/other`, report));
     const compared: Compared[] = [];
     const [one, other] = targets;
-    if (one === undefined || other === undefined) throw new Error('two clusters are compared');
+    if (one === undefined || other === undefined) throw new Error('expected two clusters');
     await withRequests(one, async (ofOne) => {
       await withRequests(other, async (ofOther) => {
         for (const scenario of options.scenarios) {
@@ -76,11 +78,11 @@ async function startOther(options: AgainstOptions, directory: string, report: Re
 interface Compared {
   readonly scenario: Scenario;
   readonly figures: object;
-  /** Of each target, a result for each round. */
+  /** Results indexed by target, then by round. */
   readonly results: readonly (readonly LoadResult[])[];
 }
 
-/** Shorter than for a single measurement: each round warms what it measures as well. */
+/** Shorter than the warm-up of a single measurement, because each round also warms the cluster. */
 const warmUpMs = 5_000;
 
 async function compare(

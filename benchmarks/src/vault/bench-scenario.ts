@@ -15,7 +15,7 @@ import { startLockstep } from '@lockstep/test/support/targets/start-lockstep';
 import { summaryOf } from './summary.ts';
 import type { Target } from '@lockstep/test/support/targets/target';
 
-/** Before the clock starts: V8 compiles the hot functions within the first 15,000 requests, beside the program. */
+/** Warm-up before measuring. V8 optimizes hot functions in the background during the first 15,000 requests. */
 export const warmUpMs = 10_000;
 
 export interface ScenarioOptions extends Shape {
@@ -25,7 +25,7 @@ export interface ScenarioOptions extends Shape {
 
 export interface OwnClusterOptions extends ScenarioOptions {
   readonly nodes: number;
-  /** Samples what each process does, at some cost to its speed, and adds it up by part. */
+  /** Whether to profile each process and report CPU time by category. Reduces throughput slightly. */
   readonly profile: boolean;
   readonly killLeader: boolean;
   readonly diskDelayMs: number | undefined;
@@ -33,13 +33,13 @@ export interface OwnClusterOptions extends ScenarioOptions {
 
 type Report = (line: string) => void;
 
-/** What a benchmark says, and what its page draws. */
+/** A benchmark's JSON result and the series for its HTML report. */
 export interface Drawn {
   readonly result: object;
   readonly curves: readonly Curve[];
 }
 
-/** Measures a scenario on a cluster of Lockstep that is started for it: real processes on this machine, TLS, audited. */
+/** Starts a local Lockstep cluster with TLS and auditing, and measures a scenario on it. */
 export async function benchOwnCluster(options: OwnClusterOptions, report: Report): Promise<Drawn> {
   const { nodes, profile, killLeader, diskDelayMs, ...load } = options;
   const folder = temporaryFolder('lockstep-bench-');
@@ -70,7 +70,7 @@ export async function benchOwnCluster(options: OwnClusterOptions, report: Report
   }
 }
 
-/** Measures a scenario on a cluster that runs already, whoever wrote it. What is made there for it is taken away again. */
+/** Measures a scenario on a running Vault-compatible cluster, then removes the mounts and the policy it created. */
 export async function benchAddress(target: Target, options: ScenarioOptions, report: Report): Promise<Drawn> {
   const admin = await Administrator.open(target);
   await takeDown(admin);
@@ -92,7 +92,7 @@ export async function benchAddress(target: Target, options: ScenarioOptions, rep
   }
 }
 
-/** Sets the scenarios up, with a Kubernetes for the time that `use` takes. */
+/** Sets up the scenarios and runs `use` while a fake Kubernetes API server is available. */
 export async function withRequests<T>(
   target: Target,
   use: (requestsOf: (scenario: Scenario) => Requests) => Promise<T>,

@@ -17,12 +17,15 @@ type Cluster = Awaited<ReturnType<typeof startLockstep>>;
 type Report = (line: string) => void;
 
 interface Sample {
-  /** Of the leader, for each request to the whole cluster. */
+  /** Leader CPU time per request, counting requests to all nodes. */
   readonly leaderMicros: number;
   readonly perSecond: number;
 }
 
-/** What a request costs the leader in a small and in a wide cluster, taken in turns. Both ask all their nodes. */
+/**
+ * Compares the leader's CPU time per request in a small and a large cluster, in alternating runs with load on all
+ * nodes.
+ */
 export async function benchWidth(options: WidthOptions, report: Report): Promise<object> {
   const { scenario, nodes, againstNodes, ...told } = options;
   const folder = temporaryFolder('lockstep-bench-');
@@ -91,7 +94,7 @@ async function sampleOf({ cluster }: Cluster, clients: Clients, seconds: number)
   const { counts, elapsedMs } = await clients.run(seconds * 1000);
   const spent = (cpuSeconds(pid) ?? Number.NaN) - before;
   if ((await cluster.leader())?.name !== leader.name)
-    throw new Error(`${leader.name} does not lead any more: what its requests cost says nothing`);
+    throw new Error(`${leader.name} lost leadership during the measurement; run the benchmark again`);
   return {
     leaderMicros: Math.round((spent * 1e6) / Math.max(1, counts.applied)),
     perSecond: Math.round((counts.applied * 1000) / elapsedMs),

@@ -15,26 +15,26 @@ const connectionsMax = 4_096;
 const perSecondMax = 1_000_000;
 const diskDelayMsMax = 1_000;
 const roundsMax = 100;
-/** What a shape is made of, for every benchmark here. */
+/** Options shared by all Vault API benchmarks. */
 const shapeOptions = ['seconds', 'connections', 'rate', 'door', 'nodes', 'rounds', 'html'] as const;
 
 const usage = `  ${scenarios.join(' | ')}
-              requests a second, and how long they take: from real processes on this machine with TLS and audit on, or from any
+              throughput and latency: from real processes on this machine with TLS and audit on, or from any
               address that speaks Vault's API. pki-issue has the server make P-256 keys; mixed is half reads, and some of each but transit
     --seconds 20      how long to measure, after warming up
-    --connections 64  clients at once, each with a connection of its own (over gRPC they share one to each node)
+    --connections 64  concurrent clients, one connection each (gRPC clients share one per node)
     --rate N          an open loop: N requests a second, sent when they are due; a latency counts from then.
                       Without it the loop is closed: each client sends its next request when the last one has ended
-    --door http       which door to ask: http or grpc
+    --door http       transport: http or grpc
     --nodes 3         how many nodes
-    --kill-leader     in the middle, and tell how soon each client is served again
-    --disk-delay MS   each sync of a disk takes so much longer: 1 is a fast disk over a network, 10 a slow one
-    --profile         sample what each process does, and add its time up by part; costs some speed
-    --address URLS    instead of an own cluster: one that runs already, its nodes with commas between them. Its token is in
-                      VAULT_TOKEN, and --ca-file says who signed its certificates. Kubernetes logins need it on this machine
+    --kill-leader     kill the leader halfway through and report client recovery times
+    --disk-delay MS   delay added to each fsync: 1 simulates a fast network disk, 10 a slow one
+    --profile         report each process's CPU time by category; reduces throughput
+    --address URLS    measure a running cluster, given as comma-separated node URLs. Its token is in
+                      VAULT_TOKEN, and --ca-file names its CA certificate. Kubernetes logins need it on this machine
     --against-nodes N instead: what a request costs the leader, compared with a cluster of N nodes
-    --rounds 3        with --against-nodes: how often to measure both; the median is told
-    --html FILE       write a page with plots there
+    --rounds 3        with --against-nodes: number of rounds; the median is reported
+    --html FILE       write an HTML report with plots
 `;
 
 const scenarioBench: Bench = {
@@ -47,12 +47,12 @@ const scenarioBench: Bench = {
 export const vaultBenches: { readonly [name: string]: Bench } = {
   ...Object.fromEntries(scenarios.map((scenario) => [scenario, scenarioBench])),
   against: {
-    usage: `  against     the same load on Lockstep and on another cluster in turns, and the ratios of what they do
+    usage: `  against     alternate the same load between Lockstep and another cluster, and report ratios
     bao               OpenBao, with equal settings: TLS, audit file, raft storage, a policy. --bao FILE names its program
     options           Lockstep with other options for Node: --node-options "--max-semi-space-size=64"
-    --scenarios LIST  which, with commas between them (default: all)
+    --scenarios LIST  comma-separated scenarios (default: all)
     --seconds 5       how long each is measured in one round
-    --rounds 3        how often; medians are told
+    --rounds 3        number of rounds; medians are reported
     --connections, --rate, --door, --nodes, --html as above
 `,
     options: [...shapeOptions, 'scenarios', 'bao', 'node-options'],
@@ -78,7 +78,7 @@ async function runScenario(choices: Choices, report: (line: string) => void): Pr
   const scenario = choices.oneOf('name', scenarios);
   const options = { scenario, seconds: choices.count('seconds', 20, secondsMax), ...shapeOf(choices) };
   if (choices.has('address')) {
-    if (options.door === 'grpc') throw new UsageError('--address is asked over HTTP');
+    if (options.door === 'grpc') throw new UsageError('--address supports only HTTP');
     return drawnOn(choices, await benchAddress(targetOf(choices), options, report));
   }
   const nodes = choices.count('nodes', 3, nodesMax);
@@ -100,7 +100,7 @@ async function runScenario(choices: Choices, report: (line: string) => void): Pr
 function targetOf(choices: Choices): Target {
   const token = process.env['VAULT_TOKEN'];
   if (token === undefined || token === '')
-    throw new UsageError('VAULT_TOKEN must hold a token that may mount engines there');
+    throw new UsageError('set VAULT_TOKEN to a token that can mount engines on the target');
   const addresses = choices.text('address', '').split(',');
   const wrong = addresses.find((address) => !/^https?:\/\/[^/]+$/.test(address));
   if (wrong !== undefined) throw new UsageError(`--address must be like https://host:8200, not ${wrong}`);
@@ -117,7 +117,7 @@ async function runAgainst(choices: Choices, report: (line: string) => void): Pro
     scenarios: scenariosOf(choices),
     other: otherOf(choices),
   };
-  if ('bao' in options.other && options.door === 'grpc') throw new UsageError('OpenBao is asked over HTTP');
+  if ('bao' in options.other && options.door === 'grpc') throw new UsageError('OpenBao supports only HTTP');
   return drawnOn(choices, await benchAgainst(options, report));
 }
 
@@ -128,7 +128,7 @@ function otherOf(choices: Choices): AgainstOptions['other'] {
       return { bao: findBao(choices.has('bao') ? choices.text('bao', '') : undefined) };
     case 'options': {
       if (!choices.has('node-options'))
-        throw new UsageError('say which options: --node-options "--max-semi-space-size=64"');
+        throw new UsageError('missing option, for example --node-options "--max-semi-space-size=64"');
       return { nodeArguments: choices.text('node-options', '').split(' ') };
     }
     default:

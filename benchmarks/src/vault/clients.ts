@@ -8,17 +8,17 @@ import { HttpSender, Refusals, type Sender } from './sender.ts';
 import type { Target } from '@lockstep/test/support/targets/target';
 
 export interface Shape {
-  /** How many clients ask at once; over HTTP each has a connection of its own, over gRPC they share one to each node. */
+  /** Number of concurrent clients. HTTP clients have one connection each, and gRPC clients share one per node. */
   readonly connections: number;
   readonly door: Door;
-  /** Requests a second in an open loop; undefined is a closed one. */
+  /** Request rate for an open loop, or undefined for a closed loop. */
   readonly perSecond?: number | undefined;
 }
 
-/** What becomes of each request, for who wants to know more than the counts. */
+/** Callback invoked with the outcome of each request. */
 export type Observer = (worker: number, outcome: LoadOutcome, sentMs: number) => void;
 
-/** Clients of one target, which ask it for what a scenario says. */
+/** A pool of clients that send a scenario's requests to one target. */
 export class Clients {
   readonly refusals: Refusals = new Refusals();
   readonly #senders: readonly Sender[];
@@ -58,7 +58,7 @@ export class Clients {
 
 function grpcSenders(target: Target | RunningTarget, refusals: Refusals): readonly Sender[] {
   const cluster = 'cluster' in target ? target.cluster : undefined;
-  if (cluster === undefined) throw new Error(`${target.name} has no gRPC door`);
+  if (cluster === undefined) throw new Error(`${target.name} has no gRPC listener`);
   const addresses = cluster.nodes.map((node) => node.grpc);
   return addresses.map((_, first) => {
     const inTurn = [...addresses.slice(first), ...addresses.slice(0, first)];

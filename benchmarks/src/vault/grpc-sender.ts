@@ -5,7 +5,7 @@ import type { VaultRequest } from '@lockstep/test/support/targets/target';
 
 const operations = { GET: 'read', POST: 'write', DELETE: 'delete' } as const;
 
-/** Over a client of Lockstep's own, which several senders share: HTTP/2 carries their requests side by side. */
+/** Sends requests through a Lockstep gRPC client. Workers can share it, because HTTP/2 multiplexes their requests. */
 export class GrpcSender implements Sender {
   readonly #client: Client;
   readonly #refusals: Refusals;

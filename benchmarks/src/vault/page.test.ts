@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { runLoad } from '../load.ts';
 import { curveOf, pageOf } from './page.ts';
 
-test('a page needs nothing but itself, and shows what was measured', async () => {
+test('renders a self-contained page with escaped text and all plots', async () => {
   const result = await runLoad({
     workers: 1,
     ms: 5,

@@ -2,10 +2,10 @@ import { Histogram, rounded } from '@lockstep/test/support/histogram';
 import type { LoadResult } from '../load.ts';
 import { type Line, plot, textOf } from './plot.ts';
 
-/** One load, as its lines are drawn. */
+/** Plot data for one load. */
 export interface Curve {
   readonly name: string;
-  /** In the order of time, rounds one after the other. */
+  /** Time slices of all rounds, in chronological order. */
   readonly slices: readonly {
     readonly atSeconds: number;
     readonly perSecond: number;
@@ -36,25 +36,25 @@ export function curveOf(name: string, rounds: readonly LoadResult[]): Curve {
   return { name, slices, latencies };
 }
 
-/** Shares of all requests, closer together where they matter. */
+/** Quantiles to plot, denser in the tail. */
 const shares = [0, 0.25, 0.5, 0.75, 0.9, 0.95, 0.99, 0.995, 0.999, 0.9995, 0.9999] as const;
 const shownShares = [0.5, 0.9, 0.99, 0.999] as const;
 
-/** A page that needs nothing but itself: what a benchmark printed, and its curves. */
+/** Renders a self-contained HTML page with a benchmark's result and plots. */
 export function pageOf(title: string, result: object, curves: readonly Curve[]): string {
   const overTime = (of: (slice: Curve['slices'][number]) => number): readonly Line[] =>
     curves.map(({ name, slices }) => ({ name, points: slices.map((slice) => [slice.atSeconds, of(slice)]) }));
-  // Each nine as far from the next as the one before.
+  // Use a logarithmic axis, so that p90, p99 and p99.9 are evenly spaced.
   const nines = curves.map(({ name, latencies }) => ({
     name,
     points: shares.map((share): readonly [number, number] => [-Math.log10(1 - share), latencies.quantile(share)]),
   }));
   const plots = [
-    plot({ title: 'Requests a second', unit: '', across: 'seconds', lines: overTime((slice) => slice.perSecond) }),
+    plot({ title: 'Requests per second', unit: '', across: 'seconds', lines: overTime((slice) => slice.perSecond) }),
     plot({ title: 'Failed', unit: '', across: 'seconds', lines: overTime((slice) => slice.failed) }),
     plot({ title: 'Median latency', unit: ' ms', across: 'seconds', lines: overTime((slice) => slice.p50Ms) }),
     plot({ title: 'p99', unit: ' ms', across: 'seconds', lines: overTime((slice) => slice.p99Ms) }),
-    plot({ title: 'Latency by share', unit: ' ms', across: 'nines: 1 is 90 %, 2 is 99 %, 3 is 99.9 %', lines: nines }),
+    plot({ title: 'Latency by percentile', unit: ' ms', across: 'nines: 1 is 90 %, 2 is 99 %, 3 is 99.9 %', lines: nines }),
   ];
   return `<!doctype html>
 <html lang="en"><head><meta charset="utf-8"><title>${textOf(title)}</title><style>

@@ -5,19 +5,18 @@ export interface Line {
 
 export interface Plot {
   readonly title: string;
-  /** What follows a figure of the upright axis. */
+  /** Suffix of the y-axis tick labels. */
   readonly unit: string;
-  /** What the other axis counts. */
   readonly across: string;
   readonly lines: readonly Line[];
 }
 
 const size = { width: 900, height: 260, left: 70, bottom: 46, top: 34, right: 12 } as const;
-/** Told apart by those who don't see all colours, too (Okabe and Ito). */
+/** Okabe-Ito palette, which is distinguishable with color blindness. */
 const colours = ['#0072b2', '#d55e00', '#009e73', '#cc79a7', '#e69f00', '#56b4e9', '#000000'] as const;
 const ticks = 4;
 
-/** A plot as SVG. */
+/** Renders a line chart as an HTML heading and inline SVG. */
 export function plot({ title, unit, across, lines }: Plot): string {
   const all = lines.flatMap(({ points }) => points.filter(([x, y]) => Number.isFinite(x) && Number.isFinite(y)));
   const xMax = Math.max(1e-9, ...all.map(([x]) => x));
@@ -45,12 +44,12 @@ export function plot({ title, unit, across, lines }: Plot): string {
 <text x="${right}" y="${size.height - 8}" text-anchor="end">${textOf(across)}</text></svg>`;
 }
 
-/** What XML takes as text. */
+/** Escapes text for XML content and double-quoted attributes. */
 export function textOf(text: string): string {
   return text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('"', '&quot;');
 }
 
-/** To two digits, so that the steps are read easily. */
+/** Rounds an axis maximum up, so that ticks fall on round numbers. */
 function roundUp(value: number): number {
   const unit = 10 ** (Math.floor(Math.log10(value)) - 1);
   return Math.ceil(value / unit / ticks) * unit * ticks;

@@ -2,10 +2,10 @@ import { randomBytes, randomUUID } from 'node:crypto';
 import { createServer } from 'node:https';
 import { type Authority } from '@lockstep/dev-cluster/node-certificates';
 
-/** A Kubernetes API server as far as logins need it: it knows one pod, and reviews its token. */
+/** Fake Kubernetes API server that responds to TokenReview requests for one service account. */
 export interface ReviewServer {
   readonly address: string;
-  /** Who signed its certificate, in PEM. */
+  /** PEM certificate of the CA that issued the server's certificate. */
   readonly ca: string;
   readonly account: { readonly namespace: string; readonly name: string };
   /** The pod's token. */
@@ -18,7 +18,7 @@ const account = { namespace: 'load', name: 'pod' };
 const host = '127.0.0.1';
 const daySeconds = 86_400;
 
-/** Each login is one review, whoever asks: what a review takes is the same for every cluster that is measured. */
+/** Starts a server that approves every TokenReview, so that reviews cost the same for every target. */
 export async function startReviewServer(authority: Authority, nowMs: number): Promise<ReviewServer> {
   const { certificatePem: cert, privateKeyPem: key } = await authority.issue({ name: 'kubernetes', host });
   const uid = randomUUID();
@@ -50,7 +50,7 @@ export async function startReviewServer(authority: Authority, nowMs: number): Pr
   };
 }
 
-/** Nobody but this server looks at its signature. */
+/** Builds a service account JWT with a random signature, which is never verified. */
 function tokenOf(uid: string, nowSeconds: number): string {
   const part = (value: object): string => Buffer.from(JSON.stringify(value)).toString('base64url');
   const claims = {

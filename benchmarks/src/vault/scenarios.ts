@@ -15,15 +15,15 @@ export const scenarios = [
 ] as const;
 export type Scenario = (typeof scenarios)[number];
 
-/** The request number `n` of a load; each is another one. */
+/** Builds the `n`th request of a load. */
 export type Requests = (n: number) => VaultRequest;
 
-/** Secrets that are read, and places that are written again and again. */
+/** Number of distinct KV paths to read, and to write. */
 const secrets = 200;
 const secretLength = 256;
 const tokenTtl = '24h';
 
-/** Where the load's own mounts, roles and policy are; taken away again by `takeDown`. */
+/** Name prefix of the benchmark's mounts and policy. */
 const place = 'bench-load';
 const mounts = {
   pki: `sys/mounts/${place}-pki`,
@@ -37,7 +37,10 @@ const policy = `path "${place}-pki/*" { capabilities = ["create", "update"] }
 path "${place}-transit/*" { capabilities = ["update"] }
 path "${place}-kv/data/*" { capabilities = ["create", "read", "update"] }`;
 
-/** Makes all that the scenarios need, and answers what each of them sends. `reviews` is the Kubernetes whose pods log in. */
+/**
+ * Creates the resources for all scenarios and returns a lookup of their request factories. `reviews` serves Kubernetes
+ * logins.
+ */
 export async function setUp(admin: Administrator, reviews: ReviewServer): Promise<(scenario: Scenario) => Requests> {
   await admin.ask('POST', `sys/policies/acl/${place}`, { policy });
   const token = await admin.askFor('client_token', 'POST', 'auth/token/create', { policies: [place], ttl: tokenTtl });
@@ -53,7 +56,7 @@ export async function setUp(admin: Administrator, reviews: ReviewServer): Promis
   return (scenario) => (scenario === 'mixed' ? mixed(made) : made[scenario]);
 }
 
-/** Takes away what `setUp` made, whichever of it there is. */
+/** Removes the benchmark's mounts and policy if they exist. */
 export async function takeDown(admin: Administrator): Promise<void> {
   for (const path of [...Object.values(mounts), `sys/policies/acl/${place}`]) await admin.ask('DELETE', path);
 }
@@ -72,7 +75,7 @@ async function setUpPki(admin: Administrator, token: string): Promise<Requests> 
   });
 }
 
-/** The mount itself makes the certificate request that is signed again and again, so that nothing else is needed for it. */
+/** Sets up the signing scenario. The mount generates the CSR, so that no other tool is needed. */
 async function setUpSigning(admin: Administrator, token: string): Promise<Requests> {
   const wanted = { common_name: 'signed.load.example.com', key_type: 'ec', key_bits: 256 };
   const csr = await admin.askFor('csr', 'POST', `${place}-pki/intermediate/generate/internal`, wanted);
@@ -88,7 +91,7 @@ async function setUpKv(admin: Administrator, token: string): Promise<Requests> {
   await admin.ask('POST', mounts.kv, { type: 'kv', options: { version: '2' } });
   for (let n = 0; n < secrets; n++) {
     const { method, path, data } = writeSecret(`read-${n}`, n, token);
-    // A mount of Vault's takes a moment to become one of version 2, and refuses meanwhile.
+    // Vault rejects requests briefly while a new KV mount upgrades to version 2.
     await admin.askUntilTaken(method, path, data);
   }
   return (n) => ({ method: 'GET', path: `${place}-kv/data/read-${n % secrets}`, token });
@@ -99,7 +102,7 @@ function writeSecret(name: string, n: number, token: string): VaultRequest {
   return { method: 'POST', path: `${place}-kv/data/${name}`, data: { data: { secret } }, token };
 }
 
-/** AES-256-GCM and ECDSA P-256, one input in each request. */
+/** Sets up AES-256-GCM encryption and ECDSA P-256 signing, with one input per request. */
 async function setUpTransit(
   admin: Administrator,
   token: string,
@@ -157,7 +160,7 @@ async function setUpKubernetes(admin: Administrator, reviews: ReviewServer): Pro
 
 type Single = Exclude<Scenario, 'mixed'>;
 
-/** Of twenty requests. What programs ask for most is read; a pod logs in before the rest. */
+/** Composition of the mixed scenario, per 20 requests. Reads dominate, as in typical applications. */
 const shares: readonly (readonly [Single, number])[] = [
   ['kv-read', 10],
   ['kv-write', 3],
@@ -171,7 +174,7 @@ function mixed(made: { readonly [scenario in Single]: Requests }): Requests {
   const turns = shares.flatMap(([scenario, share]) => Array.from({ length: share }, () => made[scenario]));
   return (n) => {
     const requests = turns[n % turns.length];
-    if (requests === undefined) throw new Error('a remainder is within its divisor');
+    if (requests === undefined) throw new Error('scenario index out of range');
     return requests(n);
   };
 }

@@ -3,13 +3,13 @@ import type { LoadOutcome } from '../load.ts';
 import { HttpConnection } from '@lockstep/test/support/targets/http-connection';
 import type { Target, VaultRequest } from '@lockstep/test/support/targets/target';
 
-/** A client of its own, which stays with a node until that one fails, and then goes on with the next. */
+/** A load client that uses one node until it fails, then moves to the next. */
 export interface Sender {
   readonly send: (request: VaultRequest) => Promise<LoadOutcome>;
   readonly close: () => void;
 }
 
-/** Why requests failed, and how often; bounded, since texts can name anything. */
+/** Counts failures by message. The number of distinct messages is capped, because they can contain arbitrary text. */
 export class Refusals {
   readonly #counts = new Map<string, number>();
 
@@ -25,17 +25,17 @@ export class Refusals {
 const kindsMax = 20;
 const whyLengthMax = 160;
 
-/** A refused client waits this long, as a polite one would, before it asks again. */
+/** Backoff after a failed request. */
 const restMs = 20;
 
-/** Over HTTP/1.1, on a connection that nobody else uses. */
+/** Sends requests over a dedicated HTTP/1.1 connection. */
 export class HttpSender implements Sender {
   readonly #target: Target;
   readonly #refusals: Refusals;
   #at: number;
   #connection: HttpConnection | undefined;
 
-  /** Begins with the node number `first`, modulo how many there are. */
+  /** Starts at node index `first`, modulo the number of nodes. */
   constructor(target: Target, first: number, refusals: Refusals) {
     this.#target = target;
     this.#at = first;
@@ -45,9 +45,9 @@ export class HttpSender implements Sender {
   async send(request: VaultRequest): Promise<LoadOutcome> {
     const address = this.#target.addresses[this.#at % this.#target.addresses.length] ?? '';
     if (this.#connection?.isOpen !== true) this.#connection = await HttpConnection.open(address, this.#target.ca);
-    if (this.#connection === undefined) return await this.#failed('refused', 'nobody answers there');
+    if (this.#connection === undefined) return await this.#failed('refused', 'connection failed');
     const answer = await this.#connection.send(httpText(address, request));
-    if (answer === undefined) return await this.#failed('unknown', 'the connection broke');
+    if (answer === undefined) return await this.#failed('unknown', 'connection lost');
     if (answer.status < 400) return 'applied';
     const why = `${answer.status} ${answer.body.trim().slice(0, whyLengthMax)}`;
     if (answer.status >= 500) return await this.#failed('refused', why);

@@ -1,7 +1,7 @@
 import { Histogram, rounded } from '@lockstep/test/support/histogram';
 import type { Observer } from './clients.ts';
 
-/** How soon after a leader's death each client was served again. */
+/** Measures the time from a leader kill to each client's next successful request. */
 export class ServedAgain {
   readonly #clients: number;
   readonly #waitsMs = new Map<number, number>();
@@ -15,7 +15,7 @@ export class ServedAgain {
     this.#killed = { leader, atMs };
   }
 
-  /** Only what was sent after the death counts: an answer that was under way says nothing about the next. */
+  /** Records each client's first success. Ignores requests sent before the kill, since they do not prove recovery. */
   readonly observe: Observer = (client, outcome, sentMs) => {
     if (outcome !== 'applied' || this.#killed === undefined || sentMs < this.#killed.atMs) return;
     if (!this.#waitsMs.has(client)) this.#waitsMs.set(client, performance.now() - this.#killed.atMs);

@@ -60,7 +60,7 @@ server:
   terminationGracePeriodSeconds: 30
 
   service: { type: ClusterIP, port: 8200, nodePort: null, annotations: {} }
-  # The backend speaks HTTPS: tell your ingress controller so with an annotation.
+  # The backend uses HTTPS: set the matching annotation for your ingress controller.
   ingress:
     enabled: false
     ingressClassName: ''

@@ -4,15 +4,20 @@ import type { Fingerprints } from './fingerprint.ts';
 import { dataDepthMax, valuesPerLineMax } from './limits.ts';
 
 /**
- * The JSON of data with a fingerprint for every string and every byte array; names, numbers and booleans stay. After
- * `valuesPerLineMax` values, what follows is one fingerprint of its JSON for each member. Refuses with `too-large` what is
- * nested deeper than `dataDepthMax`; data that contains itself is.
+ * Serializes `data` as JSON, replacing every string and byte array with its fingerprint (HMAC). Keys, numbers and
+ * booleans are unchanged. After `valuesPerLineMax` values, each remaining array or object becomes a single fingerprint
+ * of its JSON.
+ *
+ * @throws {LockstepError} `too-large` if the data is circular or nested deeper than `dataDepthMax`.
  */
 export function auditedData(fingerprints: Fingerprints, data: Json | undefined): string {
   return new DataWriter(fingerprints).write(data, 0);
 }
 
-/** One fingerprint of the data's JSON, and how long that is. Refuses with `too-large` data that is too deep or contains itself. */
+/**
+ * Returns JSON with one fingerprint of the serialized data and its length. Throws `too-large` if the data is circular
+ * or too deep.
+ */
 export function auditedAsOne(fingerprints: Fingerprints, data: JsonObject): string {
   const json = jsonOf(data);
   return JSON.stringify({ fingerprint: fingerprints.ofBytes(Buffer.from(json)), length: json.length });
@@ -22,7 +27,7 @@ function jsonOf(value: object): string {
   try {
     return JSON.stringify(value);
   } catch (cause) {
-    throw new LockstepError('too-large', 'audit: data is too deep or contains itself', { cause });
+    throw new LockstepError('too-large', 'audit: data is circular or nested too deeply', { cause });
   }
 }
 
@@ -34,7 +39,7 @@ class DataWriter {
     this.#fingerprints = fingerprints;
   }
 
-  /** Takes unknown values although its callers give JSON: nothing may pass unhashed for being of an unforeseen kind. */
+  /** Serializes one value. Accepts `unknown` so that a value of an unexpected type is never written unhashed. */
   write(value: unknown, depth: number): string {
     if (value === null || value === undefined) return 'null';
     switch (typeof value) {
@@ -49,7 +54,7 @@ class DataWriter {
       case 'bigint':
         return this.#quoted(this.#fingerprints.ofText(value.toString()));
       default:
-        throw new LockstepError('invalid-input', `audit: data holds a ${typeof value}`);
+        throw new LockstepError('invalid-input', `audit: data contains a ${typeof value}`);
     }
   }
 
@@ -86,7 +91,7 @@ class DataWriter {
     return this.#quoted(this.#fingerprints.ofText(jsonOf(value)));
   }
 
-  /** A fingerprint has nothing to escape. */
+  /** Quotes a fingerprint, which never needs JSON escaping. */
   #quoted(fingerprint: string): string {
     this.#values++;
     return `"${fingerprint}"`;

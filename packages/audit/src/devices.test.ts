@@ -24,11 +24,11 @@ async function device(path: string, form = usualForm): Promise<AuditDevice> {
   };
 }
 
-it('without any device there is no audit', () => {
+it('requires at least one device', () => {
   expect(() => new Devices([])).toThrow(expect.objectContaining({ code: 'invalid-input' }));
 });
 
-it('one device that holds the line is enough, and the other’s failure is told', async () => {
+it('succeeds if one device writes the line, and reports the failure of the other', async () => {
   const file = join(folder, 'a.log');
   const devices = new Devices([await device('/dev/full'), await device(file)]);
   for (let n = 0; n < 3; n++) await devices.record('request', () => `"n":${n}`);
@@ -38,14 +38,14 @@ it('one device that holds the line is enough, and the other’s failure is told'
   expect(failures[0]).toMatch(/audit file \/dev\/full can't be written/);
 });
 
-it('where no device holds the line, a request is refused and an answer withheld', async () => {
+it('rejects the request and withholds the response if every device fails', async () => {
   const devices = new Devices([await device('/dev/full'), await device('/dev/full')]);
   await expect(devices.record('request', () => '"n":1')).rejects.toMatchObject({ code: 'unavailable' });
   await expect(devices.record('response', () => '"n":1')).rejects.toMatchObject({ code: 'internal' });
   await devices.close();
 });
 
-it('each device has its own form, and a chain that is whole by itself', async () => {
+it('gives each device its own format and hash chain', async () => {
   const files = [join(folder, 'a.log'), join(folder, 'b.log')] as const;
   const devices = new Devices([await device(files[0]), await device(files[1], { ...usualForm, showsAccessors: true })]);
   for (let n = 0; n < 3; n++) await devices.record('request', (form) => `"shows":${form.showsAccessors}`);

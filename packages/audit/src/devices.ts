@@ -2,15 +2,15 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { LineForm } from './line-form.ts';
 import type { LineType, Trail, TrailHead } from './trail.ts';
 
-/** Where lines go, and in which form. */
+/** An audit log destination and its line format. */
 export interface AuditDevice {
-  /** As `sys/audit` lists it, without a slash at the end. */
+  /** Device name as listed by `sys/audit`, without the trailing slash. */
   readonly name: string;
   readonly form: LineForm;
   readonly trail: Trail;
 }
 
-/** No line, no answer: brings each audit line to every device, and fails when none holds it. */
+/** Sends each audit line to every device. Fails closed: at least one device must accept the line. */
 export class Devices {
   #devices: readonly AuditDevice[];
   readonly #failures = { request: 0, response: 0 };
@@ -23,28 +23,30 @@ export class Devices {
     return this.#devices;
   }
 
-  /** How often a device did not take a line, by the line's type. */
+  /** Number of failed device writes, by line type. */
   get failures(): { readonly request: number; readonly response: number } {
     return this.#failures;
   }
 
-  /** Lines that wait, on the device where it is most of them. */
+  /** Largest number of pending lines on any device. */
   get waitingCount(): number {
     return this.#devices.reduce((most, { trail }) => Math.max(most, trail.waitingCount), 0);
   }
 
-  /** Other devices from the next line on. Those that are left out are the caller's to close. */
+  /** Replaces the devices for subsequent lines. The caller must close the removed ones. */
   use(devices: readonly AuditDevice[]): void {
     this.#devices = requireOne(devices);
   }
 
   /**
-   * Writes one line to each device, of the members that it gets in its form. Resolves once one of them holds its line; rejects as
-   * `Trail.record` does once none will.
+   * Writes a line to every device. Resolves when the first write succeeds, and rejects like `AuditTrail.record` if all
+   * fail.
+   *
+   * @param formatMembers - Returns the line's JSON members, without braces, in a device's format.
    */
   async record(type: LineType, membersIn: (form: LineForm) => string): Promise<void> {
     const [first, ...others] = this.#devices;
-    if (first === undefined) throw new Error('invariant broken: there is a device');
+    if (first === undefined) throw new Error('invariant broken: no audit device');
     if (others.length === 0) return await this.#recordOn(first, type, membersIn(first.form));
     const recorded = this.#devices.map((device) => this.#recordOn(device, type, membersIn(device.form)));
     try {
@@ -54,14 +56,14 @@ export class Devices {
     }
   }
 
-  /** The newest line of each device that has one. */
+  /** Returns the hash chain head of each device that has written a line. */
   heads(): readonly (TrailHead & { readonly device: string })[] {
     return this.#devices.flatMap(({ name, trail }) =>
       trail.head === undefined ? [] : [{ ...trail.head, device: name }],
     );
   }
 
-  /** Opens every device's target anew. Rejects with the first failure, after all were tried. */
+  /** Reopens every device. Tries them all before rejecting with the first failure. */
   async reopen(): Promise<void> {
     await settleAll(this.#devices.map(({ trail }) => trail.reopen()));
   }
@@ -82,7 +84,7 @@ export class Devices {
 
 function requireOne(devices: readonly AuditDevice[]): readonly AuditDevice[] {
   if (devices.length > 0) return devices;
-  throw new LockstepError('invalid-input', 'audit: needs at least one device: no request is answered without a line');
+  throw new LockstepError('invalid-input', 'audit: at least one device is required, because every request must be audited');
 }
 
 async function settleAll(work: readonly Promise<void>[]): Promise<void> {

@@ -30,8 +30,8 @@ const request: AuditedRequest = {
 
 const toCaller = { toStranger: false };
 
-describe('an entry', () => {
-  it('shows who asked what in Vault’s shape, and every string of the data as a fingerprint', () => {
+describe('audit entry', () => {
+  it('uses Vault\'s format and fingerprints every string in the data', () => {
     expect(JSON.parse(`{${requestPart(fingerprints, request, caller)}}`)).toEqual({
       auth: {
         client_token: hmac('hvs.token'),
@@ -56,7 +56,7 @@ describe('an entry', () => {
     });
   });
 
-  it('of a request without token, mount or data leaves those out', () => {
+  it('omits a missing token, mount and data', () => {
     const bare: AuditedRequest = { ...request, operation: 'list', token: undefined, mount: undefined, data: undefined };
     const { auth, request: asked } = JSON.parse(`{${requestPart(fingerprints, bare, undefined)}}`);
     expect([auth, Object.keys(asked), asked.operation]).toEqual([
@@ -66,7 +66,7 @@ describe('an entry', () => {
     ]);
   });
 
-  it('shows an answer’s data and new token as fingerprints, and a refusal as its error', () => {
+  it('fingerprints response data and new tokens, and logs the error of a rejected request', () => {
     const auth = {
       clientToken: 'hvs.new',
       accessor: 'acc-2',
@@ -107,11 +107,11 @@ describe('an entry', () => {
   });
 });
 
-describe('a stranger, whose token is none or not known,', () => {
+describe('audit entry for an unauthenticated client', () => {
   const strangers = (asked: Partial<AuditedRequest>): string =>
     `{${requestPart(fingerprints, { ...request, ...asked }, undefined)}}`;
 
-  it('leaves one fingerprint and a length of all the data that was sent or answered', () => {
+  it('reduces request and response data to one fingerprint and a length', () => {
     const data = { role: 'web', list: Array.from({ length: 10_000 }, () => 'a') };
     const json = JSON.stringify(data);
     const asOne = { fingerprint: hmac(json), length: json.length };
@@ -120,7 +120,7 @@ describe('a stranger, whose token is none or not known,', () => {
     expect(JSON.parse(`{${answer}}`)).toEqual({ response: { data: asOne } });
   });
 
-  it('has a path and an error of bounded length', () => {
+  it('truncates the path and the error', () => {
     const at = `a${'"'.repeat(strangerTextMax - 1)}`;
     expect(JSON.parse(strangers({ path: at })).request.path).toBe(at);
     const past = JSON.parse(strangers({ path: `${at}b` })).request.path;
@@ -129,7 +129,7 @@ describe('a stranger, whose token is none or not known,', () => {
     expect(JSON.parse(`{${refused}}`)).toEqual({ error: past });
   });
 
-  it('whatever is sent, writes little more than that', () => {
+  it('has a bounded size for any request data', () => {
     const sendable = fc.dictionary(fc.string(), fc.jsonValue({ maxDepth: 4 }), { maxKeys: 50 });
     fc.assert(
       fc.property(sendable, (data) => {
@@ -151,7 +151,7 @@ describe('a token in a path', () => {
     ['pki/issue/s.example.com', 'pki/issue/s.example.com'],
     ['auth/token/lookup-self', 'auth/token/lookup-self'],
     ['auth/token/create/web', 'auth/token/create/web'],
-  ])('is a fingerprint: %s', (path, audited) => {
+  ])('is fingerprinted: %s', (path, audited) => {
     expect(JSON.parse(`{${requestPart(fingerprints, { ...request, path }, caller)}}`).request.path).toBe(audited);
     const error = `not-found: no handler for route "${path}". route entry not found.`;
     const refused = responsePart(fingerprints, { kind: 'refused', error }, { toStranger: false });
@@ -160,7 +160,7 @@ describe('a token in a path', () => {
 });
 
 describe('audited data', () => {
-  it('is always JSON, of the same shape, and without any string of the original', () => {
+  it('is valid JSON with the structure of the input', () => {
     const shape = (value: unknown): unknown => {
       if (typeof value === 'string') return 's';
       if (Array.isArray(value)) return value.map(shape);
@@ -176,16 +176,16 @@ describe('audited data', () => {
     );
   });
 
-  it('never shows bytes, big integers or text in any encoding', () => {
+  it('never exposes bytes, big integers or strings in any encoding', () => {
     const data = { bytes: Buffer.from('CANARY'), big: 123456789012345678901234567890n, text: 'CANARY' };
     const json = auditedData(fingerprints, data as never);
     for (const shown of ['CANARY', '123456789012345678901234567890', Buffer.from('CANARY').toString('base64'), '67,65'])
       expect(json).not.toContain(shown);
     expect(JSON.parse(json)).toMatchObject({ bytes: hmac('CANARY'), text: hmac('CANARY') });
-    expect(() => auditedData(fingerprints, { f: () => 'CANARY' } as never)).toThrow(/holds a function/);
+    expect(() => auditedData(fingerprints, { f: () => 'CANARY' } as never)).toThrow(/contains a function/);
   });
 
-  it('may be nested dataDepthMax deep and no deeper; data that contains itself is refused', () => {
+  it('rejects circular data and nesting beyond dataDepthMax', () => {
     const nested = (depth: number): never => (depth === 0 ? 'x' : [nested(depth - 1)]) as never;
     expect(auditedData(fingerprints, nested(dataDepthMax))).toContain(hmac('x'));
     const tooLarge = expect.objectContaining({ code: 'too-large' });
@@ -198,7 +198,7 @@ describe('audited data', () => {
     expect(() => auditedData(fingerprints, wide as never)).toThrow(tooLarge);
   });
 
-  it('after valuesPerLineMax values is one fingerprint of what is left', () => {
+  it('collapses values beyond valuesPerLineMax into one fingerprint', () => {
     const values = Array.from({ length: valuesPerLineMax }, (_, i) => `v${i}`);
     expect(JSON.parse(auditedData(fingerprints, values)).length).toBe(valuesPerLineMax);
     const more = JSON.parse(auditedData(fingerprints, { values: [...values, 'CANARY', 'b'], rest: { c: 'CANARY' } }));
@@ -209,14 +209,14 @@ describe('audited data', () => {
 });
 
 describe('fingerprints', () => {
-  it('are the same remembered or not, and differ under another key', () => {
+  it('are unaffected by caching and depend on the key', () => {
     const own = new Fingerprints(key);
     for (let round = 0; round < 4; round++) expect(own.ofText('issuer')).toBe(hmac('issuer'));
     expect(own.ofBytes(Buffer.from('issuer'))).toBe(hmac('issuer'));
     expect(new Fingerprints(createSecretKey(Buffer.alloc(32, 8))).ofText('issuer')).not.toBe(hmac('issuer'));
   });
 
-  it('stay right when more values repeat than are remembered, and for values too long to be', () => {
+  it('stay correct after cache eviction and for values too long to cache', () => {
     const own = new Fingerprints(key);
     const values = Array.from({ length: fingerprintsKept * 2 }, (_, i) => `value ${i}`);
     const long = 'x'.repeat(rememberedValueCharsMax + 1);

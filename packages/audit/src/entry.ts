@@ -8,40 +8,40 @@ import { hideTokens } from './hidden-tokens.ts';
 import { strangerTextMax } from './limits.ts';
 import { type LineForm, usualForm } from './line-form.ts';
 
-// The members of an audit line in the shape that Vault's tools read. Plain: operation, path, ids, policies, display name,
-// addresses, names of fields, numbers, booleans, error texts (which hold no secret). Fingerprinted: tokens, accessors, and every
-// string in the data of request and answer. Of a caller who is not known, all data is one fingerprint, so that strangers can't
-// fill the audit.
+// Formats audit entries in Vault's layout. Operations, paths, IDs, policies, display names, addresses, field names,
+// numbers, booleans and error messages (which contain no secrets) are logged as is. Tokens, accessors and all strings
+// in request and response data are replaced by fingerprints (HMACs). An unauthenticated client's data becomes a single
+// fingerprint, so that it cannot fill the audit log.
 
 export interface AuditedRequest {
   readonly id: string;
-  /** `unknown` where a door could not make one of the request. */
+  /** Requested operation, or `unknown` if the listener could not determine it. */
   readonly operation: Operation | 'unknown';
   readonly path: string;
   readonly data: JsonObject | undefined;
   readonly remoteAddress: string;
   readonly door: string;
-  /** The token as it came, valid or not. */
+  /** The token that the client presented, whether valid or not. */
   readonly token: Uint8Array | undefined;
-  /** Undefined where no mount was found. */
+  /** The mount that matched the path, if any. */
   readonly mount: { readonly type: string; readonly point: string } | undefined;
-  /** `root` unless said otherwise. */
+  /** Namespace of the request. Defaults to `root`. */
   readonly namespace?: NamespaceId;
-  /** Those that operators want to see, as `sys/config/auditing/request-headers` says. */
+  /** Request headers selected for auditing in `sys/config/auditing/request-headers`. */
   readonly headers?: readonly AuditedHeader[];
 }
 
 export interface AuditedHeader {
   readonly name: string;
   readonly values: readonly string[];
-  /** Shown as fingerprints. */
+  /** Whether the header values are logged as fingerprints. */
   readonly isHashed: boolean;
 }
 
-/** Who asked, once the token was looked up. */
+/** Identity of an authenticated caller, from the token lookup. */
 export type AuditedCaller = Pick<Caller, 'accessor' | 'displayName' | 'policies'> & {
   readonly tokenType?: 'service' | 'batch';
-  /** Empty for tokens that belong to nobody. */
+  /** Identity entity of the token. Empty if it has none. */
   readonly entityId?: string;
 };
 
@@ -56,8 +56,10 @@ export type AuditedResponse =
   | { readonly kind: 'refused'; readonly error: string };
 
 /**
- * `"auth":{…},"request":{…}`: to be made once for a request and used in both of its lines. Refuses with `too-large` data that is
- * nested too deeply.
+ * Formats the `auth` and `request` JSON members, which the request line and the response line share.
+ *
+ * @param caller - Undefined for an unauthenticated request.
+ * @throws {LockstepError} `too-large` if the data is nested too deeply.
  */
 export function requestPart(
   fingerprints: Fingerprints,
@@ -97,13 +99,13 @@ export function requestPart(
   return `"auth":${auth},"request":${head.slice(0, -1)}${data}}`;
 }
 
-/** `"response":{…}` or `"error":"…"`. A stranger is who asked without a token that is known. */
+/** Formats the `response` JSON member, or the `error` member for a rejected request. */
 export function responsePart(
   fingerprints: Fingerprints,
   response: AuditedResponse,
   to: {
     readonly toStranger: boolean;
-    /** Whether it answers a `list`. */
+    /** Whether this is the response to a `list` operation. */
     readonly isList?: boolean;
     readonly form?: LineForm;
   },
@@ -122,7 +124,7 @@ export function responsePart(
   return `"response":{${members.join(',')}}`;
 }
 
-/** A path or an error: without tokens, and short where a stranger chose it. */
+/** Fingerprints the tokens in a path or error message, and truncates it if the client is unauthenticated. */
 function auditedText(fingerprints: Fingerprints, text: string, isStrangers: boolean): string {
   const shown = hideTokens(fingerprints, text);
   if (!isStrangers || shown.length <= strangerTextMax) return shown;
@@ -134,7 +136,7 @@ function accessorIn({ showsAccessors }: LineForm, fingerprints: Fingerprints, ac
   return showsAccessors ? accessor : fingerprints.ofText(accessor);
 }
 
-/** Undefined where there is none, so that the line doesn't have it. */
+/** Formats the audited headers. Returns undefined if there are none, so that the field is omitted. */
 function auditedHeaders(fingerprints: Fingerprints, headers: readonly AuditedHeader[]): JsonObject | undefined {
   if (headers.length === 0) return undefined;
   return Object.fromEntries(
@@ -145,7 +147,7 @@ function auditedHeaders(fingerprints: Fingerprints, headers: readonly AuditedHea
   );
 }
 
-/** A list may be long, and its names are of no interest to some. */
+/** Replaces `keys` and `key_info` in a list response with their entry counts. */
 function elided(data: JsonObject | undefined): JsonObject | undefined {
   if (data === undefined) return undefined;
   const { keys, key_info: info, ...rest } = data;
@@ -187,7 +189,7 @@ function auditedAuth(fingerprints: Fingerprints, auth: AuthReply, form: LineForm
   };
 }
 
-/** Vault's audit knows no `write`: it says `update`, also where a value is new. */
+/** Maps `write` to `update`, the name in Vault's audit log, even if the write creates a value. */
 function operationName(operation: AuditedRequest['operation']): string {
   return operation === 'write' ? 'update' : operation;
 }

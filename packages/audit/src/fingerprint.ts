@@ -3,8 +3,9 @@ import { fingerprintsKept, fingerprintsSeenOnceKept, rememberedValueCharsMax } f
 import { Recent } from './recent.ts';
 
 /**
- * Stands for a value in the audit: `hmac-sha256:` and the hex of an HMAC under the cluster's audit key. Equal values have equal
- * fingerprints, so that whoever may ask can look for one; nobody can read one back.
+ * Computes the fingerprints that replace sensitive values in the audit log: `hmac-sha256:` followed by the hex HMAC
+ * under the cluster's audit key. Equal values have equal fingerprints, so an authorized user can search for a known
+ * value but cannot recover one.
  */
 export class Fingerprints {
   readonly #key: KeyObject;
@@ -16,8 +17,8 @@ export class Fingerprints {
   }
 
   /**
-   * Values that repeat (an issuer's certificate, an accessor) are remembered with their fingerprint. The first time only the
-   * fingerprint is, so that a secret that passes once, as private keys do, is not kept here.
+   * Returns the fingerprint of a string. A value is cached only on its second occurrence, so repeated values (issuer
+   * certificates, accessors) are cheap and one-time secrets (private keys) are not retained.
    */
   ofText(value: string): string {
     const known = this.#known.get(value);

@@ -1,89 +1,102 @@
 const KiB = 1024;
 const MiB = 1024 * KiB;
 
-/** How deep audited data may be nested: as deep as the doors take JSON (64), and a few levels that an engine adds. */
+/** Maximum nesting depth of audited data: the listeners' JSON limit (64) plus a few levels added by engines. */
 export const dataDepthMax = 72;
 
-/** Values that one line fingerprints one by one, about 2 µs each. What comes after them is fingerprinted as a whole. */
+/**
+ * Maximum values per line that are fingerprinted individually (about 2 µs each). The rest are fingerprinted in bulk.
+ */
 export const valuesPerLineMax = 2000;
 
-/** Characters that a line repeats of a path or an error whose caller is not known: more than any path in use has. */
+/** Maximum logged characters of an unauthenticated request's path or error. Longer than any real path. */
 export const strangerTextMax = 256;
 
-/** Characters of one audit line: a request of 1.5 MiB whose names all have to be escaped is below it. */
+/** Maximum characters per audit line. Fits a 1.5 MiB request in which every key needs escaping. */
 export const lineCharsMax: number = 12 * MiB;
 
-/** Fingerprints remembered, and at most twice as many: issuer certificates, accessors, field values that every request repeats. */
+/**
+ * Entries in each of the two generations of the fingerprint cache, for repeated values such as issuer certificates and
+ * accessors.
+ */
 export const fingerprintsKept = 512;
 
-/** A longer value is not remembered: two certificates of a chain are below it. */
+/** Maximum length of a value in the fingerprint cache. Fits a chain of two certificates. */
 export const rememberedValueCharsMax: number = 8 * KiB;
 
-/** Fingerprints of which it is remembered that they were seen once. They are no secrets, 80 bytes each; at most twice as many. */
+/**
+ * Entries in each of the two generations of fingerprints seen only once. They are not secret and take 80 bytes each.
+ */
 export const fingerprintsSeenOnceKept = 4096;
 
-/** Lines that wait for a sink, two for each request that a node takes at once. Beyond it requests are refused. */
+/** Maximum pending lines per sink, two per concurrent request. Further requests are rejected. */
 export const waitingLinesMax = 40_000;
 
-/** Characters that wait for one file: beyond it the disk has stopped, and requests are refused rather than kept. */
+/** Maximum characters queued for one file. Beyond this, the disk is assumed stalled and requests are rejected. */
 export const waitingCharsMax: number = 64 * MiB;
 
-/** A sink that hasn't taken a line after this long counts as failed for that line: clients wait up to 30 s. */
+/** Timeout for a sink to accept a line. Well below the 30 s that clients wait. */
 export const sinkDeadlineMs = 5_000;
 
-/** Characters of lines that one write call takes together, so that a backlog isn't copied into one buffer. */
+/** Maximum characters per write call, so that a backlog is not copied into one buffer. */
 export const writeCharsMax: number = 4 * MiB;
 
-/** Problems that a verification lists; it counts the rest. */
+/** Maximum problems listed in a verification report. The rest are only counted. */
 export const problemsListedMax = 100;
 
-/** How often a sink looks whether its file was removed: until then lines go where nobody can read them. */
+/** Interval between checks for a deleted audit file. Lines written between deletion and detection are lost. */
 export const removalCheckMs = 1_000;
 
-/** Refused requests of strangers that have a line each, a few hundred bytes: all that a broken client or a curious person sends. */
+/**
+ * Maximum burst of rejected unauthenticated requests logged individually (a few hundred bytes each). Covers a broken
+ * client or casual probing.
+ */
 export const strangerLinesAtOnceMax = 500;
-/** So many more each second: at most 1 GiB a day, however many ask. */
+/** Sustained rate of rejected unauthenticated requests logged individually: at most 1 GiB per day. */
 export const strangerLinesPerSecond = 10;
-/** The rest is told in one line so often, */
+/** Interval between summary lines for unauthenticated requests that were not logged individually. */
 export const strangerTallyMs = 1_000;
-/** with as many addresses; what came from more is told together. */
+/** Maximum client addresses listed in a summary line. Further addresses share one counter. */
 export const strangerAddressesMax = 20;
 
-/** Requests without an answer that a query remembers, a few hundred bytes each: as many as a node takes at once. */
+/**
+ * Maximum requests (a few hundred bytes each) that a query tracks while looking for their responses. Equals a node's
+ * concurrency limit.
+ */
 export const unansweredKept = 20_000;
 
-/** A file is searched from its end, by blocks of so many bytes: about ten thousand lines, some fifty milliseconds in small turns. */
+/** Block size for searching a file backwards: about 10,000 lines, or 50 ms of work in small steps. */
 export const searchBlockBytes: number = 8 * MiB;
-/** What one page searches before it gives what it has: a second of a node's time. A compressed file is searched whole. */
+/** Maximum bytes searched per page, about one second of work. A compressed file is always searched in full. */
 export const searchedBytesMax: number = 64 * MiB;
-/** An answer is looked for so many lines after the block that has its request: some seconds of the heaviest load. */
+/** Maximum lines scanned past a block to find a request's response: a few seconds at peak load. */
 export const answerSoughtLines = 20_000;
 
-/** A file that could not be put aside is written on for so long before it is tried again. */
+/** Delay before a failed rotation is retried. */
 export const rotationRetryMs = 10_000;
 
-/** The least size at which a file may be put aside: smaller ones would be too many to list. */
+/** Minimum configurable rotation size. Smaller sizes would produce too many files to list. */
 export const rotationBytesMin: number = MiB;
-/** Where nothing else is said. Compressed it is about a tenth. */
+/** Default rotation size. Compression reduces a file to about a tenth. */
 export const rotationBytes: number = 256 * MiB;
-/** The least age: a file an hour is as fine as anyone looks for. */
+/** Minimum configurable rotation age. Hourly files are granular enough for searches. */
 export const rotationAgeMinMs = 3_600_000;
 
-/** Characters that wait for one device behind a connection: two seconds of a node's heaviest load. */
+/** Maximum characters queued for one network device: two seconds at peak load. */
 export const queuedCharsMax: number = 16 * MiB;
-/** After a failure such a device is left alone for so long: each try may cost its whole timeout. */
+/** Delay before a failed network device is retried, because each attempt can take the full timeout. */
 export const deviceRestMs = 1_000;
 /** Vault's default for `write_timeout`. */
 export const writeTimeoutSeconds = 2;
-/** A longer wait than a line's own deadline would serve nobody. */
+/** Maximum `write_timeout`. A value above `sinkDeadlineMs` would have no effect. */
 export const writeTimeoutSecondsMax = 5;
-/** Lines that one write to a socket takes together. */
+/** Maximum lines per socket write. */
 export const socketLinesAtOnce = 1_000;
-/** Lines on their way to one HTTP server, each in a request of its own. */
+/** Maximum concurrent requests to one HTTP audit server, with one line each. */
 export const httpLinesAtOnce = 16;
-/** A line in a datagram: UDP over IPv4 takes 65,507 bytes, a part of which are syslog's own. */
+/** Maximum line size in a datagram. UDP over IPv4 carries 65,507 bytes, including the syslog header. */
 export const datagramLineBytesMax = 65_000;
-/** Devices of a cluster: every line goes to each of them. */
+/** Maximum audit devices per cluster. Every line is written to all of them. */
 export const devicesMax = 16;
-/** Longer than any tag for a collector, such as `@cee: `. */
+/** Maximum length of a line prefix. Fits any log collector tag, such as `@cee: `. */
 export const prefixLengthMax = 64;

@@ -2,11 +2,14 @@ import { booleanField, type FieldValues, parseFields, textField } from '@lockste
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { prefixLengthMax } from './limits.ts';
 
-/** What a device's lines show, by Vault's options. */
+/** Vault-compatible options that control the content of a device's lines. */
 export interface LineForm {
-  /** `hmac_accessor` is off: who reads the file may revoke the tokens in it. */
+  /**
+   * Whether accessors are logged in plain text (`hmac_accessor=false`), which lets readers of the log revoke those
+   * tokens.
+   */
   readonly showsAccessors: boolean;
-  /** `elide_list_responses`: a list's answer is told by its length. */
+  /** Whether list responses are logged as entry counts (`elide_list_responses`). */
   readonly elidesLists: boolean;
 }
 
@@ -14,14 +17,14 @@ export const usualForm: LineForm = { showsAccessors: false, elidesLists: false }
 
 const formFields = {
   format: textField({ description: 'json', default: 'json', oneOf: ['json'] }),
-  log_raw: booleanField({ description: 'Not offered', default: false }),
-  hmac_accessor: booleanField({ description: 'Whether accessors are shown as fingerprints', default: true }),
-  elide_list_responses: booleanField({ description: 'Show of a list only how long it is', default: false }),
-  prefix: textField({ description: 'Put before each line', default: '', max: prefixLengthMax }),
-  skip_test: booleanField({ description: 'Enable it although it takes no line now', default: false }),
+  log_raw: booleanField({ description: 'Not supported', default: false }),
+  hmac_accessor: booleanField({ description: 'Hash token accessors with HMAC', default: true }),
+  elide_list_responses: booleanField({ description: 'Log only the entry count of list responses', default: false }),
+  prefix: textField({ description: 'Text to prepend to each line', default: '', max: prefixLengthMax }),
+  skip_test: booleanField({ description: 'Enable the device without a successful test write', default: false }),
 } as const;
 
-/** The options that every type of device has, and those that are the type's own. */
+/** Parses the options common to all device types, and returns the type-specific ones unparsed in `own`. */
 export function readDeviceOptions(options: { readonly [name: string]: string }): {
   readonly form: LineForm;
   readonly prefix: string;
@@ -32,9 +35,9 @@ export function readDeviceOptions(options: { readonly [name: string]: string }):
   const common = Object.entries(options).filter(([name]) => isCommon(name));
   const values: FieldValues<typeof formFields> = parseFields(formFields, Object.fromEntries(common)).values;
   if (values.log_raw)
-    throw new LockstepError('invalid-input', 'log_raw is not offered: no secret is ever written to an audit device');
+    throw new LockstepError('invalid-input', 'log_raw is not supported: secrets are never written to an audit device');
   if (!/^[\x20-\x7e]*$/.test(values.prefix) || values.prefix.includes('{'))
-    throw fieldError('prefix', 'must be printable, without "{", with which a line begins');
+    throw fieldError('prefix', 'must be printable ASCII without "{", which marks the start of an entry');
   return {
     form: { showsAccessors: !values.hmac_accessor, elidesLists: values.elide_list_responses },
     prefix: values.prefix,

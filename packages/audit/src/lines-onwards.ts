@@ -5,22 +5,22 @@ import { createGunzip } from 'node:zlib';
 import { LockstepError } from '@lockstep/contract/errors';
 import { lineCharsMax } from './limits.ts';
 
-/** A file of one device, as it is on the disk now: what was put aside may have been compressed since it was listed. */
+/** Current name and size of an audit file. A rotated file may have been compressed since it was listed. */
 export interface TrailFile {
   readonly name: string;
-  /** Undefined where it is compressed: then it can only be read from its beginning. */
+  /** File size. Undefined for a compressed file, which can only be read from the start. */
   readonly bytes: number | undefined;
 }
 
 export interface PlacedLine {
-  /** Index of its file in the list. */
+  /** Index of the line's file in the file list. */
   readonly file: number;
-  /** Where it begins, in bytes that are not compressed. */
+  /** Offset of the line, in uncompressed bytes. */
   readonly at: number;
   readonly text: string;
 }
 
-/** Refuses with `unavailable` what can't be read. */
+/** Finds the file `name` or its compressed copy. Throws `unavailable` if neither is readable. */
 export async function fileNow(name: string): Promise<TrailFile> {
   const plain = await stat(name).catch(() => undefined);
   if (plain !== undefined) return { name, bytes: plain.size };
@@ -33,8 +33,8 @@ export async function fileNow(name: string): Promise<TrailFile> {
 }
 
 /**
- * The whole lines that begin at `from` or later in a file, and those of the files written after it. `files` are newest first. A line that
- * is being written is left out.
+ * Yields the complete lines from byte offset `from` of `files[file]`, then those of all newer files. `files` is ordered
+ * newest first. A partially written line is skipped.
  */
 export async function* linesOnwards(files: readonly string[], file: number, from: number): AsyncGenerator<PlacedLine> {
   for (let index = file; index >= 0; index--) {
@@ -46,7 +46,7 @@ export async function* linesOnwards(files: readonly string[], file: number, from
 }
 
 async function* linesIn({ name, bytes }: TrailFile, from: number): AsyncGenerator<Omit<PlacedLine, 'file'>> {
-  // One byte earlier: if that is a newline, a line begins at `from`.
+  // Start one byte early to detect whether a line begins exactly at `from`.
   let at = bytes === undefined ? 0 : Math.max(0, from - 1);
   let rest: Buffer = Buffer.alloc(0);
   let isWhole = at === 0;
@@ -75,7 +75,8 @@ async function* chunksOf(name: string, start: number | undefined): AsyncGenerato
     for await (const chunk of bytes) if (Buffer.isBuffer(chunk)) yield chunk;
   } catch (cause) {
     const isDamaged = cause instanceof Error && 'code' in cause && String(cause.code).startsWith('Z_');
-    // What is before the damage was told; `lockstep audit verify` names it.
+    // Stop silently at corrupt gzip data. The earlier lines were returned, and `lockstep audit verify` reports the
+    // corruption.
     if (!isDamaged) throw new LockstepError('unavailable', `an audit file can't be read`, { cause });
   }
 }

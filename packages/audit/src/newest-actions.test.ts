@@ -40,10 +40,10 @@ async function ids(query: Partial<PageQuery> = {}): Promise<readonly string[]> {
   return found;
 }
 
-test('pages tell each request once, newest first, over files that were put aside and compressed', async () => {
+test('lists each request once, newest first, across rotated and compressed files', async () => {
   const trail = await openTrail(20_000);
   const expected: string[] = [];
-  // Twenty at once: pages and files end between a request and its answer.
+  // With twenty concurrent requests, page and file boundaries fall between a request and its response.
   for (let round = 0; round < 20; round++) {
     const names = Array.from({ length: 20 }, (_, n) => `${round}-${n}`);
     wallMs += 1000;
@@ -61,7 +61,7 @@ test('pages tell each request once, newest first, over files that were put aside
   expect(await ids({ displayName: 'dev' })).toEqual([]);
 }, 120_000);
 
-test('a long file is read from its end, and what one search leaves is found by the next', async () => {
+test('pages backwards through a file that spans several search blocks', async () => {
   const trail = await openTrail();
   const filler = 'x'.repeat(500_000);
   for (let n = 0; n < 40; n++) {
@@ -73,7 +73,7 @@ test('a long file is read from its end, and what one search leaves is found by t
   expect(await ids()).toEqual(Array.from({ length: 40 }, (_, n) => String(39 - n)));
 }, 120_000);
 
-test('refuses a page that none has named', async () => {
+test('rejects a malformed or stale cursor', async () => {
   const trail = await openTrail();
   await trail.record('request', members('1', 'kv/a'));
   await trail.close();
@@ -81,5 +81,5 @@ test('refuses a page that none has named', async () => {
   await expect(newestActions(file, { limit: 1, signal, after: '../x' })).rejects.toThrow(
     /after must be the value of next/,
   );
-  await expect(newestActions(file, { limit: 1, signal, after: 'r2.1.5' })).rejects.toThrow(/whose file is gone/);
+  await expect(newestActions(file, { limit: 1, signal, after: 'r2.1.5' })).rejects.toThrow(/no longer exists/);
 });

@@ -7,18 +7,24 @@ import { beginningOf, withoutPrefix } from './read-trail.ts';
 
 export interface PageQuery extends TrailQuery {
   readonly limit: number;
-  /** `next` of the page before. */
+  /** Cursor from the `next` field of the previous page. */
   readonly after?: string | undefined;
-  /** The request that asks for the page: it has no answer yet. */
+  /** Request ID to exclude: that of the query itself, which has no response line yet. */
   readonly except?: string | undefined;
   readonly signal: AbortSignal;
 }
 
-/** An action belongs where its answer is told; without an answer, where its request is. */
+/**
+ * One page of audit query results. An action is ordered by its response line, or by its request line if it has no
+ * response.
+ */
 export interface ActionsPage {
-  /** Newest first. */
+  /** Matching actions, newest first. */
   readonly actions: readonly AuditedAction[];
-  /** Undefined where there are no older ones. A page may be short, or empty, and still have it: so much was searched in one go. */
+  /**
+   * Cursor for the next page, or undefined at the end. A short or empty page has one if the search reached its byte
+   * limit.
+   */
   readonly next: string | undefined;
 }
 
@@ -27,22 +33,23 @@ interface Found {
   readonly action: AuditedAction;
 }
 
-/** The lines of a file that begin before `end`. */
+/** A search position. Lines that start before offset `end` in the file remain to be searched. */
 interface Place {
   readonly file: number;
   readonly end: number;
 }
 
 /**
- * One page of what a device's file tells, and those that were put aside from it. Refuses with `invalid-input` a page whose files are
- * gone.
+ * Returns one page of matching actions from an audit file and its rotated files, newest first.
+ *
+ * @throws {LockstepError} `invalid-input` if the cursor is malformed or its file was deleted.
  */
 export async function newestActions(path: string, query: PageQuery): Promise<ActionsPage> {
   for (;;) {
     const files = await filesNewestFirst(path);
     const page = await search(files, query);
     const now = await filesNewestFirst(path);
-    // Otherwise a file was put aside meanwhile, and lines were looked for where they no longer are.
+    // Retry if a rotation during the search changed the file list.
     if (now.length === files.length && now.every((name, at) => name === files[at])) return page;
     query.signal.throwIfAborted();
   }
@@ -75,14 +82,14 @@ interface Block {
   readonly end: number;
 }
 
-/** A compressed file is one block. */
+/** Returns the search block that ends at the given position. A compressed file is a single block. */
 async function blockBefore(files: readonly string[], { file, end }: Place): Promise<Omit<Block, 'end'>> {
   const { bytes = 0 } = await fileNow(files[file] ?? '');
   return { file, from: Math.max(0, Math.min(end, bytes) - searchBlockBytes) };
 }
 
 interface Searched {
-  /** Newest first. */
+  /** Matches in the block, newest first. */
   readonly found: readonly Found[];
   readonly beganMs: number;
   readonly readBytes: number;
@@ -98,7 +105,7 @@ async function searchBlock(files: readonly string[], block: Block, query: PageQu
   let linesAfter = 0;
   for await (const { file, at, text } of linesOnwards(files, block.file, block.from)) {
     const isWithin = file === block.file && at < block.end;
-    // A request at the block's end may have its answer after it.
+    // A request near the end of the block may have its response in the next block.
     if (!isWithin && (unanswered.size === 0 || ++linesAfter > answerSoughtLines)) break;
     signal.throwIfAborted();
     readBytes += text.length;
@@ -111,7 +118,7 @@ async function searchBlock(files: readonly string[], block: Block, query: PageQu
     if (!isWithin || action.requestId === except || !fits(action)) continue;
     if (isRequest) unanswered.set(action.requestId, { at, action });
     else answered.push({ at, action });
-    // Only the newest can be on the page.
+    // Discard older matches that cannot fit on the page.
     if (answered.length > 2 * limit) answered = answered.slice(-limit);
     if (unanswered.size > limit + unansweredKept) unanswered.delete(unanswered.keys().next().value ?? '');
   }
@@ -119,7 +126,7 @@ async function searchBlock(files: readonly string[], block: Block, query: PageQu
   return { found, beganMs, readBytes };
 }
 
-/** By the file's first line, for its name changes when it is put aside. */
+/** Encodes a position as a page cursor. The file is identified by its first line, because rotation renames it. */
 async function nameOf(files: readonly string[], { file, end }: Place): Promise<string> {
   const { run, sequence } = await beginningOf((await fileNow(files[file] ?? '')).name);
   return [run, sequence, end === Infinity ? '' : end].join('.');
@@ -132,5 +139,5 @@ async function placeOf(files: readonly string[], after: string): Promise<Place> 
     const { run, sequence } = await beginningOf((await fileNow(name)).name);
     if (`${run}.${sequence}` === beginning) return { file, end: end === '' ? Infinity : Number(end) };
   }
-  throw fieldError('after', 'names a page whose file is gone');
+  throw fieldError('after', 'refers to an audit file that no longer exists');
 }

@@ -2,12 +2,12 @@ import { isObject } from '@lockstep/contract/fields';
 import { unansweredKept } from './limits.ts';
 import { chainedLine, linesOf } from './read-trail.ts';
 
-/** What is not given is not asked for. */
+/** Audit log filters. An omitted filter matches everything. */
 export interface TrailQuery {
-  /** As in a policy: `+` stands for one segment, `*` at the end for anything. */
+  /** Path pattern in policy syntax: `+` matches one segment, and a trailing `*` matches any suffix. */
   readonly path?: string | undefined;
   readonly operation?: string | undefined;
-  /** As the audit has it: `hmac-sha256:…`. */
+  /** Token accessor as it appears in the audit log: `hmac-sha256:…`. */
   readonly accessor?: string | undefined;
   readonly entity?: string | undefined;
   readonly displayName?: string | undefined;
@@ -15,9 +15,9 @@ export interface TrailQuery {
   readonly untilMs?: number | undefined;
 }
 
-/** Who did what, and when. */
+/** Summary of one audited request and its outcome. */
 export interface AuditedAction {
-  /** Of the request, where its line was found. */
+  /** Timestamp of the request line if available, otherwise of the response line. */
   readonly time: string;
   readonly operation: string;
   readonly path: string;
@@ -26,12 +26,14 @@ export interface AuditedAction {
   readonly accessor: string;
   readonly remoteAddress: string;
   readonly requestId: string;
-  /** `unanswered`: no second line was found. It may have been done. */
+  /**
+   * Result of the request. `unanswered` means that no response line was found; the request may still have been applied.
+   */
   readonly outcome: 'answered' | 'refused' | 'unanswered';
   readonly error: string;
 }
 
-/** As the API and the command line name what is known of it. */
+/** Converts an action to the field names used by the API and the CLI. */
 export function actionFields(action: AuditedAction): { readonly [name: string]: string } {
   return {
     time: action.time,
@@ -48,8 +50,10 @@ export function actionFields(action: AuditedAction): { readonly [name: string]: 
 }
 
 /**
- * The requests in audit files, oldest file first, that fit a query; each once, when its answer comes. `onUnreadable` hears of each
- * line that is none.
+ * Yields each request that matches `query` once, in the order of the responses.
+ *
+ * @param files - Audit files, oldest first.
+ * @param onUnreadable - Called for each line that is not a valid audit line.
  */
 export async function* queryTrail(
   files: readonly string[],
@@ -110,7 +114,7 @@ function literally(text: string): string {
   return text.replaceAll(/[\\^$.*+?()[\]{}|]/g, String.raw`\$&`);
 }
 
-/** What a line tells, which is either a request's or its answer's. Undefined for what is no audit line. */
+/** Parses a request or response line. Returns undefined if the text is not an audit line. */
 export function actionIn(text: string): { readonly isRequest: boolean; readonly action: AuditedAction } | undefined {
   const line = chainedLine(text);
   if (line === undefined) return undefined;

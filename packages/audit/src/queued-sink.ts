@@ -4,16 +4,16 @@ import { deviceRestMs, queuedCharsMax } from './limits.ts';
 
 export interface QueuedSinkOptions {
   readonly kind: string;
-  /** Named in errors: `audit socket 10.0.0.1:514`. */
+  /** Device description for error messages, such as `audit socket 10.0.0.1:514`. */
   readonly what: string;
   readonly linesAtOnceMax: number;
-  /** A longer line is refused by itself: it must not cost those beside it their place. */
+  /** Maximum line size. A longer line is rejected before queuing, so that it cannot fail its whole batch. */
   readonly lineBytesMax?: number | undefined;
-  /** Sends lines, in order; resolves once all of them are taken. Must end by itself, whatever the other side does. */
+  /** Sends lines in order and resolves when all are accepted. Must enforce its own timeout. */
   readonly send: (lines: readonly string[]) => Promise<void>;
-  /** Lets go of connections; the next lines make others. */
+  /** Closes open connections. The next send reconnects. */
   readonly drop: () => void | Promise<void>;
-  /** Monotonic milliseconds. */
+  /** Monotonic clock, in milliseconds. */
   readonly nowMs?: () => number;
 }
 
@@ -24,8 +24,8 @@ interface Line {
 }
 
 /**
- * For devices that are reached by a connection. Lines wait in a bounded queue while others are sent. After a failure the device rests,
- * and every line is refused at once: so one that hangs costs the others nothing.
+ * A sink with a bounded queue, for network devices. After a failure it rejects all lines for a backoff period, so that
+ * a hung device does not slow down the others.
  */
 export class QueuedSink implements AuditSink {
   readonly kind: string;
@@ -46,13 +46,13 @@ export class QueuedSink implements AuditSink {
     const { what, lineBytesMax = Number.POSITIVE_INFINITY } = this.#options;
     if (line.length > lineBytesMax || Buffer.byteLength(line) > lineBytesMax)
       return Promise.reject(
-        new LockstepError('unavailable', `${what} takes no line of more than ${lineBytesMax} bytes`),
+        new LockstepError('unavailable', `${what} does not accept lines longer than ${lineBytesMax} bytes`),
       );
     if (this.#nowMs() < this.#restsUntilMs)
-      return Promise.reject(new LockstepError('unavailable', `${what} failed just now, and is tried again soon`));
+      return Promise.reject(new LockstepError('unavailable', `${what} failed recently and will be retried shortly`));
     if (this.#waitingChars + line.length > queuedCharsMax)
       return Promise.reject(
-        new LockstepError('unavailable', `more than ${queuedCharsMax} characters wait for ${what}`),
+        new LockstepError('unavailable', `more than ${queuedCharsMax} characters are queued for ${what}`),
       );
     this.#waitingChars += line.length;
     return new Promise((resolve, reject) => {
@@ -73,7 +73,7 @@ export class QueuedSink implements AuditSink {
   }
 
   async #sendWaiting(): Promise<void> {
-    // At the end of this turn, so that its other lines come along.
+    // Defer the send to batch all lines from this event loop iteration.
     await new Promise((resolve) => setImmediate(resolve));
     while (this.#waiting.length > 0) {
       const group = this.#waiting.slice(0, this.#options.linesAtOnceMax);
@@ -94,7 +94,7 @@ export class QueuedSink implements AuditSink {
 
   #fail(lines: readonly Line[], cause: unknown): void {
     this.#restsUntilMs = this.#nowMs() + deviceRestMs;
-    const why = cause instanceof Error ? cause.message : 'no reason given';
+    const why = cause instanceof Error ? cause.message : 'unknown error';
     const error = new LockstepError('unavailable', `cannot write to ${this.#options.what}: ${why}`, { cause });
     for (const { text, reject } of lines) {
       this.#waitingChars -= text.length;

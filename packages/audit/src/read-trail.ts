@@ -7,17 +7,17 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import { lineCharsMax } from './limits.ts';
 
-/** What ties a line to the one before. */
+/** The fields that link an audit line to its predecessor in the hash chain. */
 export interface Link {
   readonly run: string;
   readonly sequence: number;
   readonly previous: string;
   readonly lost: readonly (readonly [number, number])[];
-  /** As the line has it. */
+  /** The line's timestamp, unparsed. */
   readonly time: string;
 }
 
-/** A line's members, where it is one of a chain. */
+/** Parses an audit line. Returns undefined unless it is a JSON object with a valid `chain` field. */
 export function chainedLine(text: string): { readonly [member: string]: unknown } | undefined {
   const line = parsed(text);
   return line !== undefined && linkIn(line) !== undefined ? line : undefined;
@@ -54,22 +54,22 @@ function rangesOf(lost: unknown): readonly (readonly [number, number])[] {
   });
 }
 
-/** What a device puts before its lines, for collectors, belongs to no line. */
+/** Removes the prefix that a device may prepend for log collectors. */
 export function withoutPrefix(text: string): string {
   return text.startsWith('{') ? text : text.slice(Math.max(0, text.indexOf('{"time":"')));
 }
 
 export interface Line {
-  /** Without its newline, and what the device put before it. */
+  /** Line content, without the device prefix and the newline. */
   readonly text: string;
   readonly prefix: string;
-  /** Why it is no whole line. What comes after it in the file, if anything does, can't be read. */
+  /** Reason why the line is incomplete. If set, the rest of the file is unreadable. */
   readonly fault: string | undefined;
 }
 
 /**
- * The lines of a file, compressed by gzip or not; never more than one line, bounded, in memory. Refuses with `unavailable` a file
- * that can't be read.
+ * Streams the lines of a plain or gzip-compressed file in bounded memory. Throws `unavailable` if the file cannot be
+ * read.
  */
 export async function* linesOf(file: string): AsyncGenerator<Line> {
   const decoder = new StringDecoder('utf8');
@@ -94,24 +94,24 @@ export async function* linesOf(file: string): AsyncGenerator<Line> {
     const code = cause instanceof Error && 'code' in cause ? String(cause.code) : 'unreadable';
     if (!code.startsWith('Z_'))
       throw new LockstepError('unavailable', `audit file ${file} can't be read (${code})`, { cause });
-    const fault = `can't be decompressed, nor what follows (${code}): the file is damaged or cut short`;
+    const fault = `cannot be decompressed (${code}): the file is corrupt or truncated from here on`;
     yield { text: rest, prefix: '', fault };
     return;
   }
-  if (rest !== '') yield { text: rest, prefix: '', fault: 'is cut short: it does not end in a newline' };
+  if (rest !== '') yield { text: rest, prefix: '', fault: 'is truncated: it does not end in a newline' };
 }
 
 async function bytesOf(file: string): Promise<Readable> {
   const isCompressed = await isGzip(file);
   const bytes = createReadStream(file, { highWaterMark: readBytes });
   if (!isCompressed) return bytes;
-  // Whoever reads hears of a failure by the stream itself.
+  // Errors reach the reader through the returned stream.
   return pipeline(bytes, createGunzip({ chunkSize: readBytes }), () => undefined);
 }
 
 const readBytes = 256 * 1024;
 
-/** By its first bytes, for a file may have any name. */
+/** Detects gzip by its magic bytes, because the file may have any name. */
 async function isGzip(file: string): Promise<boolean> {
   const handle = await open(file);
   try {
@@ -123,8 +123,8 @@ async function isGzip(file: string): Promise<boolean> {
 }
 
 /**
- * Files of one node in the order in which they were written, whatever their names. Files of one run are ordered by their lines'
- * numbers, since a clock may go back.
+ * Sorts one node's audit files in write order, ignoring their names. Files of the same run are ordered by sequence
+ * number, because the clock can go backwards.
  */
 export async function oldestFirst(files: readonly string[]): Promise<readonly string[]> {
   const begins = await Promise.all(files.map(async (file) => ({ file, ...(await beginningOf(file)) })));
@@ -142,7 +142,7 @@ export async function oldestFirst(files: readonly string[]): Promise<readonly st
     .map(({ file }) => file);
 }
 
-/** Of the first line that is one; a file without any comes last. */
+/** Returns the chain link of the file's first valid line, or a placeholder that sorts last. */
 export async function beginningOf(file: string): Promise<Pick<Link, 'run' | 'sequence' | 'time'>> {
   for await (const { text, fault } of linesOf(file)) {
     const link = fault === undefined ? linkOf(text) : undefined;

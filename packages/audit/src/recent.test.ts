@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Recent } from './recent.ts';
 
-test('the last keys are remembered, and never more than twice as many', () => {
+test('retains the newest key and at most twice the generation size', () => {
   const recent = new Recent<number>(10);
   for (let at = 0; at < 100; at++) {
     recent.set(`k${at}`, at);
@@ -13,14 +13,14 @@ test('the last keys are remembered, and never more than twice as many', () => {
   }
 });
 
-test('with keys that are never read, at least the bound is kept', () => {
+test('retains at least one generation of unread keys', () => {
   const recent = new Recent<number>(10);
   for (let at = 0; at < 95; at++) recent.set(`k${at}`, at);
   for (let at = 94; at > 94 - 10; at--) expect(recent.get(`k${at}`)).toBe(at);
   expect(recent.get('k50')).toBeUndefined();
 });
 
-test('a key that is read goes on being remembered', () => {
+test('does not evict a key that is read regularly', () => {
   const recent = new Recent<number>(4);
   recent.set('read', 1);
   for (let at = 0; at < 100; at++) {
@@ -29,7 +29,7 @@ test('a key that is read goes on being remembered', () => {
   }
 });
 
-test('a key is deleted wherever it is', () => {
+test('deletes a key from either generation', () => {
   const recent = new Recent<number>(3);
   recent.set('old', 1);
   for (const key of ['a', 'b', 'young']) recent.set(key, 1);

@@ -1,6 +1,6 @@
 /**
- * Remembers what was used last: at least `keptMin` keys, at most twice as many. Two generations instead of a list in order, because
- * a map that loses its oldest key again and again has to step over all that were there before.
+ * An approximate LRU cache that retains between `generationSize` keys and twice as many. It uses two generations
+ * because repeatedly evicting a Map's oldest key is slow: each lookup skips all deleted slots.
  */
 export class Recent<V> {
   readonly #keptMin: number;
@@ -26,7 +26,7 @@ export class Recent<V> {
     this.#young = new Map();
   }
 
-  /** Whether it was there. */
+  /** Deletes a key and returns whether it was present. */
   delete(key: string): boolean {
     const wasOld = this.#old.delete(key);
     return this.#young.delete(key) || wasOld;

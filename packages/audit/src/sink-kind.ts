@@ -4,36 +4,36 @@ import { parseFields } from '@lockstep/contract/fields';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { RotationRules } from './file/rotation.ts';
 
-/** What a device writes to. A node's configuration bounds what may be named over the API. */
+/** Destination of an audit device. The node's configuration restricts which destinations the API may enable. */
 export type SinkTarget =
   | { readonly kind: 'file'; readonly path: string }
-  /** `host:port`, or the path of a socket. */
+  /** A `host:port` address or a Unix socket path. */
   | { readonly kind: 'address'; readonly address: string }
-  /** What every machine has: standard output, its own syslog. */
+  /** A built-in local destination: standard output or the local syslog. */
   | { readonly kind: 'machine'; readonly name: string };
 
 export interface SinkWorld {
   readonly wallMs: () => number;
-  /** Of a file; undefined: it grows until an outside tool moves it. */
+  /** Rotation rules for file devices. If undefined, the file grows until an external tool rotates it. */
   readonly rotation: RotationRules | undefined;
-  /** What fails beside the writing of lines: a rotation, a compression. */
+  /** Called when background work, such as rotation or compression, fails. */
   readonly onFailure: (error: unknown) => void;
 }
 
-/** One kind of device, as `sys/audit` names its type. */
+/** An audit device type that can be enabled through `sys/audit`. */
 export interface SinkKind {
   readonly kind: string;
-  /** Checks a device's own options. Refuses with `invalid-input`, naming the option and the rule, also one that it doesn't know. */
+  /** Validates the type-specific options. Throws `invalid-input`, naming the option, if one is invalid or unknown. */
   readonly prepare: (options: { readonly [name: string]: string }) => PreparedSink;
 }
 
 export interface PreparedSink {
   readonly target: SinkTarget;
-  /** Refuses what can't be opened. */
+  /** Opens the sink. Rejects if the destination cannot be opened. */
   readonly open: (world: SinkWorld) => Promise<AuditSink>;
 }
 
-/** What a new kind of device says of itself; its options are fields, as those of a route. */
+/** Defines an audit device type. Options are declared like route fields. */
 export function defineSink<S extends Fields>(spec: {
   readonly kind: string;
   readonly options: S;

@@ -35,7 +35,7 @@ const lines = ['{"n":1}\n', '{"n":2}\n', '{"n":3}\n'];
 const writeAll = async (sink: AuditSink): Promise<void> =>
   void (await Promise.all(lines.map((line) => sink.write(line))));
 
-/** A server that keeps what it is told. */
+/** Starts a server that records all data it receives. */
 async function collector(at: { readonly port: number } | { readonly path: string }): Promise<{
   readonly server: Server;
   readonly heard: () => string;
@@ -66,21 +66,21 @@ it.each([
   [syslogDevice, { facility: 'moon' }, /facility must be one of KERN/],
   [syslogDevice, { tag: 'a b' }, /tag must be at most 48/],
   [fileDevice, {}, /file_path is required/],
-  [fileDevice, { file_path: 'discard' }, /keeps nothing proves nothing/],
+  [fileDevice, { file_path: 'discard' }, /cannot be discard/],
   [fileDevice, { file_path: 'a', mode: '0755' }, /mode must be 0600/],
   [fileDevice, { file_path: 'a', colour: 'red' }, /has no option "colour"/],
-] as const)('options that are none are refused: %#', (kind, options, message) => {
+] as const)('rejects invalid options: %#', (kind, options, message) => {
   expect(() => kind.prepare(options)).toThrow(message);
 });
 
-it('headers that are none are refused', async () => {
+it('rejects invalid headers', async () => {
   await expect(open(httpDevice, { uri: 'http://localhost', headers: '{"a b":["c"]}' })).rejects.toThrow(
     /headers must be/,
   );
 });
 
-describe('a socket', () => {
-  it.each(['tcp', 'unix'])('of %s gets the lines, also after the other side has closed', async (type) => {
+describe('socket device', () => {
+  it.each(['tcp', 'unix'])('delivers lines over %s and reconnects after the peer closes', async (type) => {
     const at = type === 'unix' ? { path: join(folder, 'socket') } : { port: 0 };
     const { heard, sockets, address } = await collector(at);
     const sink = await open(socketDevice, { address, socket_type: type });
@@ -91,18 +91,18 @@ describe('a socket', () => {
     await vi.waitFor(() => expect(heard()).toBe(`${lines.join('')}{"n":4}\n`));
   });
 
-  it('of udp gets a datagram for each line, and a line that fits into none is refused by itself', async () => {
+  it('sends one UDP datagram per line and rejects only oversized lines', async () => {
     const heard: string[] = [];
     const socket = createSocket('udp4').on('message', (message) => heard.push(String(message)));
     await new Promise<void>((resolve) => socket.bind(0, '127.0.0.1', resolve));
     opened.push(() => socket.close());
     const sink = await open(socketDevice, { address: `127.0.0.1:${socket.address().port}`, socket_type: 'udp' });
-    await expect(sink.write('x'.repeat(70_000))).rejects.toThrow(/takes no line of more than 65000 bytes/);
+    await expect(sink.write('x'.repeat(70_000))).rejects.toThrow(/does not accept lines longer than 65000 bytes/);
     await writeAll(sink);
     await vi.waitFor(() => expect(heard).toEqual(lines));
   });
 
-  it('that nobody reads fails in time, then refuses at once, and is used again later', async () => {
+  it('times out if the peer stops reading, backs off, then recovers', async () => {
     const { server, address } = await collector({ port: 0 });
     server.on('connection', (socket: Socket) => socket.pause());
     const sink = await open(socketDevice, { address, write_timeout: '1s' });
@@ -111,27 +111,27 @@ describe('a socket', () => {
     const second = sink.write(long);
     const failed = await Promise.allSettled([first, second, sink.write(long)]);
     expect(failed.at(-1)).toMatchObject({ reason: { message: expect.stringMatching(/not accepted within 1000 ms/) } });
-    await expect(sink.write(long)).rejects.toThrow(/failed just now/);
+    await expect(sink.write(long)).rejects.toThrow(/failed recently/);
     await sink.reopen();
     await sink.write('{"n":1}\n');
   });
 
-  it('that is not there refuses, naming why', async () => {
+  it('reports the cause of a connection failure', async () => {
     const sink = await open(socketDevice, { address: '127.0.0.1:1' });
     await expect(sink.write('x\n')).rejects.toThrow(
       /cannot write to audit socket 127\.0\.0\.1:1: connect ECONNREFUSED/,
     );
   });
 
-  it('takes no more than its queue holds', async () => {
+  it('rejects writes when the queue is full', async () => {
     const sink = await open(socketDevice, { address: '127.0.0.1:1' });
     const waiting = sink.write('x'.repeat(queuedCharsMax)).catch(() => 'refused');
-    await expect(sink.write('x')).rejects.toThrow(/characters wait/);
+    await expect(sink.write('x')).rejects.toThrow(/characters are queued/);
     expect(await waiting).toBe('refused');
   });
 });
 
-describe('an HTTP server', () => {
+describe('HTTP device', () => {
   async function listening(
     status: number,
   ): Promise<{ server: HttpServer; uri: string; heard: (readonly [string, IncomingHttpHeaders])[] }> {
@@ -149,21 +149,21 @@ describe('an HTTP server', () => {
     return { server, heard, uri: `http://127.0.0.1:${(server.address() as AddressInfo).port}/in` };
   }
 
-  it('gets each line in a request, with the headers that were given', async () => {
+  it('sends one request per line with the configured headers', async () => {
     const { uri, heard } = await listening(204);
     await writeAll(await open(httpDevice, { uri, headers: '{"Authorization":["Bearer x"]}' }));
     expect(heard.map(([body]) => body).sort()).toEqual(lines);
     expect(heard[0]?.[1]).toMatchObject({ authorization: 'Bearer x', 'content-type': 'application/json' });
   });
 
-  it.each([302, 500])('that answers %i holds nothing', async (status) => {
+  it.each([302, 500])('treats status %i as a failure', async (status) => {
     const sink = await open(httpDevice, { uri: (await listening(status)).uri });
-    await expect(sink.write('{}\n')).rejects.toThrow(`it answers ${status}`);
+    await expect(sink.write('{}\n')).rejects.toThrow(`server returned status ${status}`);
   });
 });
 
 describe('syslog', () => {
-  it('over TCP is told by RFC 5424, each message led by its length', async () => {
+  it('sends length-prefixed RFC 5424 messages over TCP', async () => {
     const { heard, address } = await collector({ port: 0 });
     await writeAll(await open(syslogDevice, { address: `tcp://${address}`, facility: 'local0', tag: 'vault' }));
     const message = /(\d+) (<134>1 1970-01-01T00:00:00\.000Z \S+ vault \d+ - - \{"n":\d\})/g;
@@ -171,11 +171,11 @@ describe('syslog', () => {
     for (const [, length, text = ''] of heard().matchAll(message)) expect(text).toHaveLength(Number(length));
   });
 
-  it("of this machine is told by the system's logger", async (context) => {
+  it('writes to the local syslog through logger', async (context) => {
     if (spawnSync('logger', ['--version']).status !== 0) return context.skip("util-linux's logger is not installed");
     const [socket, heard] = [join(folder, 'log'), join(folder, 'heard')];
     const listener = listenForDatagrams(socket, heard);
-    if (listener === undefined) return context.skip('python3, which listens as syslog does, is not installed');
+    if (listener === undefined) return context.skip('python3, needed for the fake syslog, is not installed');
     await vi.waitFor(() => expect(existsSync(socket)).toBe(true), { timeout: 20_000 });
     const { send, drop } = localSyslog({ facility: 'AUTH', tag: 'vault', socket }, 5_000);
     await send(lines);
@@ -183,13 +183,13 @@ describe('syslog', () => {
     await vi.waitFor(() => expect(readFileSync(heard, 'utf8').match(/<38>.*vault: \{"n":\d\}/g)).toHaveLength(3));
   });
 
-  it('of a machine without one refuses', async () => {
+  it('fails if there is no local syslog socket', async () => {
     const { send } = localSyslog({ facility: 'AUTH', tag: 'vault', socket: join(folder, 'none') }, 5_000);
-    await expect(send(lines)).rejects.toThrow(/nobody listens at/);
+    await expect(send(lines)).rejects.toThrow(/no syslog socket at/);
   });
 });
 
-/** Node can't: see local-syslog.ts. */
+/** Listens on a Unix datagram socket using Python, because Node.js does not support them. */
 function listenForDatagrams(socket: string, file: string): ChildProcess | undefined {
   if (spawnSync('python3', ['--version']).status !== 0) return undefined;
   const program = `import socket,sys
@@ -202,21 +202,21 @@ while True: f.write(s.recv(70000)+b"\\n")`;
   return listener;
 }
 
-describe('a file', () => {
-  it('may be read by its group where its mode says so', async () => {
+describe('file device', () => {
+  it('applies a group-readable mode', async () => {
     const file = join(folder, 'a.log');
     writeFileSync(file, '', { mode: 0o600 });
     await writeAll(await open(fileDevice, { file_path: file, mode: '0640' }));
     expect(statSync(file).mode & 0o777).toBe(0o640);
   });
 
-  it('may be standard output, which is refused lines while nobody reads them', async () => {
+  it('writes to standard output and rejects lines when its buffer is full', async () => {
     const read = new PassThrough();
     const sink = standardOutput(read);
     await sink.write('{"n":1}\n');
     expect(String(read.read())).toBe('{"n":1}\n');
     const stuck = standardOutput(new Writable({ write: () => undefined }));
     void stuck.write('x'.repeat(queuedCharsMax));
-    await expect(stuck.write('x')).rejects.toThrow(/characters wait for it/);
+    await expect(stuck.write('x')).rejects.toThrow(/characters are queued/);
   });
 });

@@ -1,4 +1,4 @@
-// The kinds of audit devices there are, as `sys/audit` names their types. Adding one is a folder and a line here.
+// Registry of audit device types. To add one, create a folder for it and export it here.
 export { fileDevice } from './file/file-device.ts';
 export { httpDevice } from './http/http-device.ts';
 export { socketDevice } from './socket/socket-device.ts';

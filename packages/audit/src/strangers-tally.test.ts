@@ -29,8 +29,8 @@ beforeEach(() => {
 const ask = (times: number, address = '10.0.0.1'): number =>
   Array.from({ length: times }, () => tally.hasLine(address)).filter(Boolean).length;
 
-describe('refusals of strangers', () => {
-  it('have a line each up to the limit; the rest is told in one line, by address', async () => {
+describe('auditing of rejected unauthenticated requests', () => {
+  it('logs requests individually up to the burst limit and summarizes the rest by address', async () => {
     expect(ask(strangerLinesAtOnceMax)).toBe(strangerLinesAtOnceMax);
     expect([ask(3), ask(2, '10.0.0.2')]).toEqual([0, 0]);
     expect(timers.map(({ atMs }) => atMs)).toEqual([strangerTallyMs]);
@@ -41,7 +41,7 @@ describe('refusals of strangers', () => {
     expect(told).toHaveLength(1);
   });
 
-  it('have lines again as time goes by, and never more at once than the limit', () => {
+  it('refills over time, up to the burst limit', () => {
     ask(strangerLinesAtOnceMax);
     nowMs += 1000;
     expect(ask(100)).toBe(strangerLinesPerSecond);
@@ -51,7 +51,7 @@ describe('refusals of strangers', () => {
     expect(ask(1)).toBe(0);
   });
 
-  it('are counted for so many addresses, and together beyond', async () => {
+  it('groups addresses beyond the limit under "others"', async () => {
     ask(strangerLinesAtOnceMax);
     for (let i = 0; i < strangerAddressesMax + 5; i++) ask(1, `10.0.1.${i}`);
     await tally.tell();
@@ -59,7 +59,7 @@ describe('refusals of strangers', () => {
     expect(Object.keys(told[0]?.by_remote_address ?? {})).toHaveLength(strangerAddressesMax + 1);
   });
 
-  it('are told at the end', async () => {
+  it('flushes the summary on close', async () => {
     ask(strangerLinesAtOnceMax + 1);
     isBroken = true;
     await tally.close();
@@ -69,7 +69,7 @@ describe('refusals of strangers', () => {
     expect(told).toEqual([{ refused: 1, by_remote_address: { '10.0.0.1': 1 } }]);
   });
 
-  it('are told later where no sink took their line', async () => {
+  it('carries counts over if the summary cannot be written', async () => {
     ask(strangerLinesAtOnceMax + 2);
     isBroken = true;
     await tally.tell();

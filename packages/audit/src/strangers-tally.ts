@@ -2,15 +2,15 @@ import { strangerAddressesMax, strangerLinesAtOnceMax, strangerLinesPerSecond, s
 
 export interface StrangersTallyOptions {
   readonly nowMs: () => number;
-  /** Writes one line with these members. */
+  /** Writes one audit line with the given JSON members. */
   readonly record: (members: string) => Promise<void>;
-  /** Runs something later; returns what cancels it. */
+  /** Schedules a callback and returns a function that cancels it. */
   readonly after: (ms: number, run: () => void) => () => void;
 }
 
 /**
- * Bounds what strangers can write. The first of their refused requests have a line each; what comes faster is counted by address, and told
- * in one line a second: nothing was done for them, and nothing told to them.
+ * Rate-limits audit lines for rejected unauthenticated requests with a token bucket. Excess requests are counted by
+ * address and summarized in one line per second. This is safe because they changed and revealed nothing.
  */
 export class StrangersTally {
   readonly #options: StrangersTallyOptions;
@@ -25,7 +25,7 @@ export class StrangersTally {
     this.#filledMs = options.nowMs();
   }
 
-  /** Whether a refusal has a line of its own. Otherwise it was counted. */
+  /** Returns true if the request may be logged individually. Otherwise counts it toward the next summary. */
   hasLine(address: string): boolean {
     const nowMs = this.#options.nowMs();
     const gained = ((nowMs - this.#filledMs) / 1000) * strangerLinesPerSecond;
@@ -39,7 +39,7 @@ export class StrangersTally {
     return false;
   }
 
-  /** Writes what was counted so far. What no sink takes is counted on. */
+  /** Writes the summary line. On failure, the counts carry over to the next summary. */
   async tell(): Promise<void> {
     this.#cancelTimer?.();
     this.#cancelTimer = undefined;
@@ -48,17 +48,17 @@ export class StrangersTally {
     this.#counts = new Map();
     const refused = [...counts.values()].reduce((sum, count) => sum + count, 0);
     const strangers = { refused, by_remote_address: Object.fromEntries(counts) };
-    const error = `${refused} more requests of strangers were refused`;
+    const error = `${refused} more unauthenticated requests were rejected`;
     const members = `"auth":{},"request":{"operation":"unknown","path":""},"error":"${error}","strangers":${JSON.stringify(strangers)}`;
     try {
       await this.#options.record(members);
     } catch {
-      // The trail tells of its sinks itself; these requests are told with the next ones.
+      // The audit trail reports the sink failure. Keep the counts for the next summary.
       for (const [address, count] of counts) this.#count(address, count);
     }
   }
 
-  /** Tells the last of them. */
+  /** Writes the final summary and stops the timer. */
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.tell();

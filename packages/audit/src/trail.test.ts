@@ -21,7 +21,7 @@ const trailOf = (sink: AuditSink, change: Partial<TrailOptions> = {}): Trail =>
   new Trail({ sink, wallMs: () => 0, run: 'r1', ...change });
 const linesIn = (path: string): string[] => readFileSync(path, 'utf8').trimEnd().split('\n');
 
-/** A sink in memory, whose answers the test gives. */
+/** An in-memory sink whose writes the test resolves or rejects. */
 class HeldSink implements AuditSink {
   readonly kind = 'held';
   readonly lines: string[] = [];
@@ -42,7 +42,7 @@ class HeldSink implements AuditSink {
 }
 
 describe('failing closed', () => {
-  it('a request that no sink can hold is refused, and an answer withheld', async () => {
+  it('rejects the request and withholds the response if the sink fails', async () => {
     const full = await openFileSink('/dev/full');
     const trail = trailOf(full);
     await expect(trail.record('request', '"n":1')).rejects.toMatchObject({ code: 'unavailable' });
@@ -51,7 +51,7 @@ describe('failing closed', () => {
     await trail.close();
   });
 
-  it('a sink that hangs counts as failed after its deadline, one that answers in time does not', async () => {
+  it('fails only the writes that exceed their deadline', async () => {
     const sink = new HeldSink();
     let nowMs = 0;
     let timer: (() => void) | undefined;
@@ -75,7 +75,7 @@ describe('failing closed', () => {
     expect(trail.waitingCount).toBe(0);
   });
 
-  it('waitingLinesMax lines may wait, one more is refused', async () => {
+  it('rejects writes beyond waitingLinesMax pending lines', async () => {
     const sink = new HeldSink();
     const trail = trailOf(sink, { after: () => () => undefined });
     const waiting = Array.from({ length: waitingLinesMax }, () => trail.record('request', ''));
@@ -85,7 +85,7 @@ describe('failing closed', () => {
     expect(trail.waitingCount).toBe(0);
   });
 
-  it('a line above lineCharsMax is refused, and leaves no gap', async () => {
+  it('rejects a line longer than lineCharsMax without leaving a gap', async () => {
     const trail = trailOf(await openFileSink(file));
     await trail.record('request', '"n":1');
     await expect(trail.record('request', `"n":"${'x'.repeat(lineCharsMax)}"`)).rejects.toMatchObject({
@@ -96,15 +96,15 @@ describe('failing closed', () => {
     expect(await verifyTrail([file])).toMatchObject({ lines: 2, problemCount: 0 });
   });
 
-  it('closed, it takes nothing', async () => {
+  it('rejects writes after close', async () => {
     const trail = trailOf(await openFileSink(file));
     await trail.close();
-    await expect(trail.record('request', '"n":1')).rejects.toThrow(/the audit is closed/);
+    await expect(trail.record('request', '"n":1')).rejects.toThrow(/the audit log is closed/);
   });
 });
 
-describe('the order of lines', () => {
-  it('is that of the calls, however many come at once, and verifies', async () => {
+describe('hash chain', () => {
+  it('preserves call order under concurrent writes', async () => {
     const trail = trailOf(await openFileSink(file));
     await Promise.all(Array.from({ length: 500 }, (_, n) => trail.record('request', `"n":${n}`)));
     await trail.close();
@@ -118,12 +118,12 @@ describe('the order of lines', () => {
   });
 
   const changes: readonly { name: string; change: (lines: string[]) => string[]; line: number; problem: RegExp }[] = [
-    { name: 'removed', change: (lines) => lines.toSpliced(3, 1), line: 4, problem: /comes after 1 missing: 4 to 4/ },
+    { name: 'removed', change: (lines) => lines.toSpliced(3, 1), line: 4, problem: /follows a gap of 1: lines 4 to 4/ },
     {
       name: 'changed',
       change: (lines) => lines.with(3, lines[3]!.replace('"n":3', '"n":9')),
       line: 5,
-      problem: /that was changed/,
+      problem: /that line was modified/,
     },
     {
       name: 'moved',
@@ -138,9 +138,9 @@ describe('the order of lines', () => {
       problem: /has sequence 3 after 3/,
     },
     { name: 'garbled', change: (lines) => lines.with(3, 'x'), line: 4, problem: /is not an audit line/ },
-    { name: 'put in front', change: (lines) => [lines[5]!, ...lines], line: 2, problem: /has sequence 1 after 6/ },
+    { name: 'prepended', change: (lines) => [lines[5]!, ...lines], line: 2, problem: /has sequence 1 after 6/ },
   ];
-  it.each(changes)('a line that was $name is noticed', async ({ change, line, problem }) => {
+  it.each(changes)('detects a $name line', async ({ change, line, problem }) => {
     const trail = trailOf(await openFileSink(file));
     for (let n = 0; n < 8; n++) await trail.record('request', `"n":${n}`);
     await trail.close();
@@ -149,17 +149,17 @@ describe('the order of lines', () => {
     expect(report.problems).toContainEqual({ file, line, problem: expect.stringMatching(problem) });
   });
 
-  it('a last line without its end is noticed', async () => {
+  it('detects a truncated last line', async () => {
     const trail = trailOf(await openFileSink(file));
     for (let n = 0; n < 3; n++) await trail.record('request', `"n":${n}`);
     await trail.close();
     writeFileSync(file, readFileSync(file).subarray(0, -1));
     expect((await verifyTrail([file])).problems).toEqual([
-      { file, line: 3, problem: expect.stringMatching(/cut short/) },
+      { file, line: 3, problem: expect.stringMatching(/truncated/) },
     ]);
   });
 
-  it('goes on over a rotation: the files verify together, and each by itself', async () => {
+  it('continues across rotation, so files verify together and separately', async () => {
     const trail = trailOf(await openFileSink(file));
     await trail.record('request', '"n":1');
     renameSync(file, `${file}.1`);
@@ -178,7 +178,7 @@ describe('the order of lines', () => {
     expect(await verifyTrail([file, `${file}.1`])).toMatchObject({ problemCount: 2 });
   });
 
-  it('is kept apart for each run of the process in one file', async () => {
+  it('verifies each run in a file separately', async () => {
     for (const run of ['r1', 'r2']) {
       const trail = trailOf(await openFileSink(file), { run });
       await trail.record('request', '"n":1');
@@ -192,7 +192,7 @@ describe('the order of lines', () => {
     });
   });
 
-  it('lines that no sink took are named by a later line, and are no problem; undeclared ones are', async () => {
+  it('accepts a gap only if a later line declares it lost', async () => {
     const sink = new HeldSink();
     const trail = trailOf(sink, { after: () => () => undefined });
     const recorded: Promise<unknown>[] = [];
@@ -203,7 +203,7 @@ describe('the order of lines', () => {
     };
     for (let n = 0; n < 4; n++) record();
     for (const [at, how] of (['resolve', 'reject', 'reject', 'resolve'] as const).entries()) await answer(at, how);
-    // It says that 2 and 3 were lost, and is lost itself.
+    // This line declares lines 2 and 3 lost, and its own write then fails.
     record();
     await answer(4, 'reject');
     record();
@@ -219,7 +219,7 @@ describe('the order of lines', () => {
     expect(await verifyTrail([file])).toMatchObject({ problemCount: 1 });
   });
 
-  it('of other files is noticed: those of another device, a run that nobody wrote, and words before a line', async () => {
+  it('detects files from another device, unknown runs and injected prefixes', async () => {
     const heads: KnownHead[] = [];
     const written = async (node: string, run: string, wallMs: number): Promise<string> => {
       const path = join(folder, run);
@@ -236,20 +236,20 @@ describe('the order of lines', () => {
       (await verifyTrail(await oldestFirst(files), heads)).problems.map(({ problem }) => problem);
     expect(await problems(own)).toEqual([]);
     expect(await problems([...own, others])).toEqual([
-      'is of device file of node b, and others are not: give the files of one',
+      'belongs to device file of node b, unlike other lines: verify one device at a time',
     ]);
     heads.pop();
     expect(await problems([...own, others])).toEqual([
-      expect.stringMatching(/^begins run b1, which the cluster does not remember/),
+      expect.stringMatching(/^begins run b1, which is unknown to the cluster/),
     ]);
     const [first = '', second = '', third = ''] = linesIn(own[1] ?? '');
     writeFileSync(file, [first, `by order of the boss ${second}`, third, ''].join('\n'));
     expect(await problems([...own.slice(0, 1), file])).toEqual([
-      expect.stringMatching(/^does not begin as the others of its run do/),
+      expect.stringMatching(/^has a different prefix from the rest of its run/),
     ]);
   });
 
-  it('of a file that is not there can’t be verified', async () => {
+  it('fails verification of a missing file', async () => {
     await expect(verifyTrail([join(folder, 'none')])).rejects.toMatchObject({ code: 'unavailable' });
   });
 });

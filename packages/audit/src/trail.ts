@@ -3,27 +3,28 @@ import type { AuditSink } from '@lockstep/contract/audit-sink';
 import { LockstepError } from '@lockstep/contract/errors';
 import { lineCharsMax, sinkDeadlineMs, waitingLinesMax } from './limits.ts';
 
-// line := [prefix]{"time":…,"type":…,<the entry's members>,"chain":{"run":…,"sequence":…,["lost":[[from,to],…],]"previous":…}}
-// `sequence` counts the lines of one run from 1; `previous` is the SHA-256 of the line before (newline included, prefix not), so
-// that a line that was removed or changed shows (verify-trail.ts). A line that the sink did not take is named in the `lost` of a
-// later one.
+// line := [prefix]{"time":…,"type":…,<the entry's members>,
+//   "chain":{"run":…,"sequence":…,["lost":[[from,to],…],]"previous":…}}
+// A run is the series of lines written while a device is open, and `sequence` numbers them from 1. `previous` is the
+// SHA-256 of the preceding line, with its newline and without the prefix, so verify-trail.ts can detect removed or
+// modified lines. Failed writes are listed in the `lost` field of a later line.
 
 export type LineType = 'request' | 'response';
 
 export interface TrailOptions {
   readonly sink: AuditSink;
-  /** Put before each line, for collectors that want one. */
+  /** Text prepended to each line, for log collectors. */
   readonly prefix?: string | undefined;
   readonly wallMs: () => number;
-  /** Names this chain of lines, of one device while it is open: random, a UUID. */
+  /** Random UUID that identifies this hash chain. It changes each time the device is opened. */
   readonly run: string;
-  /** Runs something later; returns what cancels it. */
+  /** Schedules a callback and returns a function that cancels it. */
   readonly after?: (ms: number, run: () => void) => () => void;
-  /** The sink did not take a line, or not in time. */
+  /** Called when a write to the sink fails or times out. */
   readonly onFailure?: (error: unknown) => void;
 }
 
-/** The newest line that a sink holds. Who knows it can tell whether lines were cut off after it, or all of them written anew. */
+/** The newest line that a sink accepted. A trusted copy lets a verifier detect a truncated or fully rewritten log. */
 export interface TrailHead {
   readonly run: string;
   readonly sequence: number;
@@ -39,17 +40,17 @@ interface Waiting {
   readonly sequence: number;
   readonly hash: string;
   readonly timeMs: number;
-  /** What the line itself said was lost before it. */
+  /** Lost ranges declared in this line. They are declared again if its write fails. */
   readonly lost: readonly Lost[];
   readonly deadlineMs: number;
   readonly resolve: () => void;
   readonly reject: (error: LockstepError) => void;
 }
 
-/** One device's lines, chained: brings each to the sink, in order, and fails where that doesn't hold it in time. */
+/** Writes one device's audit lines to its sink in order, with a hash chain and a deadline per line. */
 export class Trail {
   readonly #options: TrailOptions;
-  /** In order of their deadlines. */
+  /** Pending lines, ordered by deadline. */
   readonly #waiting = new Set<Waiting>();
   #lost: Lost[] = [];
   #sequence = 0;
@@ -62,25 +63,27 @@ export class Trail {
     this.#options = options;
   }
 
-  /** Undefined before the first line. */
+  /** The newest line that the sink accepted, or undefined before the first. */
   get head(): TrailHead | undefined {
     return this.#head;
   }
 
-  /** Lines that the sink doesn't hold yet. */
+  /** Number of lines that the sink has not yet accepted. */
   get waitingCount(): number {
     return this.#waiting.size;
   }
 
   /**
-   * Writes one line made of `members` (JSON members without braces). Resolves once the sink holds it. Rejects when it does not
-   * within `sinkDeadlineMs`: a request's line with `unavailable`, for nothing was done yet; a response's with `internal`,
-   * for the work may be done. Order is that of the calls.
+   * Appends a line and resolves when the sink accepts it. Lines are written in call order.
+   *
+   * @param members - JSON members, without braces.
+   * @throws {LockstepError} If the write fails or exceeds `sinkDeadlineMs`: `unavailable` for a request line, because
+   * nothing has happened yet, or `internal` for a response line, because the request may have been applied.
    */
   record(type: LineType, members: string): Promise<void> {
     if (this.#isClosed || this.#waiting.size >= waitingLinesMax)
       return Promise.reject(
-        refusal(type, this.#isClosed ? 'the audit is closed' : `${waitingLinesMax} lines are waiting`),
+        refusal(type, this.#isClosed ? 'the audit log is closed' : `${waitingLinesMax} lines are waiting`),
       );
     const wallMs = this.#options.wallMs();
     const sequence = this.#sequence + 1;
@@ -106,17 +109,17 @@ export class Trail {
     });
   }
 
-  /** Makes what the sink holds outlive a power cut, where it can. */
+  /** Flushes accepted lines to stable storage, if the sink supports it. */
   async sync(): Promise<void> {
     await this.#options.sink.sync?.();
   }
 
-  /** Opens the sink's target anew. */
+  /** Reopens the sink's file or connection. */
   async reopen(): Promise<void> {
     await this.#options.sink.reopen();
   }
 
-  /** Takes no more lines; closes the sink once it holds what it was given. */
+  /** Rejects further lines, flushes pending ones and closes the sink. */
   async close(): Promise<void> {
     this.#isClosed = true;
     try {
@@ -131,12 +134,12 @@ export class Trail {
     sink.write(`${prefix}${line}`).then(
       () => {
         const { sequence, hash: hashed, timeMs } = waiting;
-        // Also where it was given up: it is there.
+        // Advance the head even if the line already timed out, because it was written.
         if (sequence > (this.#head?.sequence ?? 0))
           this.#head = { run: this.#options.run, sequence, hash: hashed, timeMs };
         if (this.#waiting.delete(waiting)) waiting.resolve();
       },
-      (error: unknown) => this.#give(waiting, 'the device did not take its line', error),
+      (error: unknown) => this.#give(waiting, 'the device did not accept the line', error),
     );
   }
 
@@ -151,7 +154,7 @@ export class Trail {
     waiting.reject(refusal(waiting.type, how, cause));
   }
 
-  /** One timer for all: it looks at the oldest line. */
+  /** Starts the shared timer that fails pending lines past their deadline. */
   #armTimer(): void {
     if (this.#cancelTimer !== undefined) return;
     const after = this.#options.after ?? afterTimeout;
@@ -160,14 +163,14 @@ export class Trail {
       const nowMs = this.#options.wallMs();
       for (const waiting of this.#waiting) {
         if (waiting.deadlineMs > nowMs) break;
-        this.#give(waiting, `the device did not take its line within ${sinkDeadlineMs} ms`);
+        this.#give(waiting, `the device did not accept the line within ${sinkDeadlineMs} ms`);
       }
       if (this.#waiting.size > 0) this.#armTimer();
     });
   }
 }
 
-/** The `previous` of a run's first line. */
+/** Value of the `previous` hash in the first line of a chain. */
 export const trailStart = '';
 
 export function refusal(type: LineType, how: string, cause?: unknown): LockstepError {
@@ -175,7 +178,7 @@ export function refusal(type: LineType, how: string, cause?: unknown): LockstepE
     ? new LockstepError('unavailable', `the request was refused because it could not be audited: ${how}`, { cause })
     : new LockstepError(
         'internal',
-        `the answer is withheld because it could not be audited: ${how}; the request may have been applied`,
+        `the response is withheld because it could not be audited: ${how}; the request may have been applied`,
         {
           cause,
         },
@@ -185,7 +188,7 @@ export function refusal(type: LineType, how: string, cause?: unknown): LockstepE
 function tooLarge(type: LineType): LockstepError {
   return new LockstepError(
     type === 'request' ? 'too-large' : 'internal',
-    `audit: the line of this ${type} would have more than ${lineCharsMax} characters`,
+    `audit: the ${type} line would exceed ${lineCharsMax} characters`,
   );
 }
 

@@ -15,11 +15,11 @@ export interface VerifiedRun {
   readonly run: string;
   readonly firstSequence: number;
   readonly lastSequence: number;
-  /** Lines that a later line says no sink took: their requests were refused, or their answers withheld. */
+  /** Number of lines declared lost by a later line because the sink did not accept them. */
   readonly lost: number;
 }
 
-/** The newest line of a chain, as the cluster remembers it. */
+/** The newest line of a hash chain, as recorded in the cluster's state. */
 export interface KnownHead {
   readonly node: string;
   readonly device: string;
@@ -32,9 +32,9 @@ export interface KnownHead {
 export interface TrailReport {
   readonly lines: number;
   readonly runs: readonly VerifiedRun[];
-  /** Whose lines they are, as the cluster knows: the files of another node are whole too. */
+  /** The node and device that wrote the files. Check this, because another node's files also pass verification. */
   readonly of?: Pick<KnownHead, 'node' | 'device'> | undefined;
-  /** The first hundred. */
+  /** The first `problemsListedMax` problems found. */
   readonly problems: readonly TrailProblem[];
   readonly problemCount: number;
 }
@@ -42,20 +42,22 @@ export interface TrailReport {
 interface RunState {
   readonly firstSequence: number;
   readonly begun: Place & { readonly time: string };
-  /** A device puts something before all of its lines, or before none. */
+  /** Whether the run's lines have a prefix. A device prefixes either all of its lines or none. */
   readonly hasPrefix: boolean;
   lastSequence: number;
   lastHash: string;
   lost: number;
-  /** Not there, and not yet explained by a `lost` of a later line. */
+  /** Missing sequence ranges that no later line has declared lost. */
   readonly gaps: { from: number; to: number; readonly at: Place }[];
 }
 
 /**
- * Checks the chain of audit lines in one file, or in a file and its predecessors, oldest first: no line may be missing, changed
- * or out of order within a run. With the heads that the cluster remembers, no line may be missing at the end either, nor may all
- * of them have been written anew; without them that can't be seen. Whether the first file is the first is never seen. Refuses with
- * `unavailable` a file that can't be read.
+ * Verifies the hash chain of audit files: no line may be missing, modified or out of order within a run. Deletion of
+ * the oldest files cannot be detected.
+ *
+ * @param files - Audit files of one device, oldest first.
+ * @param heads - Chain heads recorded by the cluster. Required to detect a truncated or fully rewritten log.
+ * @throws {LockstepError} `unavailable` if a file cannot be read.
  */
 export async function verifyTrail(files: readonly string[], heads?: readonly KnownHead[]): Promise<TrailReport> {
   const verifier = new Verifier(heads);
@@ -92,12 +94,12 @@ class Verifier {
     if (head?.sequence === link.sequence && head.hash !== lastHash)
       this.#problem(
         at,
-        'is not the line that the cluster remembers: it was changed, or written anew with those before',
+        'does not match the hash recorded by the cluster: the line was modified or the chain was rewritten',
       );
     if (state === undefined) {
       if (link.sequence === 1 && link.previous !== trailStart)
-        this.#problem(at, 'is the first of its run, but names a line before it');
-      // Only the oldest file may begin in the middle of a run: older ones are deleted in time.
+        this.#problem(at, 'is the first line of its run, but has a previous hash');
+      // Only the oldest file may start mid-run, because retention deletes its predecessors.
       const mayBegin = link.sequence === 1 || this.#runs.size === 0;
       const begun: RunState = {
         firstSequence: mayBegin ? link.sequence : 1,
@@ -113,13 +115,13 @@ class Verifier {
       return;
     }
     if (state.hasPrefix !== (line.prefix !== ''))
-      this.#problem(at, 'does not begin as the others of its run do: something was put before it, or taken away');
+      this.#problem(at, 'has a different prefix from the rest of its run: text was added or removed');
     if (link.sequence <= state.lastSequence)
       return this.#problem(at, `has sequence ${link.sequence} after ${state.lastSequence}`);
     if (link.sequence > state.lastSequence + 1)
       state.gaps.push({ from: state.lastSequence + 1, to: link.sequence - 1, at });
     else if (link.previous !== state.lastHash)
-      this.#problem(at, `does not follow line ${state.lastSequence} of its run: that was changed`);
+      this.#problem(at, `does not follow line ${state.lastSequence} of its run: that line was modified`);
     state.lastSequence = link.sequence;
     state.lastHash = lastHash;
     for (const lost of link.lost) explain(state, lost);
@@ -128,14 +130,17 @@ class Verifier {
   report(): TrailReport {
     const runs: VerifiedRun[] = [];
     for (const [run, { firstSequence, lastSequence, lost, gaps }] of this.#runs) {
-      for (const { from, to, at } of gaps) this.#problem(at, `comes after ${to - from + 1} missing: ${from} to ${to}`);
+      for (const { from, to, at } of gaps) this.#problem(at, `follows a gap of ${to - from + 1}: lines ${from} to ${to}`);
       runs.push({ run, firstSequence, lastSequence, lost });
     }
     const of = this.#heads === undefined ? undefined : this.#requireHeads(this.#heads);
     return { lines: this.#lines, runs, of, problems: this.#problems, problemCount: this.#problemCount };
   }
 
-  /** What the cluster remembers of the devices whose files these are must be in them, from the oldest file on. */
+  /**
+   * Checks that the files contain every chain head recorded for their device since the oldest file. Returns that
+   * device.
+   */
   #requireHeads(heads: readonly KnownHead[]): Pick<KnownHead, 'node' | 'device'> | undefined {
     const deviceOf = ({ node, device }: KnownHead): string => `${node} ${device}`;
     const found = heads.filter(({ run }) => this.#runs.has(run));
@@ -145,8 +150,8 @@ class Verifier {
         this.#problem(
           this.#last,
           isEmpty
-            ? 'there is no line, and the cluster remembers some: were all files given?'
-            : 'and those before it are of no node that the cluster remembers',
+            ? 'no audit lines found, but the cluster recorded some: check that all files were given'
+            : 'and the preceding lines belong to no node known to the cluster',
         );
       return undefined;
     }
@@ -154,14 +159,14 @@ class Verifier {
       .flatMap((run) => found.filter((head) => head.run === run))
       .map(deviceOf);
     const known = heads.filter((head) => deviceOf(head) === device);
-    // Older files are deleted in time.
+    // Skip earlier runs, whose files retention may have deleted.
     const first = known.findIndex(({ run }) => this.#runs.has(run));
     for (const head of known.slice(first)) this.#requireHead(head);
     this.#requireOneDevice(heads, { device: known[0], until: known.at(-1)?.time ?? '' });
     return known[0];
   }
 
-  /** Whoever puts lines of elsewhere between those of a device tells of what was never asked of it. */
+  /** Reports runs from other devices or of unknown origin, which an attacker could insert to fake requests. */
   #requireOneDevice(
     heads: readonly KnownHead[],
     { device, until }: { readonly device: KnownHead | undefined; readonly until: string },
@@ -173,12 +178,12 @@ class Verifier {
       if (head !== undefined && (head.node !== device?.node || head.device !== device.device))
         this.#problem(
           begun,
-          `is of device ${head.device} of node ${head.node}, and others are not: give the files of one`,
+          `belongs to device ${head.device} of node ${head.node}, unlike other lines: verify one device at a time`,
         );
       else if (head === undefined && begun.time < until)
         this.#problem(
           begun,
-          `begins run ${run}, which the cluster does not remember: its node was killed before it could tell, or it is forged`,
+          `begins run ${run}, which is unknown to the cluster: either the node crashed before reporting it, or it is forged`,
         );
     }
   }
@@ -188,7 +193,7 @@ class Verifier {
     if (lastSequence >= sequence) return;
     const [missing, of] = [sequence - lastSequence, `of run ${run}, device ${device} of node ${node}`];
     const which = `lines ${lastSequence + 1} to ${sequence} ${of}`;
-    this.#problem(this.#last, `is the end, but ${missing} more were written until ${time}: ${which}`);
+    this.#problem(this.#last, `is the last line, but ${missing} more were written by ${time}: ${which}`);
   }
 
   #problem(at: Place, problem: string): void {
@@ -197,7 +202,7 @@ class Verifier {
   }
 }
 
-/** Takes the lines that are declared lost out of the gaps. */
+/** Removes a range of lines declared lost from the run's gaps. */
 function explain(state: RunState, [from, to]: readonly [number, number]): void {
   for (const gap of state.gaps.splice(0)) {
     const [first, last] = [Math.max(from, gap.from), Math.min(to, gap.to)];

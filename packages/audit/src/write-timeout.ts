@@ -3,7 +3,7 @@ import { fieldError } from '@lockstep/contract/errors';
 import { writeTimeoutSeconds, writeTimeoutSecondsMax } from './limits.ts';
 
 const seconds = durationField({
-  description: 'How long a write may take before the device counts as failed',
+  description: 'Timeout for a write to the device',
   default: writeTimeoutSeconds,
 });
 

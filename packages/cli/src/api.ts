@@ -8,15 +8,15 @@ import { download, type StreamRequest, upload } from '@lockstep/client/http-stre
 import { exitRemote, Failure, localFailure } from './failure.ts';
 import type { Settings } from './settings.ts';
 
-/** An answer that was no error. */
+/** A successful API response. */
 export interface Answer {
   readonly status: number;
-  /** The whole body, where it is JSON. */
+  /** The complete body, if it is JSON. */
   readonly body: JsonObject | undefined;
-  /** The body's `data`; the body itself where it has no envelope. Undefined when there is none. */
+  /** The body's `data` field, or the body itself if it has no Vault envelope. */
   readonly data: JsonObject | undefined;
   readonly auth: JsonObject | undefined;
-  /** The token that the answer waits under. */
+  /** The wrapping token and its metadata, if the response is wrapped. */
   readonly wrapInfo: JsonObject | undefined;
   readonly warnings: readonly string[];
   readonly raw: string | undefined;
@@ -28,30 +28,32 @@ interface UploadBody {
   readonly headers?: { readonly [name: string]: string };
 }
 
-/** One node, as the settings name it. */
+/** An HTTP API client for one node. Failed requests throw a `CliError`. */
 export interface Api {
   readonly address: string;
   readonly hasToken: boolean;
   readonly call: (operation: Operation, path: string, data?: JsonObject) => Promise<Answer>;
-  /** Reads an answer that may be too large to hold, piece by piece; answers how many bytes came. */
+  /** Streams a response body in chunks and returns its size in bytes. */
   readonly download: (path: string, take: (data: Uint8Array) => Promise<void>) => Promise<number>;
-  /** A write with a large body. */
+  /** Sends a write request with a streamed body. */
   readonly upload: (path: string, body: UploadBody) => Promise<Answer>;
-  /** Hears of events, one line of JSON each, until the node ends it or `signal` does. Throws where that is refused. */
+  /**
+   * Streams events as JSON lines until the node disconnects or `signal` aborts. Throws if the subscription is rejected.
+   */
   readonly listen: (
     path: string,
     query: JsonObject,
     how: { readonly take: (event: string) => void; readonly signal: AbortSignal },
   ) => Promise<Exclude<Listened, { kind: 'answered' }>>;
-  /** Another node, asked with the same settings. */
+  /** Returns a client for another node, with the same settings. */
   readonly at: (address: string) => Api;
-  /** The same node, asked with another token. */
+  /** Returns a client for the same node that uses another token. */
   readonly withToken: (token: string | undefined) => Api;
 }
 
 const defaultPort = 8200;
 
-/** Refuses settings that name no node. Connects when first used. */
+/** Creates a client that connects on first use. Throws if the address is invalid or a TLS file is unreadable. */
 export function openApi(settings: Settings): Api {
   const node = openNode(settings);
   const apiFor = (asked: Settings): Api => ({
@@ -82,7 +84,7 @@ function openNode(settings: Settings): HttpNode {
   }
 }
 
-/** What the node is shown in the TLS handshake: who logs in by a certificate is known by it. */
+/** Reads the TLS client certificate and key, which certificate login uses. */
 function clientCertificate({ certFile, keyFile }: Settings): { readonly cert?: string; readonly key?: string } {
   if (certFile === undefined && keyFile === undefined) return {};
   if (certFile === undefined || keyFile === undefined)
@@ -126,7 +128,7 @@ async function call(
   );
 }
 
-/** A gigabyte over a slow line stands still now and then; a restore is answered when the state is replaced. */
+/** Idle timeout for streams. Large transfers can stall, and a restore responds only after replacing the state. */
 const streamIdleMs = 20 * 60_000;
 
 interface Asking {
@@ -166,7 +168,7 @@ async function listenTo(
   if (got.kind !== 'answered') return got;
   const request = `GET ${spelledUrl(settings, target)}`;
   answerOf({ request, settings }, got);
-  throw new Failure(exitRemote, `${request} was answered, but not by events`);
+  throw new Failure(exitRemote, `${request} did not return an event stream`);
 }
 
 function spelledUrl(settings: Settings, target: string): string {
@@ -175,7 +177,7 @@ function spelledUrl(settings: Settings, target: string): string {
 
 type Answered = Extract<HttpExchange, { kind: 'answered' }>;
 
-/** Throws where there is no answer. */
+/** Returns the response, or throws a `CliError` with a hint if none was received. */
 function answered(got: HttpExchange, { settings, takesBody }: { settings: Settings; takesBody: boolean }): Answered {
   if (got.kind === 'answered') return got;
   if (got.kind === 'not-sent') throw new Failure(exitRemote, got.message, connectionHint(got.message, settings));
@@ -241,13 +243,13 @@ function parseBody(text: string, request: string): JsonObject {
   } catch (cause) {
     throw new Failure(
       exitRemote,
-      `the answer to ${request} is broken JSON`,
+      `the response to ${request} is not valid JSON`,
       cause instanceof Error ? cause.name : undefined,
     );
   }
 }
 
-/** The member of a reply, where it is an object. */
+/** Returns the named field if it is an object. */
 export function objectIn(body: JsonObject, name: string): JsonObject | undefined {
   const value = body[name];
   return isObject(value) ? value : undefined;
@@ -271,10 +273,10 @@ function refusal({ request, status, code, field }: Refused, errors: readonly unk
 }
 
 function notFoundText(status: number): string {
-  return status === 404 ? '* nothing there' : '* no reason given';
+  return status === 404 ? '* not found' : '* no reason given';
 }
 
-/** Whoever logs in has no token yet. */
+/** Returns the hint for a 403 on a login path, where a missing token cannot be the cause. */
 function loginHint(request: string, status: number): string | undefined {
   const [, mount] = /\/v1\/auth\/(.+?)\/login(?:\/|$)/.exec(request) ?? [];
   return mount === undefined || status !== 403
@@ -287,11 +289,11 @@ function refusalHint(status: number, code: string, settings: Settings): string |
   if (status === 403) return "The token's policies do not allow it: lockstep token lookup shows them.";
   if (code === 'sealed') return 'Unseal the node: lockstep unseal.';
   if (code === 'not-initialized') return 'Initialize the cluster once: lockstep init.';
-  if (code === 'no-leader') return 'No majority of the nodes is up: lockstep status on each shows which.';
+  if (code === 'no-leader') return 'The cluster has no quorum: run lockstep status on each node.';
   if (code === 'disk-full')
-    return 'The docs/operations/disk.md page says what to do: reads, deletes and revocations still work.';
+    return 'See docs/operations/disk.md. Reads, deletes and revocations still work.';
   if (code === 'outcome-unknown') return 'The request may or may not have been applied: read before you try again.';
-  if (status === 404) return 'lockstep list shows what is there.';
+  if (status === 404) return 'Run lockstep list to see the existing paths.';
   return undefined;
 }
 
@@ -307,7 +309,7 @@ function connectionHint(message: string, settings: Settings): string {
   return 'Set LOCKSTEP_ADDR or --address to a node that can be reached.';
 }
 
-/** A file's text, or stdin's for `-`: how secrets get in without being arguments. */
+/** Reads a file, or stdin for `-`. This keeps secrets out of command-line arguments. */
 export async function readSource(source: string, readStdin: () => Promise<string>): Promise<string> {
   return source === '-' ? await readStdin() : readFile(source);
 }

@@ -4,7 +4,7 @@ const enter = ['\r', '\n', '\u0004'];
 const interrupt = '\u0003';
 const backspace = ['\u007f', '\b'];
 
-/** Asks on the terminal, and shows nothing of what is typed. Ctrl-C ends the program as it would elsewhere (exit 130). */
+/** Prompts on the terminal without echoing the input. Ctrl-C exits with code 130. */
 export function askHidden(question: string): Promise<string> {
   return new Promise((resolve) => {
     let typed = '';

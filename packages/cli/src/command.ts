@@ -3,16 +3,16 @@ import { type Api, openApi } from './api.ts';
 import { type Format, type GlobalOptions, readFormat, readSettings } from './settings.ts';
 import type { Terminal } from './terminal.ts';
 
-/** What a command's action works with. */
+/** The API client and output settings available to a command's action. */
 export interface Session {
   readonly api: Api;
   readonly format: Format;
   readonly terminal: Terminal;
-  /** Ends the program with this code after the command (`status` of a sealed node). */
+  /** Sets the exit code that the process uses when the command finishes. */
   readonly exitWith: (code: number) => void;
 }
 
-/** Makes a Session from the options of the command that runs. */
+/** Creates a session from the running command's options. */
 export type Connect = (command: Command) => Session;
 
 export function connector(terminal: Terminal, exitWith: (code: number) => void): Connect {
@@ -22,7 +22,7 @@ export function connector(terminal: Terminal, exitWith: (code: number) => void):
   };
 }
 
-/** A command of its own, with examples under its help. */
+/** Creates a command whose help text ends with the given examples. */
 export function command(name: string, summary: string, examples: readonly string[]): Command {
   const made = new Command(name).summary(summary).description(summary);
   return examples.length === 0

@@ -3,7 +3,7 @@ import { type HttpDoor, openHttpDoor } from '@lockstep/server/listeners/http/htt
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { run } from './program.ts';
 
-// The real door, which refuses all that it is asked by one code after the other.
+// Uses the real HTTP listener with a handler that returns each error code in turn.
 let door: HttpDoor;
 let code: ErrorCode;
 beforeAll(async () => {
@@ -20,7 +20,7 @@ beforeAll(async () => {
 afterAll(() => door.close());
 
 test.each(Object.keys(errorTable) as readonly ErrorCode[])(
-  'a refusal for %s is one exit code, and standard error says what it is',
+  'maps %s to its exit code and prints the error to stderr',
   async (refused) => {
     code = refused;
     let [out, err] = ['', ''];

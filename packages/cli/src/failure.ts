@@ -1,17 +1,17 @@
-/** Vault's exit codes: 1 for what is wrong here (arguments, files), 2 for what the server or the way to it says. */
+/** Vault's exit codes: 1 for local errors (arguments, files), 2 for server or network errors. */
 export const exitLocal = 1;
 export const exitRemote = 2;
 
-/** Ends a command with a message, and with what to do next where that is known. */
+/** An error that ends a command with an exit code, a message and an optional hint. */
 export class Failure extends Error {
   readonly exitCode: number;
   readonly hint: string | undefined;
-  /** Of the answer, where a node refused. */
+  /** The HTTP status, if a node rejected the request. */
   readonly status: number | undefined;
 
   constructor(exitCode: number, message: string, hint?: string, status?: number) {
     super(message);
-    this.name = 'Failure';
+    this.name = 'CliError';
     this.exitCode = exitCode;
     this.hint = hint;
     this.status = status;
@@ -22,7 +22,7 @@ export function localFailure(message: string, hint?: string): Failure {
   return new Failure(exitLocal, message, hint);
 }
 
-/** For a node configuration that can't be read or parsed. */
+/** Creates the error for a node configuration that cannot be read or parsed. */
 export function configFailure(file: string, cause: unknown): Failure {
   const hint = `A node configuration is JSON. To get one from a cluster file: lockstep server -f ${file} --print-config`;
   const reason = cause instanceof Error ? cause.message : String(cause);

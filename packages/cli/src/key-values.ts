@@ -3,8 +3,9 @@ import { isObject, readSource } from './api.ts';
 import { localFailure } from './failure.ts';
 
 /**
- * `key=value` arguments as an object, with Vault's forms: `key=@file` and `key=-` take a file's text or stdin's, `\@` starts a value
- * with an @; `@file.json` and `-` alone are a whole JSON object. A key given twice becomes a list. Values are strings.
+ * Parses `key=value` arguments with Vault's syntax. `key=@file` and `key=-` read a file or stdin, and `\@` escapes a
+ * leading `@`. A bare `@file.json` or `-` supplies a JSON object. Values are strings, and a repeated key becomes a
+ * list.
  */
 export async function parseKeyValues(args: readonly string[], readStdin: () => Promise<string>): Promise<JsonObject> {
   const values: { [key: string]: Json } = {};
@@ -35,7 +36,7 @@ function jsonObject(text: string, source: string): JsonObject {
   try {
     value = JSON.parse(text);
   } catch {
-    // Without the parser's text: it quotes what may be a secret.
+    // Omit the parser's message, which may quote a secret.
     throw localFailure(`${source === '-' ? 'stdin' : source.slice(1)} is not valid JSON`);
   }
   if (!isObject(value)) throw localFailure(`${source === '-' ? 'stdin' : source.slice(1)} must hold a JSON object`);

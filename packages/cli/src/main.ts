@@ -17,7 +17,7 @@ const terminal: Terminal = {
   homeDirectory: homedir(),
 };
 
-// A reader that has seen enough (`| head`) is no fault.
+// A closed pipe, as with `| head`, is not an error.
 process.stdout.on('error', (fault: NodeJS.ErrnoException) => {
   process.exit(fault.code === 'EPIPE' ? 0 : 1);
 });

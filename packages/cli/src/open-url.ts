@@ -5,7 +5,7 @@ const openers: { readonly [platform: string]: readonly [command: string, ...args
   win32: ['rundll32', 'url.dll,FileProtocolHandler'],
 };
 
-/** Shows an address in the user's browser. Where there is none, nothing happens: who calls has printed the address as well. */
+/** Opens a URL in the default browser. Failures are ignored, so callers should also print the URL. */
 export function openUrl(url: string): void {
   const [command, ...args] = openers[process.platform] ?? ['xdg-open'];
   const opener = spawn(command, [...args, url], { stdio: 'ignore', detached: true });

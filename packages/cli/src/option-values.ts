@@ -1,23 +1,23 @@
 import { localFailure } from './failure.ts';
 
-// What commander calls to read an option's value.
+// Option value parsers for Commander.
 
 export function wholeNumber(text: string): number {
   if (!/^\d{1,15}$/.test(text)) throw localFailure(`"${text}" must be a whole number`);
   return Number(text);
 }
 
-/** `1,2,3` */
+/** Parses a comma-separated list such as `1,2,3`. */
 export function versionList(text: string): readonly number[] {
   return text.split(',').map(wholeNumber);
 }
 
-/** For an option that may be given several times. */
+/** Accumulates the values of a repeatable option. */
 export function several(value: string, before: readonly string[] | undefined): readonly string[] {
   return [...(before ?? []), value];
 }
 
-/** `key=value` options as an object. */
+/** Parses `key=value` options into an object. */
 export function pairsOf(pairs: readonly string[]): { [key: string]: string } {
   return Object.fromEntries(
     pairs.map((pair) => {

@@ -7,7 +7,7 @@ import type { Terminal } from './terminal.ts';
 
 export type Row = readonly [string, Json | undefined];
 
-/** Vault's two columns. */
+/** Formats a two-column key/value table, as Vault's CLI does. */
 export function table(rows: readonly Row[], heading: readonly [string, string] = ['Key', 'Value']): string {
   const width = Math.max(heading[0].length, ...rows.map(([key]) => key.length)) + 4;
   const line = (key: string, value: string): string => `${key.padEnd(width)}${value}`.trimEnd();
@@ -17,12 +17,12 @@ export function table(rows: readonly Row[], heading: readonly [string, string] =
   return `${lines.join('\n')}\n`;
 }
 
-/** One column, as lists are printed. */
-export function column(heading: string, values: readonly string[]): string {
+/** Formats a list as one column under a heading. */
+export function formatColumn(heading: string, values: readonly string[]): string {
   return `${[heading, dashes(heading), ...values].join('\n')}\n`;
 }
 
-/** As many columns as there are headings. */
+/** Formats a table with one column per heading. */
 export function grid(headings: readonly string[], rows: readonly (readonly string[])[]): string {
   const lines = [headings, headings.map(dashes), ...rows];
   const widths = headings.map((_, column) => Math.max(...lines.map((line) => (line[column] ?? '').length)) + 4);
@@ -45,7 +45,7 @@ function dashes(heading: string): string {
   return heading.replace(/\S/g, '-');
 }
 
-/** One value as a table shows it. */
+/** Formats a JSON value for a table cell. Null and undefined become `n/a`. */
 export function spelled(value: Json | undefined): string {
   if (value === undefined || value === null) return 'n/a';
   if (typeof value === 'string') return value;
@@ -63,11 +63,11 @@ export function rowsOf(data: JsonObject): readonly Row[] {
 export interface Printing {
   readonly format: Format;
   readonly field?: string | undefined;
-  /** What is printed when the answer is empty. */
+  /** Message to print if the response is empty. */
   readonly done: string;
 }
 
-/** Prints an answer as every command does: its warnings, then one field alone, JSON as it came, or a table. */
+/** Prints a response as a single field, raw text, JSON, or a table preceded by any warnings. */
 export function printAnswer(terminal: Terminal, given: Answer, { format, field, done }: Printing): void {
   const answer = given.wrapInfo === undefined ? given : { ...given, data: wrapFields(given.wrapInfo) };
   if (field !== undefined) {
@@ -89,7 +89,7 @@ export function printAnswer(terminal: Terminal, given: Answer, { format, field, 
   else if (done !== '') terminal.print(`${done}\n`);
 }
 
-/** What ends by itself is found again by these. */
+/** Returns the lease id, duration and renewability rows, if the response has a lease. */
 function leaseRows(body: JsonObject = {}): readonly Row[] {
   const id = body['lease_id'];
   if (typeof id !== 'string' || id === '') return [];
@@ -100,25 +100,25 @@ function leaseRows(body: JsonObject = {}): readonly Row[] {
   ];
 }
 
-/** One field, alone and without a newline, for scripts. */
+/** Prints one field without a trailing newline, for scripts. Throws if the field is missing. */
 export function printField(terminal: Terminal, data: JsonObject | undefined, field: string): void {
   const value = data?.[field];
   if (value === undefined)
     throw localFailure(
-      `the answer has no field "${field}"`,
+      `the response has no field "${field}"`,
       data === undefined ? undefined : `It has: ${Object.keys(data).toSorted().join(', ')}.`,
     );
   terminal.print(typeof value === 'string' ? value : JSON.stringify(value));
 }
 
-/** Prints the names of a list. */
+/** Prints the keys of a list response. */
 export function printKeys(terminal: Terminal, answer: Answer, format: Format): void {
   const keys = answer.data?.['keys'];
   const names = Array.isArray(keys) ? keys.map(String) : [];
-  terminal.print(format === 'json' ? json(names) : column('Keys', names));
+  terminal.print(format === 'json' ? json(names) : formatColumn('Keys', names));
 }
 
-/** `wrap_info` under the names that Vault's command line shows. */
+/** Maps `wrap_info` to the field names that Vault's CLI prints. */
 function wrapFields(info: JsonObject): JsonObject {
   return {
     wrapping_token: info['token'],
@@ -129,7 +129,7 @@ function wrapFields(info: JsonObject): JsonObject {
   };
 }
 
-/** `auth` under the names that Vault's command line shows. */
+/** Maps `auth` to the field names that Vault's CLI prints. */
 function tokenFields(auth: JsonObject): JsonObject {
   return {
     token: auth['client_token'],

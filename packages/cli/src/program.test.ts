@@ -5,10 +5,10 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } fr
 import { run } from './program.ts';
 import { type Asked, openTestNode, type Said, type TestNode } from './test-node.fixture.ts';
 
-/** `server` and `dev` load all of the server first. */
+/** Test timeout that allows `server` and `dev` to load the server package. */
 const wholeServerMs = 60_000;
 
-// The command line against a node on loopback that says what each test wants.
+// Runs the CLI against a stub node whose responses each test defines.
 let node: TestNode;
 let asked: Asked[] = [];
 let answer: (request: Asked) => Said;
@@ -83,7 +83,7 @@ async function lockstep(
   };
 }
 
-describe('exit code 1: wrong use, nothing is sent', () => {
+describe('usage errors exit with 1 and send no request', () => {
   test.each<[string, string]>([
     ['nonsense', "unknown command 'nonsense'"],
     ['kv get', "missing required argument 'path'"],
@@ -130,7 +130,7 @@ describe('exit code 1: wrong use, nothing is sent', () => {
     wholeServerMs,
   );
 
-  test('what stdin holds is never quoted', async () => {
+  test('does not quote stdin in errors', async () => {
     const got = await lockstep('kv put secret/a -', { stdin: '{"password": hunter2}' });
     expect(got).toMatchObject({ code: 1 });
     expect(got.err).toContain('stdin is not valid JSON');
@@ -138,14 +138,14 @@ describe('exit code 1: wrong use, nothing is sent', () => {
   });
 });
 
-describe('exit code 2: what the server says, and what to do next', () => {
+describe('server errors exit with 2 and give a hint', () => {
   test.each<[Said, string, string]>([
     [error('denied', 'permission denied'), '* permission denied', "The token's policies do not allow it"],
     [error('sealed', 'the node is sealed'), 'Code: 503 (sealed)', 'lockstep unseal'],
     [error('not-initialized', 'not initialized'), 'Code: 503 (not-initialized)', 'lockstep init'],
     [error('no-leader', 'no leader'), 'Code: 503 (no-leader)', 'lockstep status on each'],
     [error('outcome-unknown', 'lost'), 'Code: 409 (outcome-unknown)', 'read before you try again'],
-    [error('not-found'), '* nothing there', 'lockstep list'],
+    [error('not-found'), '* not found', 'lockstep list'],
   ])('%o', async (refusal, message, hint) => {
     answer = () => refusal;
     const got = await lockstep('read a/b');
@@ -155,7 +155,7 @@ describe('exit code 2: what the server says, and what to do next', () => {
     expect(got.out).toBe('');
   });
 
-  test('the field that was wrong is named beside the code', async () => {
+  test('prints the invalid field with the error code', async () => {
     answer = () => ({ ...error('invalid-input', 'ttl must not be negative'), status: 400, field: 'ttl' });
     expect((await lockstep('write a ttl=-1')).err).toContain('Code: 400 (invalid-input, field ttl). Errors:');
   });
@@ -167,20 +167,20 @@ describe('exit code 2: what the server says, and what to do next', () => {
     );
   });
 
-  test('nobody there', async () => {
+  test('unreachable node', async () => {
     const got = await lockstep('read a -address=http://127.0.0.1:1');
     expect(got.code).toBe(2);
     expect(got.err).toContain('Is a node running at http://127.0.0.1:1?');
   });
 
-  test('a node that speaks plain HTTP', async () => {
+  test('HTTPS to a plain HTTP node', async () => {
     const got = await lockstep(`read a -address=https://${node.address}`);
     expect(got.code).toBe(2);
     expect(got.err).toContain('try an address with http://');
   });
 });
 
-describe('where settings come from', () => {
+describe('settings precedence', () => {
   beforeEach(() => {
     answer = () => reply({ a: 1 });
   });
@@ -193,7 +193,7 @@ describe('where settings come from', () => {
     expect(last?.namespace).toBe('l');
   });
 
-  test('the token file last', async () => {
+  test('falls back to the token file', async () => {
     mkdirSync(home, { recursive: true });
     writeFileSync(join(home, '.vault-token'), 'hvs.file\n');
     expect((await lockstep('read a', { environment: { VAULT_TOKEN: '' } })).last?.token).toBe('hvs.file');
@@ -217,14 +217,14 @@ describe('where settings come from', () => {
   test.each([
     [{ VAULT_CLIENT_TIMEOUT: 'x' }, 'CLIENT_TIMEOUT must be seconds'],
     [{ VAULT_SKIP_VERIFY: 'maybe' }, 'SKIP_VERIFY must be true or false'],
-  ])('%o is refused', async (environment, message) => {
+  ])('rejects %o', async (environment, message) => {
     const got = await lockstep('read a', { environment: { ...environment } });
     expect(got.code).toBe(1);
     expect(got.err).toContain(message);
   });
 });
 
-test('what was leased is shown with its lease', async () => {
+test('prints the lease of a leased secret', async () => {
   answer = () => reply({ username: 'u' }, { lease_id: 'database/creds/app/x', lease_duration: 60, renewable: true });
   expect((await lockstep('read database/creds/app')).out).toMatch(
     /lease_id\s+database\/creds\/app\/x\nlease_duration\s+1m\nlease_renewable\s+true\nusername\s+u\n/,
@@ -234,7 +234,7 @@ test('what was leased is shown with its lease', async () => {
 test.each([
   [true, 0, /ok      create\n          CREATE ROLE x\n\nDynamic credentials work/],
   [false, 2, /FAILED  create\n          CREATE ROLE x\n        → permission denied\n\nDynamic credentials do not work/],
-])('a trial of a database that fits: %s', async (fits, code, out) => {
+])('database try reports success=%s', async (fits, code, out) => {
   const step = { step: 'create', error: fits ? '' : 'permission denied', statements: ['CREATE ROLE x\n;\n'] };
   answer = () => reply({ fits, steps: [step] });
   const got = await lockstep('database try postgresql app');
@@ -242,7 +242,7 @@ test.each([
   expect(got.last).toMatchObject({ operation: 'write', path: 'database/try/postgresql/app' });
 });
 
-describe('each command asks for', () => {
+describe('request sent by each command', () => {
   beforeEach(() => {
     answer = ({ operation }) => (operation === 'read' ? reply({}) : reply());
   });
@@ -316,7 +316,7 @@ describe('each command asks for', () => {
     expect(got.request).toEqual({ operation: target.split(' ')[0], path: target.split(' ')[1], data });
   });
 
-  test('a kv path whose mount has slashes is found by asking', async () => {
+  test('looks up a kv mount whose path contains slashes', async () => {
     const asking = await openTestNode((request) => {
       asked.push(request);
       return request.path === 'sys/internal/ui/mounts/team/kv/a'
@@ -328,7 +328,7 @@ describe('each command asks for', () => {
     expect(got.request).toMatchObject({ operation: 'delete', path: 'team/kv/data/a' });
   });
 
-  test('secrets without versions are asked for as they are, and what needs versions is refused', async () => {
+  test('uses plain paths for kv version 1 and rejects versioned operations', async () => {
     const asking = await openTestNode((request) => {
       if (request.path.startsWith('sys/')) return reply({ path: 'kv/', type: 'kv', options: {} });
       asked.push(request);
@@ -372,7 +372,7 @@ describe('each command asks for', () => {
   });
 });
 
-describe('what is printed', () => {
+describe('output', () => {
   test('tables in two columns', async () => {
     answer = () => reply({ b: ['x', 'y'], a: null, longer: { n: 1 } }, { warnings: ['careful'] });
     const got = await lockstep('read a');
@@ -380,7 +380,7 @@ describe('what is printed', () => {
     expect(got.err).toBe('WARNING! careful\n');
   });
 
-  test('one field alone', async () => {
+  test('a single field', async () => {
     answer = () => reply({ a: 'x', n: 5 });
     expect((await lockstep('read -field=a p')).out).toBe('x');
     expect((await lockstep('read -field=n p')).out).toBe('5');
@@ -442,14 +442,14 @@ describe('what is printed', () => {
   });
 
   test.each(['kv put secret/a x=1', 'kv delete secret/a', 'policy delete web', 'seal'])(
-    '%s says that it is done',
+    '%s succeeds',
     async (line) => {
       expect((await lockstep(line)).code).toBe(0);
     },
   );
 });
 
-test('a refusal is explained: the reason, the rules, and the rule that would allow it', async () => {
+test('policy explain prints the reason, the matching rules and a suggested rule', async () => {
   answer = () =>
     reply({
       allowed_now: false,
@@ -475,7 +475,7 @@ describe('login', () => {
 
   afterEach(() => rmSync(file(), { force: true }));
 
-  test('keeps nothing that the node refuses, or does not name', async () => {
+  test('stores no token if the lookup fails or returns none', async () => {
     answer = () => error('denied', 'permission denied');
     expect((await lockstep('login hvs.wrong', { environment: withoutToken })).code).toBe(2);
     answer = () => reply({ ...lookedUp, id: '' });
@@ -483,7 +483,7 @@ describe('login', () => {
     expect(existsSync(file())).toBe(false);
   });
 
-  test('keeps the token that the node answers, for its owner only, from stdin, an argument or the terminal', async () => {
+  test('stores a token from stdin, an argument or a prompt in an owner-only file', async () => {
     answer = () => reply(lookedUp);
     writeFileSync(file(), 'hvs.old', { mode: 0o644 });
     for (const given of [
@@ -500,7 +500,7 @@ describe('login', () => {
     expect((await lockstep('read a', { environment: withoutToken })).last?.token).toBe('hvs.new');
   });
 
-  test('says when the environment will win, and can try without keeping or printing', async () => {
+  test('warns if the environment overrides the token, and supports -no-store and -no-print', async () => {
     answer = () => reply(lookedUp);
     expect((await lockstep('login hvs.new')).err).toContain('WARNING! VAULT_TOKEN is set');
     rmSync(file());
@@ -511,11 +511,11 @@ describe('login', () => {
   });
 });
 
-describe('login by a method', () => {
+describe('login with an auth method', () => {
   test.each([
     ['direct', (node: string) => `http://${node}/v1/auth/oidc/oidc/callback`, ''],
     ['device', () => '', 'When prompted, enter code ABCD'],
-  ])('oidc in mode %s asks until the user has agreed', async (mode, redirectUri, printed) => {
+  ])('oidc in %s mode polls until the user approves', async (mode, redirectUri, printed) => {
     const begun = {
       auth_url: 'https://provider.example/',
       state: 's',
@@ -562,7 +562,7 @@ describe('login by a method', () => {
     expect(readFileSync(file(), 'utf8')).toBe('hvs.new');
   });
 
-  test('can print the token alone, and then keeps nothing', async () => {
+  test('-token-only prints the token without storing it', async () => {
     expect(await lockstep('login -method=cert -token-only', { environment })).toMatchObject({
       code: 0,
       out: 'hvs.new',
@@ -570,7 +570,7 @@ describe('login by a method', () => {
     expect(existsSync(file())).toBe(false);
   });
 
-  test('oidc sends the browser away, and ends with what it brings back', async () => {
+  test('oidc opens the browser and completes the login from the callback', async () => {
     const url = 'https://provider.example/auth?a=b';
     answer = ({ path }) => (path.endsWith('auth_url') ? reply({ auth_url: url }) : reply(undefined, { auth }));
     let shown = '';
@@ -615,7 +615,7 @@ describe('autopilot', () => {
   test.each([
     ['cluster autopilot config min_quorum=3 cleanup_dead_servers=true', 0],
     ['operator raft autopilot set-config -min-quorum=3 -cleanup-dead-servers=true', 0],
-  ])('%s changes those that are given', async (line, code) => {
+  ])('%s changes the given settings', async (line, code) => {
     answer = ({ operation }) => (operation === 'write' ? reply() : reply(settings));
     const got = await lockstep(line);
     expect(got.code).toBe(code);
@@ -626,7 +626,7 @@ describe('autopilot', () => {
     });
   });
 
-  test('tells how the members are, and what ails them', async () => {
+  test('shows member health and the reason for an unhealthy member', async () => {
     const server = {
       status: 'voter',
       last_contact: '20ms',
@@ -639,17 +639,17 @@ describe('autopilot', () => {
       1: { ...server, id: '1', name: 'a' },
       2: { ...server, id: '2', name: 'b', healthy: false, ailment: 'its disk is full' },
     };
-    answer = () => reply({ servers, healthy: false, failure_tolerance: 1, held_by: 'a restore is under way' });
+    answer = () => reply({ servers, healthy: false, failure_tolerance: 1, held_by: 'a restore is in progress' });
     const { code, out } = await lockstep('cluster autopilot state');
     expect(code).toBe(0);
     expect(out).toMatch(/1 +a +voter +20ms +7 +since noon/);
     expect(out).toMatch(/2 +b +voter +20ms +7 +no: its disk is full/);
     expect(out).toContain('The cluster is not healthy: 1 healthy voters may be lost.');
-    expect(out).toContain('Nothing is changed now: a restore is under way.');
+    expect(out).toContain('Membership changes are paused: a restore is in progress.');
   });
 });
 
-describe('from a new cluster to one that serves', () => {
+describe('initialization and unsealing', () => {
   const sealStatus = {
     type: 'shamir',
     initialized: true,
@@ -661,7 +661,7 @@ describe('from a new cluster to one that serves', () => {
     version: '1.21.4',
   };
 
-  test('status: 2 when sealed, 0 when not, 1 when nobody answers', async () => {
+  test('status exits with 2 if sealed, 0 if unsealed and 1 if unreachable', async () => {
     answer = () => flat(sealStatus);
     expect(await lockstep('status')).toMatchObject({
       code: 2,
@@ -682,7 +682,7 @@ describe('from a new cluster to one that serves', () => {
     expect(await lockstep('status -address=http://127.0.0.1:1')).toMatchObject({ code: 1, out: '' });
   });
 
-  test("init prints the shares once, in words or as Vault's JSON", async () => {
+  test('init prints the shares as text or in Vault\'s JSON format', async () => {
     answer = () => ({
       status: 200,
       body: { keys: ['aa', 'bb'], keys_base64: ['qg==', 'uw=='], root_token: 'hvs.root' },

@@ -1,4 +1,4 @@
-// START HERE: the whole command line. One file for each group of commands.
+// Entry point of the CLI. Each command group has its own file in `commands/`.
 import { createRequire } from 'node:module';
 import { Command, CommanderError, Option } from 'commander';
 import { command, type Connect, connector } from './command.ts';
@@ -31,14 +31,19 @@ import { unwrapCommand } from './commands/unwrap.ts';
 import { exitLocal, Failure } from './failure.ts';
 import type { Terminal } from './terminal.ts';
 
-/** Runs one command and tells the exit code: 0, 1 for what is wrong here, 2 for what the server says (and a sealed node's status). */
+/**
+ * Runs one CLI command.
+ *
+ * @param args - The arguments after the program name.
+ * @returns The exit code: 0 on success, 1 for a local error, 2 for a server error or a sealed node's status.
+ */
 export async function run(args: readonly string[], terminal: Terminal): Promise<number> {
   let exitCode = 0;
   const program = buildProgram(terminal, (code) => {
     exitCode = code;
   });
   try {
-    // Not an option of the program: commander would find it in `kv get --version 2` too.
+    // `--version` is not a global option, because Commander would also match it in `kv get --version 2`.
     if (/^--?version$/.test(args[0] ?? '')) return await run(['version'], terminal);
     await program.parseAsync(args.map(longOption), { from: 'user' });
     return exitCode;
@@ -50,7 +55,7 @@ export async function run(args: readonly string[], terminal: Terminal): Promise<
   }
 }
 
-/** Vault writes long options with one dash; both are taken. */
+/** Converts Vault's single-dash long options to the double-dash form. */
 function longOption(arg: string): string {
   return /^-[a-z][a-z-]+(=|$)/.test(arg) ? `-${arg}` : arg;
 }
@@ -132,7 +137,7 @@ Examples:
   lockstep kv put secret/app/db user=app password=@password.txt
   lockstep pki issue web common_name=a.example.com`;
 
-/** Where Vault's users look for them. */
+/** Builds `operator`, which offers commands under the names that Vault uses. */
 function operatorCommand(commands: readonly Command[]): Command {
   const operator = command('operator', 'Vault-compatible names for init, unseal, seal, snapshots and autopilot', []);
   for (const made of commands) if (made.name() !== 'status') operator.addCommand(made);
@@ -152,12 +157,12 @@ function versionCommand(terminal: Terminal): Command {
   });
 }
 
-/** Every command prints through the terminal, throws instead of ending the process. */
+/** Makes a command and its subcommands print through `terminal` and throw instead of exiting. */
 function prepare(made: Command, terminal: Terminal): void {
   made
     .exitOverride()
     .configureOutput({ writeOut: terminal.print, writeErr: terminal.printError })
-    .showHelpAfterError(`(lockstep ${pathOf(made)}--help says more)`)
+    .showHelpAfterError(`(see lockstep ${pathOf(made)}--help)`)
     .configureHelp({ showGlobalOptions: true });
   for (const inner of made.commands) prepare(inner, terminal);
 }

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { localFailure } from './failure.ts';
 import type { Terminal } from './terminal.ts';
 
-/** Options of every command. */
+/** Options that every command accepts. */
 export interface GlobalOptions {
   readonly address?: string;
   readonly caCert?: string;
@@ -25,7 +25,7 @@ export interface Settings {
   readonly skipVerify: boolean;
   readonly serverName: string | undefined;
   readonly timeoutMs: number;
-  /** Whoever the answer is for gets it by `unwrap`. */
+  /** If set, responses are wrapped in a single-use token with this TTL. */
   readonly wrapTtl: string | undefined;
 }
 
@@ -34,7 +34,10 @@ export type Format = 'table' | 'json';
 const addressDefault = 'https://127.0.0.1:8200';
 const timeoutMsDefault = 60_000;
 
-/** Options first, then `LOCKSTEP_…`, then `VAULT_…`; the token last from the file that `vault login` writes. */
+/**
+ * Resolves settings from options, then `LOCKSTEP_*`, then `VAULT_*` variables. The token falls back to
+ * `~/.vault-token`.
+ */
 export function readSettings(options: GlobalOptions, terminal: Terminal): Settings {
   const named = (name: string): string | undefined => environmentValue(terminal, name);
   return {
@@ -75,7 +78,7 @@ function timeoutOf(value: string | undefined): number {
   return Number(seconds) * 1000;
 }
 
-/** Where `login` keeps the token, as `vault login` does. */
+/** Returns the path of the token file, which is shared with `vault login`. */
 export function tokenFilePath(home: string): string {
   return join(home, '.vault-token');
 }

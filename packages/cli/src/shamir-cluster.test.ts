@@ -10,17 +10,16 @@ import { type ClusterFiles, type DevNodeFiles, openClusterFiles } from '@lockste
 import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
 import { run } from './program.ts';
 
-// As an operator has it: three processes of `lockstep server`, sealed by shares, with the command line as the only tool. The tests
-// go on from each other.
+// Operates three Shamir-sealed `lockstep server` processes using only the CLI. Each test depends on the previous ones.
 const checkout = fileURLToPath(new URL('../../../', import.meta.url));
 const program = join(checkout, 'packages', 'cli', 'src', 'main.ts');
 const home = mkdtempSync(join(tmpdir(), 'lockstep-shamir-'));
-/** Three cold starts and an election take seconds; on a machine that does ten other things, minutes. */
+/** Startup timeout. Three cold starts and an election can take minutes on a loaded machine. */
 const readyWithinMs = 180_000;
-/** A node ends after five seconds whatever is under way. */
+/** Shutdown timeout. A node exits after five seconds even with requests in flight. */
 const stopWithinMs = 30_000;
 const askEveryMs = 50;
-/** As `scripts/lockstep` has it: the program is compiled once, not at each start. */
+/** Enables the compile cache, as `scripts/lockstep` does, to speed up repeated starts. */
 const compiled = { NODE_COMPILE_CACHE: join(checkout, 'node_modules', '.cache', 'node') };
 const servers = new Map<string, ChildProcess>();
 let cluster: ClusterFiles;
@@ -63,7 +62,7 @@ async function startAll(): Promise<void> {
   }
 }
 
-/** Asks each to stop, and waits until it has; what does not is killed. */
+/** Stops all nodes, killing any that time out, and returns their exit codes. */
 async function stopAll(): Promise<readonly unknown[]> {
   const codes: unknown[] = [];
   for (const [name, child] of servers) {
@@ -87,7 +86,7 @@ interface Ran {
   readonly err: string;
 }
 
-/** One command line against one node, in this process: a program's start costs as much as all that it does. Words are split at spaces. */
+/** Runs a space-separated command line against a node, in this process to avoid startup costs. */
 async function at(node: DevNodeFiles, line: string, stdin = ''): Promise<Ran> {
   let [out, err] = ['', ''];
   const exit = await run(line.split(' '), {
@@ -124,7 +123,7 @@ async function unseal(node: DevNodeFiles, which: readonly number[]): Promise<str
   return last;
 }
 
-/** The position of the node that leads, as an unsealed one tells it. */
+/** Returns the index of the leader, according to an unsealed node. */
 async function leaderBy(node: DevNodeFiles): Promise<number> {
   const { out } = await at(node, 'status');
   return cluster.nodes.findIndex(({ http }) => new RegExp(`^Active Node Address +${http}$`, 'm').test(out));
@@ -132,7 +131,7 @@ async function leaderBy(node: DevNodeFiles): Promise<number> {
 
 describe('a new cluster', () => {
   test(
-    'is not initialized, and every command says so',
+    'reports that it is not initialized',
     async () => {
       const status = await at(nodeAt(0), 'status');
       expect(status).toMatchObject({ exit: 2, err: '' });
@@ -149,10 +148,10 @@ describe('a new cluster', () => {
   );
 
   test(
-    'is initialized once, with five shares of which three unseal',
+    'is initialized once, with five shares and a threshold of three',
     async () => {
       let made: Ran | undefined;
-      // Through every node at once: one of them does it, the others are told.
+      // Initialize through all nodes concurrently. Only one may succeed.
       await until(async () => {
         const tries = await Promise.all(
           cluster.nodes.map((node) => at(node, 'init -key-shares=5 -key-threshold=3 -format=json')),
@@ -185,7 +184,7 @@ describe('a new cluster', () => {
 
 describe('unsealing', () => {
   test(
-    'takes three different shares, refuses what is none, and forgets on request',
+    'requires three distinct shares, rejects invalid ones, and supports reset',
     async () => {
       const node = nodeAt(1);
       expect(await at(node, 'unseal -', 'nonsense')).toMatchObject({
@@ -203,7 +202,7 @@ describe('unsealing', () => {
   );
 
   test(
-    'one node makes it lead, whichever led before: a sealed leader hands over, and the cluster serves',
+    'makes the first unsealed node the leader, and the cluster serves requests',
     async () => {
       const node = nodeAt(1);
       expect(await must(node, 'login -', rootToken)).toMatch(/^token_policies +\[root\]$/m);
@@ -223,7 +222,7 @@ describe('unsealing', () => {
 
 describe('secrets and certificates', () => {
   test(
-    'a secret that one node took, another shows',
+    'reads a secret that was written through another node',
     async () => {
       await must(nodeAt(0), 'kv put secret/app/db user=app password=-', 'hunter2');
       expect(await must(nodeAt(2), 'kv get -field=password secret/app/db')).toBe('hunter2');
@@ -237,7 +236,7 @@ describe('secrets and certificates', () => {
   );
 
   test(
-    'an authority of ten years, and a certificate that it signed',
+    'creates a ten-year CA and issues a certificate',
     async () => {
       await must(nodeAt(0), 'secrets enable -max-lease-ttl=87600h pki');
       await must(nodeAt(1), 'pki generate-root CA key_type=ec ttl=87600h');
@@ -257,7 +256,7 @@ describe('secrets and certificates', () => {
   );
 
   test(
-    'a token that may read one folder: kv commands work with it, and no more',
+    'limits a read-only token to reading its folder',
     async () => {
       await must(nodeAt(0), 'policy write reader -', 'path "secret/data/app/*" { capabilities = ["read"] }');
       const token = await must(nodeAt(0), 'token create -policy=reader -ttl=1h -field=token');
@@ -273,7 +272,7 @@ describe('secrets and certificates', () => {
 
 describe('sealing', () => {
   test(
-    'the leader: the others go on, and it serves again once it is unsealed',
+    'fails over from a sealed leader, which serves again once unsealed',
     async () => {
       const leader = await leaderBy(nodeAt(0));
       const other = nodeAt((leader + 1) % 3);
@@ -290,7 +289,7 @@ describe('sealing', () => {
   );
 
   test(
-    'an audit file that was moved is opened anew on SIGHUP',
+    'reopens a moved audit file on SIGHUP',
     async () => {
       const node = nodeAt(0);
       renameSync(node.auditFile, `${node.auditFile}.1`);
@@ -306,7 +305,7 @@ describe('sealing', () => {
   );
 
   test(
-    'all of it, by a restart: what was acknowledged is there when the shares have been given',
+    'retains acknowledged writes across a full restart and unseal',
     async () => {
       expect(await stopAll()).toEqual([0, 0, 0]);
       await startAll();

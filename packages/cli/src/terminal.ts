@@ -1,11 +1,11 @@
-/** All that the command line has from outside: where it prints, what it reads, its environment. */
+/** The CLI's input, output and environment. */
 export interface Terminal {
   readonly print: (text: string) => void;
   readonly printError: (text: string) => void;
   readonly readStdin: () => Promise<string>;
-  /** Asks without showing what is typed; undefined when nobody can be asked. */
+  /** Prompts without echoing the input. Undefined if stdin is not a terminal. */
   readonly askHidden: ((question: string) => Promise<string>) | undefined;
-  /** Shows an address in the user's browser. */
+  /** Opens a URL in the user's browser. */
   readonly openUrl?: (url: string) => void | Promise<void>;
   readonly environment: { readonly [name: string]: string | undefined };
   readonly homeDirectory: string;

@@ -1,6 +1,6 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 
-/** What a test's node was asked. */
+/** A request received by the stub node. */
 export interface Asked {
   readonly operation: string;
   readonly path: string;
@@ -9,7 +9,7 @@ export interface Asked {
   readonly namespace: string | undefined;
 }
 
-/** What it says: a status and a body, in the form that Vault's API has. An object is JSON, text is sent as a PEM file. */
+/** The stub node's response. An object body is sent as JSON, a string as a PEM file. */
 export interface Said {
   readonly status: number;
   readonly body?: object | string;
@@ -22,7 +22,7 @@ export interface TestNode {
   readonly close: () => Promise<void>;
 }
 
-/** A node for tests of the command line, over plain HTTP on loopback. */
+/** Starts a stub node for CLI tests, over plain HTTP on loopback. */
 export async function openTestNode(say: (asked: Asked) => Said): Promise<TestNode> {
   const server = createServer((request, response) => {
     let body = '';

@@ -6,11 +6,11 @@ test.each([
   ['https://vault.example', { host: 'vault.example', port: 8200, isPlain: false, isIp: false }],
   ['http://[::1]:9000/', { host: '::1', port: 9000, isPlain: true, isIp: true }],
 ])('%s', (spelled, expected) => {
-  expect(parseAddress(spelled, 8200)).toEqual({ spelled, ...expected });
+  expect(parseAddress(spelled, 8200)).toEqual({ text: spelled, ...expected });
 });
 
 test.each(['', 'a:0', 'a:65536', 'ftp://a:1', 'https://user@a:1', 'https://a:1/path', 'a b', 'http://'])(
-  '"%s" is none',
+  'rejects "%s"',
   (spelled) => {
     expect(() => parseAddress(spelled, 8200)).toThrow('address must be like');
   },

@@ -3,7 +3,7 @@ import { isIP } from 'node:net';
 import type { ClientOptions } from './client.ts';
 
 export interface Address {
-  /** As it was given. */
+  /** The address exactly as the caller supplied it. */
   readonly spelled: string;
   readonly host: string;
   readonly port: number;
@@ -11,7 +11,11 @@ export interface Address {
   readonly isIp: boolean;
 }
 
-/** `host:port`, with `https://` or `http://` in front or not. Throws a TypeError on anything else. */
+/**
+ * Parses `host[:port]`, with an optional `https://` or `http://` prefix.
+ *
+ * @throws {TypeError} If the address is malformed.
+ */
 export function parseAddress(spelled: string, defaultPort: number): Address {
   const found = /^(?:(https?):\/\/)?(\[[0-9a-fA-F:.]+\]|[^\s/:@[\]]+)(?::(\d{1,5}))?\/?$/.exec(spelled);
   const port = found?.[3] === undefined ? defaultPort : Number(found[3]);
@@ -21,6 +25,7 @@ export function parseAddress(spelled: string, defaultPort: number): Address {
   return { spelled, host, port, isPlain: found[1] === 'http', isIp: isIP(host) !== 0 };
 }
 
+/** Returns the CA certificate from `caPem`, or reads it from `caFile`. */
 export function caOf(options: Pick<ClientOptions, 'caPem' | 'caFile'>): string | undefined {
   return options.caPem ?? (options.caFile === undefined ? undefined : readFileSync(options.caFile, 'utf8'));
 }

@@ -8,7 +8,7 @@ const broken: Attempt<string> = { kind: 'unknown', code: 'internal', message: 'b
 const unreached: Attempt<string> = { kind: 'not-sent', message: 'unreached' };
 const applied: Attempt<string> = { kind: 'applied', data: 'x', address: 'a' };
 
-/** Runs one request against scripted attempts; tells the outcome and what was sent. */
+/** Runs one request against scripted attempt results. Returns the outcome and the attempts made. */
 async function run(operation: Operation, script: readonly Attempt<string>[], options: Partial<ClientOptions> = {}) {
   const sent: Sending[] = [];
   const attempts = new Attempts({ addresses: ['a', 'b', 'c'], attemptsMax: 7, ...options });
@@ -19,7 +19,7 @@ async function run(operation: Operation, script: readonly Attempt<string>[], opt
   return { outcome, sent, addresses: sent.map(({ address }) => address).join('') };
 }
 
-describe('what is not tried again', () => {
+describe('does not retry', () => {
   test.each(['invalid-input', 'denied', 'not-found', 'rate-limited', 'too-large', 'deadline-exceeded'])(
     '%s',
     async (code) => {
@@ -29,19 +29,19 @@ describe('what is not tried again', () => {
     },
   );
 
-  test('a write without a key whose answer was lost', async () => {
+  test('a write without an idempotency key whose response was lost', async () => {
     const { outcome, addresses } = await run('write', [lost], { idempotencyKeys: 'none' });
     expect(outcome).toEqual({ kind: 'unknown', message: 'lost' });
     expect(addresses).toBe('0');
   });
 
-  test('a server that failed', async () => {
+  test('an internal server error', async () => {
     expect((await run('write', [broken])).outcome).toEqual({ kind: 'unknown', message: 'broken' });
     expect((await run('read', [broken])).outcome).toEqual({ kind: 'refused', code: 'internal', message: 'broken' });
   });
 });
 
-describe('what is', () => {
+describe('retries', () => {
   test.each(['no-leader', 'sealed', 'unavailable', 'contended'])('%s, at the next address', async (code) => {
     const { outcome, addresses } = await run('write', [refused(code), refused(code), applied], {
       idempotencyKeys: 'none',
@@ -54,22 +54,22 @@ describe('what is', () => {
     expect((await run('write', [unreached, applied], { idempotencyKeys: 'none' })).addresses).toBe('01');
   });
 
-  test('a write whose answer was lost, with the same key', async () => {
+  test('a write whose response was lost, with the same idempotency key', async () => {
     const { outcome, sent } = await run('write', [lost, applied]);
     expect(outcome.kind).toBe('applied');
     expect(sent[0]?.idempotencyKey).toMatch(/^[0-9a-f-]{36}$/);
     expect(sent[1]?.idempotencyKey).toBe(sent[0]?.idempotencyKey);
   });
 
-  test('a read whose answer was lost, without a key', async () => {
+  test('a read whose response was lost, without an idempotency key', async () => {
     const { outcome, sent } = await run('list', [lost, applied]);
     expect(outcome.kind).toBe('applied');
     expect(sent.map(({ idempotencyKey }) => idempotencyKey)).toEqual([undefined, undefined]);
   });
 });
 
-describe('how it ends', () => {
-  test('a refusal after a lost answer leaves the write unknown', async () => {
+describe('retry limits and outcomes', () => {
+  test('reports a write as unknown if a refusal follows a lost response', async () => {
     expect((await run('write', [lost, refused('denied')])).outcome).toEqual({ kind: 'unknown', message: 'lost' });
     expect((await run('write', [lost, unreached])).outcome).toEqual({ kind: 'unknown', message: 'lost' });
     expect((await run('read', [lost, refused('denied')])).outcome).toEqual({
@@ -79,13 +79,13 @@ describe('how it ends', () => {
     });
   });
 
-  test('tries are counted', async () => {
+  test('stops after attemptsMax attempts', async () => {
     const { outcome, addresses } = await run('write', [unreached]);
     expect(outcome).toEqual({ kind: 'refused', code: 'unavailable', message: 'unreached' });
     expect(addresses).toBe('0120120');
   });
 
-  test('the deadline ends all tries, pauses included', async () => {
+  test('applies the deadline to all attempts and backoff delays', async () => {
     const start = performance.now();
     const { outcome } = await run('write', [refused('no-leader')], { deadlineMs: 120, attemptsMax: 1000 });
     expect(outcome).toMatchObject({ kind: 'refused', code: 'no-leader' });
@@ -96,7 +96,7 @@ describe('how it ends', () => {
     });
   });
 
-  test('the address that answered is asked first next time', async () => {
+  test('starts with the address that responded last', async () => {
     const attempts = new Attempts({ addresses: ['a', 'b'] });
     const asked: number[] = [];
     const once = async (reply: (address: number) => Attempt<string>): Promise<unknown> =>
@@ -109,7 +109,7 @@ describe('how it ends', () => {
     expect(asked).toEqual([0, 1, 1]);
   });
 
-  test('a node that hangs leaves time for the others', async () => {
+  test('reserves time for other nodes if one hangs', async () => {
     const { sent } = await run('write', [lost, lost, applied], { deadlineMs: 8000 });
     expect(sent[0]?.timeoutMs).toBeCloseTo(4000, -3);
     expect((await run('write', [applied], { deadlineMs: 8000, addresses: ['a'] })).sent[0]?.timeoutMs).toBeGreaterThan(

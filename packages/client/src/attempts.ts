@@ -3,19 +3,22 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { Applied, ClientOptions, Operation, Outcome, Refused, RequestOptions } from './client.ts';
 import { attemptMsMin, attemptsMaxDefault, deadlineMsDefault, pauseMsFirst, pauseMsLast } from './limits.ts';
 
-/** What came of one try at one address. */
+/** Result of one attempt to send a request to one address. */
 export type Attempt<Data> =
   | Applied<Data>
   | Refused
-  /** `internal` when the server says that it failed; otherwise no answer came. */
+  /**
+   * The request may have taken effect. `code` is set if the server reported an error, and absent if the response was
+   * lost.
+   */
   | { readonly kind: 'unknown'; readonly code?: 'internal' | 'outcome-unknown'; readonly message: string }
-  /** No connection: this address certainly did nothing. */
+  /** The connection failed, so the request was not sent. */
   | { readonly kind: 'not-sent'; readonly message: string };
 
-/** What each try needs to know beyond the request. */
+/** Per-attempt parameters passed to the transport. */
 export interface Sending {
   readonly address: number;
-  /** Until this try is given up. */
+  /** Timeout for this attempt. */
   readonly timeoutMs: number;
   readonly token: string | undefined;
   readonly idempotencyKey: string | undefined;
@@ -24,10 +27,10 @@ export interface Sending {
 
 export type Send<Data> = (sending: Sending) => Promise<Attempt<Data>>;
 
-/** Refusals by a node that cannot serve now, where another may, or the same one soon. Nothing was done. */
+/** Error codes for requests that had no effect and may succeed later or on another node. */
 export const passing: ReadonlySet<string> = new Set(['no-leader', 'sealed', 'unavailable', 'contended']);
 
-/** Goes from address to address. Holds which one answered last. */
+/** Retries requests across the configured addresses, starting with the one that responded last. */
 export class Attempts {
   readonly #addressCount: number;
   readonly #options: ClientOptions;
@@ -52,7 +55,7 @@ export class Attempts {
       const leftMs = end - performance.now();
       if (leftMs <= 0) break;
       const address = this.#current;
-      // Half of what is left: a node that hangs must not use up the time of those that don't.
+      // Use half of the remaining time, so that a hung node cannot consume the whole deadline.
       const timeoutMs =
         isRepeatable && this.#addressCount > 1 ? Math.max(leftMs / 2, Math.min(leftMs, attemptMsMin)) : leftMs;
       const { token = this.#options.token, wrapSeconds } = asked;
@@ -60,7 +63,7 @@ export class Attempts {
       if (last.kind === 'applied') return last;
       if (last.kind === 'unknown') {
         lost = last.message;
-        // A server that fails would fail again.
+        // Do not retry internal errors, which are likely to recur.
         if (!isRepeatable || last.code === 'internal') break;
       } else if (last.kind === 'refused' && !passing.has(last.code)) break;
       if (this.#current === address) this.#current = (address + 1) % this.#addressCount;
@@ -74,7 +77,10 @@ export class Attempts {
   }
 }
 
-/** Once an answer to a write was lost, only `applied` settles it: a later refusal says nothing about the earlier try. */
+/**
+ * Converts the last failed attempt to an outcome. A write stays `unknown` after a lost response, because a later
+ * refusal does not prove that the earlier attempt failed.
+ */
 function conclude<Data>(last: Attempt<Data>, lost: string | undefined): Outcome<Data> {
   if (lost !== undefined) return { kind: 'unknown', message: lost };
   if (last.kind === 'not-sent') return { kind: 'refused', code: 'unavailable', message: last.message };
@@ -82,7 +88,7 @@ function conclude<Data>(last: Attempt<Data>, lost: string | undefined): Outcome<
   return last;
 }
 
-/** Waits before all addresses are tried once more; false when that would be too late. */
+/** Waits before the next round of attempts. Returns false without waiting if the delay would pass the deadline. */
 async function pauseWithin(round: number, end: number): Promise<boolean> {
   const longest = Math.min(pauseMsFirst * 2 ** (round - 1), pauseMsLast);
   const ms = longest / 2 + randomInt(Math.ceil(longest / 2) + 1);

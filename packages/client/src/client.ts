@@ -1,4 +1,4 @@
-// START HERE: what a client can do, and what it promises. `openClient` speaks gRPC, `openHttpClient` HTTP; both are this.
+// The client interface and its guarantees. `openClient` implements it over gRPC, and `openHttpClient` over HTTP.
 
 export type Json = null | boolean | number | string | readonly Json[] | JsonObject;
 export interface JsonObject {
@@ -7,58 +7,62 @@ export interface JsonObject {
 
 export type Operation = 'read' | 'write' | 'patch' | 'delete' | 'list' | 'scan';
 
-/** What came of a request. Nothing is thrown for what a cluster or network does; only for wrong use of the client. */
+/** Result of a request. Cluster and network failures are returned as outcomes; only misuse of the client throws. */
 export type Outcome<Data = JsonObject> = Applied<Data> | Refused | Unknown;
 
-/** It was done (or read), and cannot be lost. */
+/** The request succeeded. An applied write is durable. */
 export interface Applied<Data = JsonObject> {
   readonly kind: 'applied';
-  /** Empty where the reply had none. */
+  /** Response data, or an empty object if there is none. */
   readonly data: Data;
-  /** After a login or the making of a token, in Vault's form. */
+  /** Vault's `auth` block, present after a login or token creation. */
   readonly auth?: JsonObject;
-  /** Of what was given out for a time. */
+  /** The lease, if the response contains a leased secret. */
   readonly lease?: { readonly id: string; readonly durationSeconds: number; readonly isRenewable: boolean };
-  /** Where the answer waits, for whoever has this token: `sys/wrapping/unwrap`, once. */
+  /** Single-use token that retrieves the wrapped response from `sys/wrapping/unwrap`. */
   readonly wrapped?: { readonly token: string; readonly accessor: string; readonly ttlSeconds: number };
-  /** A reply that is not JSON: a CRL, a PEM file. */
+  /** Body of a non-JSON response, such as a CRL or PEM file. */
   readonly raw?: Uint8Array;
   readonly warnings?: readonly string[];
-  /** Which node answered, as it was given to the client. */
+  /** Address of the responding node, as listed in `ClientOptions.addresses`. */
   readonly address: string;
 }
 
-/** It was certainly not done. */
+/** The request failed and is guaranteed to have had no effect. */
 export interface Refused {
   readonly kind: 'refused';
-  /** `denied`, `not-found`, `sealed`, `no-leader`, … (the server's table of errors); `unavailable` when no node could be reached. */
+  /** Server error code, such as `denied`, `not-found` or `sealed`; `unavailable` if no node could be reached. */
   readonly code: string;
   readonly message: string;
-  /** The field of the request that broke a rule, where one did. */
+  /** The request field that failed validation, if any. */
   readonly field?: string;
 }
 
-/** It may have been done, or may still be: a write whose answer was lost. Read before trying again. */
+/** The write may have been applied, or may still be applied. Read the state before retrying. */
 export interface Unknown {
   readonly kind: 'unknown';
   readonly message: string;
 }
 
 export interface RequestOptions {
-  /** How long to wait in all, retries included. */
+  /** Total time limit for the request, including retries. */
   readonly deadlineMs?: number;
-  /** For a write that may be repeated by the caller too. Without it each write gets a key of its own, unless keys are off. */
+  /**
+   * Key that lets the caller retry the write safely. By default, one is generated unless `idempotencyKeys` is `none`.
+   */
   readonly idempotencyKey?: string;
-  /** Instead of the client's own: `none` for what leaves no trace that a repeat could supersede (a role with no_store). */
+  /**
+   * Overrides the client's setting. Use `none` for writes that store nothing, such as issuing from a `no_store` role.
+   */
   readonly idempotencyKeys?: 'each-write' | 'none';
-  /** Instead of the client's own token. */
+  /** Overrides the client's token. */
   readonly token?: string;
-  /** Have the answer wait for so long, and be told only where. */
+  /** Wraps the response in a single-use token with this TTL. */
   readonly wrapSeconds?: number;
 }
 
 export interface CertificateRequest {
-  /** `pki` unless given. */
+  /** Mount path of the PKI engine. Defaults to `pki`. */
   readonly mount?: string;
   readonly role: string;
   readonly common_name: string;
@@ -75,19 +79,26 @@ export interface IssuedCertificate {
   readonly private_key: string;
   readonly private_key_type: string;
   readonly serial_number: string;
-  /** Seconds since 1970. */
+  /** Expiration time, in seconds since the Unix epoch. */
   readonly expiration: number;
 }
 
 export interface Client {
-  /** Any route of the API. `path` is without `/v1/`. */
+  /**
+   * Calls any API route.
+   *
+   * @param path - API path without the `/v1/` prefix.
+   * @param data - Request fields.
+   * @example
+   * await client.request('write', 'secret/data/app', { data: { password } });
+   */
   readonly request: (
     operation: Operation,
     path: string,
     data?: JsonObject,
     options?: RequestOptions,
   ) => Promise<Outcome>;
-  /** The hot call: over gRPC it has a typed message of its own. */
+  /** Issues a certificate and private key from a PKI role. Over gRPC, this uses a dedicated typed RPC. */
   readonly issueCertificate: (
     request: CertificateRequest,
     options?: RequestOptions,
@@ -96,21 +107,26 @@ export interface Client {
 }
 
 /**
- * A client stays with the node that answered last, and goes to the next when that one cannot be reached, is sealed, or knows no
- * leader. It tries again by itself only where nothing was done, where nothing can be done twice (reads), or where an idempotency
- * key makes the second try safe; a bounded number of times, within the deadline.
+ * Connection and retry settings.
+ *
+ * The client uses the node that responded last, and fails over if that node is unreachable, sealed or without a leader.
+ * It retries only requests that had no effect, reads, and writes with an idempotency key. Retries are bounded by
+ * `attemptsMax` and the deadline.
  */
 export interface ClientOptions {
-  /** `host:port`, or `http://host:port` for one without TLS. At least one. */
+  /** One or more node addresses: `host:port`, or `http://host:port` to disable TLS. */
   readonly addresses: readonly string[];
-  /** The certificate of the authority that signed the nodes' certificates, in PEM; or the file that has it. */
+  /** PEM certificate of the CA that signed the nodes' certificates. Takes precedence over `caFile`. */
   readonly caPem?: string;
   readonly caFile?: string;
   readonly token?: string;
-  /** For each request; 10 s unless given. */
+  /** Time limit per request, including retries. Defaults to 10 seconds. */
   readonly deadlineMs?: number;
-  /** Tries of one request in all, over all addresses; 16 unless given. */
+  /** Maximum attempts per request across all addresses. Defaults to 16. */
   readonly attemptsMax?: number;
-  /** `each-write` (unless given): every write carries a key, and is tried again after a lost answer. `none`: such a write is `unknown`. */
+  /**
+   * With `each-write` (the default), every write has an idempotency key and is retried if its response is lost. With
+   * `none`, a lost response yields `unknown`.
+   */
   readonly idempotencyKeys?: 'each-write' | 'none';
 }

@@ -1,4 +1,4 @@
-/** The reason in the google.rpc.ErrorInfo of a call's `grpc-status-details-bin`, as our codes are written; undefined without one of ours. */
+/** Returns the Lockstep error code from the google.rpc.ErrorInfo in a `grpc-status-details-bin` trailer, if any. */
 export function codeOf(details: Buffer): string | undefined {
   for (const info of detailsOf(details, 'ErrorInfo')) {
     const members = new Map(membersOf(info));
@@ -8,7 +8,7 @@ export function codeOf(details: Buffer): string | undefined {
   return undefined;
 }
 
-/** The first field that the google.rpc.BadRequest there names. */
+/** Returns the first invalid field named by a google.rpc.BadRequest in the status details. */
 export function fieldOf(details: Buffer): string | undefined {
   for (const badRequest of detailsOf(details, 'BadRequest')) {
     const [violation] = membersOf(badRequest);
@@ -18,7 +18,7 @@ export function fieldOf(details: Buffer): string | undefined {
   return undefined;
 }
 
-/** The messages of one type of google.rpc among the details. */
+/** Yields the encoded status details of the given google.rpc type. */
 function* detailsOf(details: Buffer, type: string): Generator<Buffer> {
   for (const [number, any] of membersOf(details)) {
     if (number !== 3) continue;
@@ -27,7 +27,7 @@ function* detailsOf(details: Buffer, type: string): Generator<Buffer> {
   }
 }
 
-/** The length-delimited members of a protobuf message, by field number. Stops at what it can't read. */
+/** Decodes the length-delimited fields of a protobuf message. Stops at the first malformed or unsupported field. */
 function membersOf(bytes: Buffer): readonly (readonly [number, Buffer])[] {
   const members: (readonly [number, Buffer])[] = [];
   let at = 0;

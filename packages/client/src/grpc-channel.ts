@@ -8,7 +8,7 @@ import { connectMsMax, replyBytesMax } from './limits.ts';
 
 export type Method = MethodDefinition<object, object>;
 
-/** The calls that this client makes. */
+/** Loads the definitions of the gRPC methods that the client calls. */
 export function loadMethods(): { readonly call: Method; readonly issueCertificate: Method } {
   const root = dirname(createRequire(import.meta.url).resolve('@lockstep/protos/package.json'));
   const files = ['lockstep/sys/v1/sys.proto', 'lockstep/pki/v1/pki.proto'];
@@ -25,11 +25,11 @@ export function loadMethods(): { readonly call: Method; readonly issueCertificat
   };
 }
 
-/** One node's connection, kept open. */
+/** Opens a persistent gRPC channel to one node. */
 export function openChannel(address: Address, ca: string | undefined): GrpcClient {
   const options: ChannelOptions = {
     'grpc.max_receive_message_length': replyBytesMax,
-    // Retries are Attempts' business: it knows what may be repeated.
+    // RequestRetrier handles retries, because it knows which requests are safe to repeat.
     'grpc.enable_retries': 0,
     'grpc.service_config_disable_resolution': 1,
     'grpc.initial_reconnect_backoff_ms': 100,
@@ -39,7 +39,8 @@ export function openChannel(address: Address, ca: string | undefined): GrpcClien
     'grpc.use_local_subchannel_pool': 1,
     'grpc.enable_channelz': 0,
     'grpc.enable_http_proxy': 0,
-    // Without TLS names an IP address is no server name (RFC 6066 §3); the certificate is still checked against the address.
+    // SNI does not allow IP addresses (RFC 6066 §3), so send a placeholder. The certificate is still verified against
+    // the IP.
     ...(address.isIp && !address.isPlain ? { 'grpc.ssl_target_name_override': 'node.lockstep.invalid' } : {}),
   };
   const target = address.host.includes(':') ? `[${address.host}]:${address.port}` : `${address.host}:${address.port}`;
@@ -51,12 +52,15 @@ export function openChannel(address: Address, ca: string | undefined): GrpcClien
   return new GrpcClient(target, credentials, options);
 }
 
-/** A point in time as grpc-js wants it: by the wall clock, against which it then measures. */
+/** Converts a timeout to the absolute wall-clock deadline that grpc-js expects. */
 export function deadlineIn(ms: number): number {
   return Date.now() + ms;
 }
 
-/** Whether there is a connection, waiting for one that is being made. A request is only sent over one: so what fails before was not sent. */
+/**
+ * Waits for the channel to connect, and returns false on failure or timeout. Connecting before sending lets the caller
+ * distinguish an unsent request from a lost response.
+ */
 export async function isConnected(client: GrpcClient, withinMs: number): Promise<boolean> {
   const channel = client.getChannel();
   let state = channel.getConnectivityState(true);

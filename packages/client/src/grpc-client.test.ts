@@ -7,7 +7,7 @@ import { loadMethods } from './grpc-channel.ts';
 import { replyBytesMax } from './limits.ts';
 import { statusDetails } from './test-replies.fixture.ts';
 
-// Real grpc-js servers that speak our protos, each answering as its test says.
+// These tests use real grpc-js servers with scripted handlers.
 interface Message {
   readonly [name: string]: unknown;
 }
@@ -32,7 +32,7 @@ async function node(answer: Answer): Promise<string> {
   return `http://127.0.0.1:${port}`;
 }
 
-/** A port on which nobody listens. */
+/** Returns the address of a closed local port. */
 async function nowhere(): Promise<string> {
   const server = createServer();
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
@@ -56,7 +56,7 @@ const refuse =
     reply({ code, details: `it is ${reason}`, metadata });
   };
 
-test('a request and its answer', async () => {
+test('sends a request and decodes the response', async () => {
   let seen: { message: Message; metadata: object } | undefined;
   const address = await node((call, reply) => {
     seen = { message: call.request, metadata: call.metadata.getMap() };
@@ -72,7 +72,7 @@ test('a request and its answer', async () => {
   expect(seen?.metadata).toMatchObject({ authorization: 'Bearer hvs.x', 'idempotency-key': 'k' });
 });
 
-test('a certificate, through its own call', async () => {
+test('issues a certificate through the typed RPC', async () => {
   const address = await node((call, reply) =>
     reply(null, {
       certificate: `for ${String(call.request['common_name'])}`,
@@ -87,7 +87,7 @@ test('a certificate, through its own call', async () => {
   });
 });
 
-test("the server's refusal keeps its code", async () => {
+test('preserves the server\'s error code', async () => {
   const address = await node(refuse('DENIED', status.PERMISSION_DENIED));
   expect(await client([address]).request('read', 'x')).toEqual({
     kind: 'refused',
@@ -96,7 +96,7 @@ test("the server's refusal keeps its code", async () => {
   });
 });
 
-test('nobody to be reached is refused: nothing was sent', async () => {
+test('returns refused if no node is reachable', async () => {
   const outcome = await client([await nowhere(), await nowhere()], { attemptsMax: 3, idempotencyKeys: 'none' }).request(
     'write',
     'x',
@@ -105,7 +105,7 @@ test('nobody to be reached is refused: nothing was sent', async () => {
   expect(outcome).toMatchObject({ kind: 'refused', code: 'unavailable' });
 });
 
-test('goes past a dead node and a sealed one to one that serves, and stays there', async () => {
+test('fails over from dead and sealed nodes and stays with the healthy one', async () => {
   let sealedAsked = 0;
   const sealed = await node((call, reply) => {
     sealedAsked += 1;
@@ -118,7 +118,7 @@ test('goes past a dead node and a sealed one to one that serves, and stays there
   expect(sealedAsked).toBe(1);
 });
 
-test('a broken connection leaves a write without a key unknown; with one it is repeated elsewhere', async () => {
+test('retries a write after a broken connection only if it has an idempotency key', async () => {
   const breaking = async (): Promise<string> =>
     await node(() => {
       opened.shift()?.close();
@@ -136,7 +136,7 @@ test('a broken connection leaves a write without a key unknown; with one it is r
   });
 });
 
-test("the caller's deadline makes a write unknown, the server's own makes it refused", async () => {
+test('returns unknown on a client timeout and refused on a server timeout', async () => {
   const silent = await node(() => {});
   expect(
     await client([silent], { idempotencyKeys: 'none' }).request('write', 'x', {}, { deadlineMs: 200 }),
@@ -148,7 +148,7 @@ test("the caller's deadline makes a write unknown, the server's own makes it ref
   });
 });
 
-test('an unknown outcome is said to be one', async () => {
+test('propagates an unknown outcome from the server', async () => {
   const address = await node(refuse('OUTCOME_UNKNOWN', status.UNKNOWN));
   expect(await client([address], { idempotencyKeys: 'none' }).request('write', 'x', {})).toEqual({
     kind: 'unknown',

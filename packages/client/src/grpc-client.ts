@@ -13,14 +13,23 @@ interface Message {
 
 const defaultPort = 8202;
 
-/** A client over gRPC. Throws a TypeError for addresses that are none; connects when first used. */
+/**
+ * Creates a gRPC client that connects on first use. The default port is 8202.
+ *
+ * @throws {TypeError} If `addresses` is empty or contains a malformed address.
+ * @example
+ * const client = openClient({ addresses: ['a:8202', 'b:8202'], caFile: 'ca.pem', token });
+ * const outcome = await client.issueCertificate({ role: 'web', common_name: 'a.example' });
+ * if (outcome.kind === 'applied') use(outcome.data.certificate);
+ * client.close();
+ */
 export function openClient(options: ClientOptions): Client {
   const attempts = new Attempts(options);
   const methods = loadMethods();
   const ca = caOf(options);
   const nodes = options.addresses.map((spelled) => {
     const address = parseAddress(spelled, defaultPort);
-    return { spelled: address.spelled, channel: openChannel(address, ca) };
+    return { address: address.spelled, channel: openChannel(address, ca) };
   });
   const send = async <Data>(
     method: Method,
@@ -31,10 +40,10 @@ export function openClient(options: ClientOptions): Client {
     if (node === undefined) throw new Error(`no address ${sending.address}`);
     const deadline = deadlineIn(sending.timeoutMs);
     if (!(await isConnected(node.channel, sending.timeoutMs)))
-      return { kind: 'not-sent', message: `cannot connect to ${node.spelled}` };
+      return { kind: 'not-sent', message: `cannot connect to ${node.address}` };
     const got = await unary(node.channel, method, message, { metadata: metadataOf(sending), options: { deadline } });
-    if ('fault' in got) return failed(got.fault, node.spelled);
-    return { kind: 'applied', ...read(got.reply), address: node.spelled };
+    if ('fault' in got) return failed(got.fault, node.address);
+    return { kind: 'applied', ...read(got.reply), address: node.address };
   };
   return {
     request: (operation, path, data, asked = {}) => {
@@ -93,7 +102,9 @@ function unary(
   });
 }
 
-/** Only the server's own word makes a failure certain: its code in the details. What the network or grpc-js says does not. */
+/**
+ * Classifies a gRPC error by the server's error code. A transport error does not prove that the request had no effect.
+ */
 function failed(fault: ServiceError, address: string): Attempt<never> {
   const [details] = fault.metadata.get('grpc-status-details-bin');
   const code = Buffer.isBuffer(details) ? codeOf(details) : undefined;
@@ -113,7 +124,7 @@ function withoutCode(fault: ServiceError, address: string): Attempt<never> {
         ? { kind: 'refused', code: 'too-large', message: fault.details }
         : { kind: 'unknown', message: fault.details };
     default:
-      return { kind: 'unknown', message: `no answer from ${address}: ${fault.details}` };
+      return { kind: 'unknown', message: `no response from ${address}: ${fault.details}` };
   }
 }
 
@@ -132,7 +143,7 @@ interface ReadReply<Data> {
   readonly warnings?: readonly string[];
 }
 
-/** Reads CallResponse. */
+/** Decodes a CallResponse message. */
 function callReply(reply: Message): ReadReply<JsonObject> {
   const data = bytesOf(reply, 'data_json');
   const auth = bytesOf(reply, 'auth_json');
@@ -154,7 +165,7 @@ function leaseOf(reply: Message): Pick<ReadReply<JsonObject>, 'lease'> {
   return { lease: { id, durationSeconds: Number(reply['lease_duration']), isRenewable: reply['renewable'] === true } };
 }
 
-/** Reads IssueCertificateResponse. */
+/** Decodes an IssueCertificateResponse message. */
 function certificateReply(reply: Message): ReadReply<IssuedCertificate> {
   return {
     data: {
@@ -170,7 +181,7 @@ function certificateReply(reply: Message): ReadReply<IssuedCertificate> {
   };
 }
 
-// Fields are all there, with these types: the protos are loaded with defaults.
+// These casts are safe: the protos are loaded with defaults, so every field is present.
 const bytesOf = (reply: Message, field: string): Buffer => reply[field] as Buffer;
 const textOf = (reply: Message, field: string): string => reply[field] as string;
 const textsOf = (reply: Message, field: string): readonly string[] => reply[field] as readonly string[];

@@ -50,7 +50,7 @@ const envelope = {
 };
 const ok = json(200, envelope);
 
-test('a write, and its answer', async () => {
+test('sends a write and parses the response', async () => {
   let seen: { method: string | undefined; url: string | undefined; headers: object; body: string } | undefined;
   const address = await node((request, response, body) => {
     seen = { method: request.method, url: request.url, headers: request.headers, body };
@@ -69,7 +69,7 @@ test('a write, and its answer', async () => {
   });
 });
 
-test('without an idempotency key where one request asks for none', async () => {
+test('lets a request override the idempotency key setting', async () => {
   const keys: unknown[] = [];
   const address = await node((request, response, body) => {
     keys.push(request.headers['idempotency-key']);
@@ -80,7 +80,7 @@ test('without an idempotency key where one request asks for none', async () => {
   expect(keys).toEqual([undefined, expect.any(String)]);
 });
 
-test('an answer that waits under a token', async () => {
+test('requests response wrapping', async () => {
   let asked: unknown;
   const address = await node((request, response, body) => {
     asked = request.headers['x-vault-wrap-ttl'];
@@ -95,7 +95,7 @@ test('an answer that waits under a token', async () => {
   expect(asked).toBe('60s');
 });
 
-test('a certificate', async () => {
+test('issues a certificate', async () => {
   let url: string | undefined;
   const address = await node((request, response, body) => {
     ({ url } = request);
@@ -145,7 +145,7 @@ test.each<[string, Answer, object]>([
   ['broken JSON', (_q, r) => r.writeHead(200, { 'Content-Type': 'application/json' }).end('{'), { kind: 'unknown' }],
   ['a broken connection', (q) => q.socket.destroy(), { kind: 'unknown' }],
   [
-    'half an answer',
+    'a truncated response',
     (_q, r) => {
       r.writeHead(200, { 'Content-Length': '10' }).write('{', () => r.destroy());
     },
@@ -156,7 +156,7 @@ test.each<[string, Answer, object]>([
   expect(await client([address], { idempotencyKeys: 'none' }).request('write', 'x', {})).toMatchObject(expected);
 });
 
-test('goes past a dead node and one without a leader', async () => {
+test('fails over from dead and leaderless nodes', async () => {
   const dead = await node(ok);
   opened.shift()?.close();
   const leaderless = await node(json(503, { errors: ['no leader'] }, { 'X-Lockstep-Error': 'no-leader' }));
@@ -166,7 +166,7 @@ test('goes past a dead node and one without a leader', async () => {
   ).toMatchObject({ kind: 'applied', address: serving });
 });
 
-test('a node that says nothing is given up, and the write with it when it has no key', async () => {
+test('returns unknown if a write without an idempotency key times out', async () => {
   const silent = await node(() => {});
   expect(
     await client([silent], { idempotencyKeys: 'none' }).request('write', 'x', {}, { deadlineMs: 100 }),

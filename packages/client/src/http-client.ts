@@ -6,7 +6,15 @@ import { type WrapInfo, wrappedOf } from './wrapped.ts';
 
 const defaultPort = 8200;
 
-/** A client over HTTP. Throws a TypeError for addresses that are none; connects when first used. */
+/**
+ * Creates an HTTP client that connects on first use. The default port is 8200.
+ *
+ * @throws {TypeError} If `addresses` is empty or contains a malformed address.
+ * @example
+ * const client = openHttpClient({ addresses: ['a:8200', 'b:8200'], caFile: 'ca.pem', token });
+ * const outcome = await client.request('read', 'secret/data/app');
+ * client.close();
+ */
 export function openHttpClient(options: ClientOptions): Client {
   const attempts = new Attempts(options);
   const ca = caOf(options);
@@ -63,12 +71,12 @@ function httpRequest({ operation, path, data }: Asked, sending: Sending): HttpRe
   };
 }
 
-/** What makes a GET a list, or a list of all levels. */
+/** Returns the query parameter that turns a GET into a list or a recursive scan. */
 export function listingQuery(operation: Operation): JsonObject {
   return operation === 'list' || operation === 'scan' ? { [operation]: true } : {};
 }
 
-/** The request target of a path: each segment percent-encoded, the fields as a query. */
+/** Builds `/v1/<path>?<query>`, percent-encoding each path segment and query parameter. */
 export function targetOf(path: string, query: JsonObject): string {
   const encoded = path.split('/').map(encodeURIComponent).join('/');
   const pairs = Object.entries(query).flatMap(([name, value]) =>
@@ -86,14 +94,14 @@ function timeoutHeader(ms: number): string {
   return `${Math.max(1, Math.min(Math.floor(ms), 9_999_999))}ms`;
 }
 
-/** Reads an answer in Vault's form. */
+/** Parses a response in Vault's format. */
 function attemptOf<Data>(got: HttpExchange, { address }: HttpNode, { path }: Asked): Attempt<Data> {
   if (got.kind === 'not-sent') return got;
   if (got.kind === 'lost') return { kind: 'unknown', message: got.message };
   const { status, headers, body } = got;
   const isJson = headers['content-type'] === 'application/json';
   const parsed = isJson && body.length > 0 ? parse<Data>(body) : {};
-  if (parsed === undefined) return { kind: 'unknown', message: `${address.spelled} answered with broken JSON` };
+  if (parsed === undefined) return { kind: 'unknown', message: `${address.spelled} returned invalid JSON` };
   const code = headers['x-lockstep-error'];
   if (code !== undefined || (status >= 400 && parsed.errors !== undefined))
     return refusal(typeof code === 'string' ? code : codeByStatus(status), parsed.errors ?? [], fieldIn(headers));
@@ -133,7 +141,7 @@ function parse<Data>(body: Buffer): Envelope<Data> | undefined {
   try {
     return JSON.parse(body.toString('utf8'));
   } catch {
-    // The caller says so, without the text: it may hold a secret.
+    // Discard the parse error, because its message may quote a secret from the body.
     return undefined;
   }
 }
@@ -144,13 +152,13 @@ function fieldIn(headers: { readonly [name: string]: unknown }): { readonly fiel
 }
 
 function refusal(code: string, errors: readonly string[], field: { readonly field?: string }): Attempt<never> {
-  // A node sets its hint on a line of its own.
+  // The server puts hints on separate lines; join them into one.
   const message = errors.join('; ').replaceAll('\n* ', '; ') || code;
   if (code === 'outcome-unknown' || code === 'internal') return { kind: 'unknown', code, message };
   return { kind: 'refused', code, message, ...field };
 }
 
-/** For answers that no door of ours gave: a proxy's, or one to a request that could not be parsed. */
+/** Infers the error code of a response that lacks one, such as a proxy error or an HTTP parse error. */
 function codeByStatus(status: number): string {
   if (status === 403) return 'denied';
   if (status === 404) return 'not-found';

@@ -2,13 +2,16 @@ import { WebSocket } from 'ws';
 import { collect, type HttpExchange, type HttpNode, reasonOf } from './http-exchange.ts';
 import { eventBytesMax, silentMsMax } from './limits.ts';
 
-/** How it ended: refused at the beginning, never begun, or begun and over. */
+/** Result of an event subscription: rejected by the server, never connected, or closed after connecting. */
 export type Listened =
   | HttpExchange
-  /** `position` is where to go on, in the form of an event's id. */
+  /** `position` is the event ID from which to resume. */
   | { readonly kind: 'ended'; readonly code: number; readonly reason: string; readonly position: string };
 
-/** Hears of events until the node ends it, or `signal` does. Each comes as JSON, on one line. Rejects only with what `take` throws. */
+/**
+ * Receives events over a WebSocket until the node closes it or `signal` aborts. Passes each event to `onEvent` as one
+ * line of JSON. Rejects if `onEvent` throws or an event is not valid JSON.
+ */
 export function listen(
   { address, agent }: HttpNode,
   request: { readonly target: string; readonly headers: { readonly [name: string]: string } },
@@ -25,7 +28,7 @@ export function listen(
       handshakeTimeout: silentMsMax,
     });
     let position = '';
-    // A node asks each half minute whether anybody is there, and tells how far it has come.
+    // The node pings every 30 seconds with its current position in the event stream.
     let silent: NodeJS.Timeout | undefined;
     const heard = (at: unknown): void => {
       if (typeof at === 'string' && /^\d+-\d+$/.test(at)) position = at;
@@ -47,7 +50,7 @@ export function listen(
       }
     });
     socket.on('unexpected-response', (_request, response) => collect(response, resolve));
-    // Of one that was open, `close` tells.
+    // Once the socket is open, the `close` handler reports failures.
     socket.on('error', (fault) => {
       if (position === '')
         resolve({ kind: 'not-sent', message: `cannot connect to ${address.spelled}: ${reasonOf(fault)}` });

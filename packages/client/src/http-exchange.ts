@@ -10,15 +10,15 @@ export interface HttpNode {
 
 export interface TlsSettings {
   readonly ca: string | undefined;
-  /** For a name in the certificate other than the address's. */
+  /** Name to verify in the server certificate, if different from the host. */
   readonly serverName?: string;
   readonly skipVerify?: boolean;
-  /** PEM of the client's own certificate, and of its key. */
+  /** PEM client certificate for mutual TLS. Requires `key`. */
   readonly cert?: string;
   readonly key?: string;
 }
 
-/** Keeps connections to one node open. */
+/** Creates a keep-alive connection pool for one node. */
 export function openHttpNode(address: Address, tls: TlsSettings): HttpNode {
   const common = { keepAlive: true, maxSockets: socketsMax, noDelay: true };
   if (address.isPlain) return { address, agent: new PlainAgent(common) };
@@ -34,7 +34,7 @@ export function openHttpNode(address: Address, tls: TlsSettings): HttpNode {
 
 export interface HttpRequest {
   readonly method: string;
-  /** With `/v1/`, percent-encoded. */
+  /** Percent-encoded request target, including the `/v1/` prefix. */
   readonly target: string;
   readonly headers: { readonly [name: string]: string };
   readonly body: string | undefined;
@@ -48,11 +48,11 @@ export type HttpExchange =
       readonly headers: IncomingMessage['headers'];
       readonly body: Buffer;
     }
-  /** No connection: nothing of the request has left. */
+  /** The connection failed, so the request was not sent. */
   | { readonly kind: 'not-sent'; readonly message: string }
   | { readonly kind: 'lost'; readonly message: string };
 
-/** One request and its answer. Never rejects. Follows no redirect: the token would go along. */
+/** Sends one request and buffers the response. Never rejects. Does not follow redirects, which could leak the token. */
 export function exchange({ address, agent }: HttpNode, request: HttpRequest): Promise<HttpExchange> {
   return new Promise((resolve) => {
     const { method, target: path, body } = request;
@@ -62,7 +62,7 @@ export function exchange({ address, agent }: HttpNode, request: HttpRequest): Pr
     const sent = address.isPlain ? plainRequest(target) : tlsRequest(target);
     let isConnected = false;
     const timer = setTimeout(
-      () => sent.destroy(new Error(`no answer within ${Math.round(request.timeoutMs)} ms`)),
+      () => sent.destroy(new Error(`no response within ${Math.round(request.timeoutMs)} ms`)),
       request.timeoutMs,
     );
     const end = (result: HttpExchange): void => {
@@ -77,7 +77,7 @@ export function exchange({ address, agent }: HttpNode, request: HttpRequest): Pr
     sent.once('error', (fault) =>
       end(
         isConnected
-          ? { kind: 'lost', message: `no answer from ${address.spelled}: ${fault.message}` }
+          ? { kind: 'lost', message: `no response from ${address.spelled}: ${fault.message}` }
           : { kind: 'not-sent', message: `cannot connect to ${address.spelled}: ${reasonOf(fault)}` },
       ),
     );
@@ -85,13 +85,13 @@ export function exchange({ address, agent }: HttpNode, request: HttpRequest): Pr
   });
 }
 
-/** A whole answer, up to a bound. */
+/** Buffers a response body of up to `replyBytesMax` bytes and passes the result to `end`. */
 export function collect(response: IncomingMessage, end: (result: HttpExchange) => void): void {
   const chunks: Buffer[] = [];
   let size = 0;
   response.on('data', (chunk: Buffer) => {
     size += chunk.length;
-    if (size > replyBytesMax) response.destroy(new Error(`the answer is larger than ${replyBytesMax} bytes`));
+    if (size > replyBytesMax) response.destroy(new Error(`response exceeds ${replyBytesMax} bytes`));
     else chunks.push(chunk);
   });
   response.once('end', () =>
@@ -102,10 +102,13 @@ export function collect(response: IncomingMessage, end: (result: HttpExchange) =
       body: Buffer.concat(chunks, size),
     }),
   );
-  response.once('error', (fault) => end({ kind: 'lost', message: `the answer broke off: ${fault.message}` }));
+  response.once('error', (fault) => end({ kind: 'lost', message: `response interrupted: ${fault.message}` }));
 }
 
-/** Several addresses of one name fail together as an AggregateError, whose own message is empty. */
+/**
+ * Returns the error's message, or else its code. The AggregateError raised when all of a host's addresses fail has no
+ * message.
+ */
 export function reasonOf(fault: Error): string {
   if (fault.message !== '') return fault.message;
   return 'code' in fault ? String(fault.code) : fault.name;

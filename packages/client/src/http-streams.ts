@@ -5,14 +5,14 @@ import { collect, type HttpExchange, type HttpNode, reasonOf } from './http-exch
 
 export interface StreamRequest {
   readonly method: string;
-  /** With `/v1/`, percent-encoded. */
+  /** Percent-encoded request target, including the `/v1/` prefix. */
   readonly target: string;
   readonly headers: { readonly [name: string]: string };
-  /** How long nothing may move. */
+  /** Socket inactivity timeout. */
   readonly idleMs: number;
 }
 
-/** A body that was handed on in full. */
+/** Result of a download whose whole body was streamed to the caller. */
 export interface Streamed {
   readonly kind: 'streamed';
   readonly headers: IncomingMessage['headers'];
@@ -20,8 +20,8 @@ export interface Streamed {
 }
 
 /**
- * One request whose answer may be too large to hold: a successful one goes to `take`, piece by piece, no faster than that takes them.
- * Rejects only with what `take` throws.
+ * Streams a successful non-JSON response to `onChunk` with backpressure, and buffers any other response. Rejects only
+ * if `onChunk` throws.
  */
 export async function download(
   node: HttpNode,
@@ -38,7 +38,7 @@ export async function download(
   const body = response[Symbol.asyncIterator]();
   for (;;) {
     const next = await nextOf(body);
-    if (next instanceof Error) return { kind: 'lost', message: `the answer broke off: ${next.message}` };
+    if (next instanceof Error) return { kind: 'lost', message: `response interrupted: ${next.message}` };
     if (next.done === true) break;
     bytes += next.value.length;
     await take(next.value).catch((fault: unknown) => {
@@ -48,11 +48,11 @@ export async function download(
   }
   const declared = response.headers['content-length'];
   if (declared !== undefined && Number(declared) !== bytes)
-    return { kind: 'lost', message: `the answer broke off after ${bytes} of ${declared} bytes` };
+    return { kind: 'lost', message: `response interrupted after ${bytes} of ${declared} bytes` };
   return { kind: 'streamed', headers: response.headers, bytes };
 }
 
-/** One request with a large body, which is sent once the server has said that it wants it. Rejects only with what `body` throws. */
+/** Streams a large request body after the server sends `100 Continue`. Rejects only if reading `body` throws. */
 export async function upload(
   node: HttpNode,
   request: StreamRequest,
@@ -72,7 +72,7 @@ export async function upload(
   const response = await answered;
   if ('kind' in response) return response;
   const exchange = await new Promise<HttpExchange>((resolve) => collect(response, resolve));
-  // The rest of a body that was refused is not sent.
+  // The server rejected the upload, so do not send the rest of the body.
   if (!sent.writableEnded) sent.destroy();
   return exchange;
 }
@@ -90,7 +90,7 @@ async function send(sent: ClientRequest, data: AsyncIterable<Uint8Array>): Promi
   }
 }
 
-/** Resolves when more can be sent, or nothing can any more. */
+/** Resolves when the request stream drains or closes. */
 function drained(sent: ClientRequest): Promise<void> {
   return new Promise((resolve) => {
     const end = (): void => {
@@ -109,11 +109,11 @@ function begin({ address, agent }: HttpNode, request: StreamRequest, more: { [na
   const headers = { ...request.headers, ...more };
   const target = { host: address.host, port: address.port, method, path, headers, agent };
   const sent = address.isPlain ? plainRequest(target) : tlsRequest(target);
-  sent.setTimeout(idleMs, () => sent.destroy(new Error(`nothing came for ${Math.round(idleMs / 1000)} s`)));
+  sent.setTimeout(idleMs, () => sent.destroy(new Error(`connection idle for ${Math.round(idleMs / 1000)} s`)));
   return sent;
 }
 
-/** The response, once its head is there. Never rejects. */
+/** Waits for the response headers. Returns failures instead of rejecting. */
 function responseTo({ address }: HttpNode, sent: ClientRequest): Promise<IncomingMessage | HttpExchange> {
   let isConnected = false;
   sent.once('socket', (socket) => {
@@ -125,14 +125,14 @@ function responseTo({ address }: HttpNode, sent: ClientRequest): Promise<Incomin
     sent.on('error', (fault) =>
       resolve(
         isConnected
-          ? { kind: 'lost', message: `no answer from ${address.spelled}: ${fault.message}` }
+          ? { kind: 'lost', message: `no response from ${address.spelled}: ${fault.message}` }
           : { kind: 'not-sent', message: `cannot connect to ${address.spelled}: ${reasonOf(fault)}` },
       ),
     );
   });
 }
 
-/** The next piece of a body, or why there is none. */
+/** Returns the next body chunk, or the read error. */
 async function nextOf(body: AsyncIterator<Buffer>): Promise<IteratorResult<Buffer> | Error> {
   try {
     return await body.next();

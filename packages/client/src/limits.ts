@@ -1,26 +1,26 @@
-/** Longer than an election; short enough for a service that has others to serve. */
+/** Default request deadline: longer than a leader election, but short enough not to stall the calling service. */
 export const deadlineMsDefault = 10_000;
-/** With the pauses below, three nodes are asked five times each within about 8 s: longer than an election. */
+/** Default attempt limit per request: about five attempts per node in a three-node cluster, to ride out an election. */
 export const attemptsMaxDefault = 16;
-/** After all addresses were tried: the first pause, doubled each time up to the last. */
+/** Initial delay after every address has been tried. Doubles each round, up to `backoffMsMax`. */
 export const pauseMsFirst = 50;
 export const pauseMsLast = 1_000;
 /** How long to wait for a connection before the next address is tried. */
 export const connectMsMax = 2_000;
-/** The least time that one try gets, if that much is left: an answer needs a quorum's fsync. */
+/** Minimum timeout per attempt, if the deadline allows. A write needs time for a quorum to fsync. */
 export const attemptMsMin = 1_000;
-/** A reply: a CRL may have megabytes; beyond this something is wrong. */
+/** Maximum response size. Allows for CRLs of several megabytes. */
 export const replyBytesMax: number = 64 * 1024 * 1024;
-/** Connections of an HTTP client to one node. */
+/** Maximum HTTP connections per node. */
 export const socketsMax = 256;
-/** What is given for a time is renewed after this part of it: a failed renewal can be tried again in the rest. */
+/** Fraction of the TTL after which a token or lease is renewed. The remainder leaves time for retries. */
 export const renewAfterShare: number = 2 / 3;
-/** However long it was given for: a timer of more than 24 days goes off at once. */
+/** Maximum delay before a renewal. Node.js timers longer than about 24 days overflow and fire immediately. */
 export const renewAfterMsMax: number = 24 * 3_600_000;
-/** What can't be had is asked for again after this long, then after twice as long each time. */
+/** Initial delay before retrying a failed renewal or credential read. Doubles after each failure. */
 export const retryMsFirst = 1_000;
 export const retryMsLast = 60_000;
-/** One event: names and numbers. */
+/** Maximum size of one event. Events contain only metadata. */
 export const eventBytesMax: number = 1024 * 1024;
-/** A node that tells events is heard from each half minute at least. After three it is gone. */
+/** Idle timeout for an event stream: three of the node's 30-second ping intervals. */
 export const silentMsMax = 90_000;

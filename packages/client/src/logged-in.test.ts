@@ -7,13 +7,13 @@ const applied = { kind: 'applied', data: {}, address: 'a' } as const;
 const refused = (code: string): Outcome => ({ kind: 'refused', code, message: code });
 const login = { path: 'auth/approle/login', data: () => ({}) };
 
-/** Time that passes when it is told to. */
+/** A clock that tests advance manually. */
 class Clock {
   #nowMs = 0;
   readonly #waiting = new Set<{ readonly atMs: number; readonly work: () => void }>();
 
   readonly later: Later = (ms, work) => {
-    // As a real timer does.
+    // Like setTimeout, fire after 1 ms if the delay overflows 32 bits.
     const one = { atMs: this.#nowMs + (ms > 2 ** 31 - 1 ? 1 : ms), work };
     this.#waiting.add(one);
     return () => this.#waiting.delete(one);
@@ -33,7 +33,7 @@ class Clock {
   }
 }
 
-/** A cluster that gives tokens and leases for so long. Tokens that it forgets end with their leases. */
+/** Issues tokens and leases with a fixed TTL. Revoking a token invalidates its leases. */
 class Cluster {
   readonly asked: string[] = [];
   isAway = false;
@@ -50,7 +50,7 @@ class Cluster {
       this.asked.push(path);
       return this.#answer(path, data?.['lease_id'], options?.token);
     },
-    issueCertificate: () => Promise.reject(new Error('not asked for')),
+    issueCertificate: () => Promise.reject(new Error('unexpected call')),
     close: () => undefined,
   };
 
@@ -78,7 +78,7 @@ class Cluster {
   }
 }
 
-test('what is given for a year is renewed once a day, not at once', async () => {
+test('renews one-year tokens and leases daily without timer overflow', async () => {
   const cluster = new Cluster(365 * 86_400);
   const clock = new Clock();
   const service = loggedIn(cluster.client, login, clock.later);
@@ -88,7 +88,7 @@ test('what is given for a year is renewed once a day, not at once', async () => 
   service.close();
 });
 
-test('a renewal that finds no leader is tried again: token and lease stay the same', async () => {
+test('retries renewal while there is no leader and keeps the token and lease', async () => {
   const cluster = new Cluster(60);
   const clock = new Clock();
   const service = loggedIn(cluster.client, login, clock.later);
@@ -103,7 +103,7 @@ test('a renewal that finds no leader is tried again: token and lease stay the sa
   service.close();
 });
 
-test('after another login, what the former token was given is read anew at once', async () => {
+test('fetches leased secrets again immediately after a new login', async () => {
   const cluster = new Cluster(3_600);
   const clock = new Clock();
   const service = loggedIn(cluster.client, login, clock.later);

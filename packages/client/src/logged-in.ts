@@ -2,20 +2,23 @@ import type { Applied, Client, JsonObject, Operation, Outcome, RequestOptions } 
 import { passing } from './attempts.ts';
 import { renewAfterMsMax, renewAfterShare, retryMsFirst, retryMsLast } from './limits.ts';
 
-/** How a program logs in: `auth/approle/login`, and what it sends there. Asked for each time, since a pod's token changes. */
+/**
+ * Login path (such as `auth/approle/login`) and credentials. `data` is called for every login, because credentials such
+ * as Kubernetes tokens rotate.
+ */
 export interface Login {
   readonly path: string;
   readonly data: () => JsonObject | Promise<JsonObject>;
 }
 
-/** Something that was given for a time, and is kept up to date. */
+/** Handle to a lease that is renewed automatically. */
 export interface KeptLease {
-  /** Ends it, for what isn't needed any more. */
+  /** Stops renewal and revokes the lease. */
   readonly release: () => Promise<void>;
 }
 
 export interface LoggedInClient {
-  /** As `Client.request`, with a token of its own. */
+  /** Like `Client.request`, but uses the automatically managed token. */
   readonly request: (
     operation: Operation,
     path: string,
@@ -23,24 +26,34 @@ export interface LoggedInClient {
     options?: RequestOptions,
   ) => Promise<Outcome>;
   /**
-   * Reads what ends by itself (a database login), and renews it for as long as that is granted. Then, or when it was revoked, it is read anew.
-   * `onChange` is told of each one, and of what stands in the way.
+   * Reads a leased secret, such as database credentials, and renews it. Reads a new secret when the lease is revoked or
+   * can no longer be extended.
+   *
+   * @param onChange - Called with the outcome of every read, including failures.
    */
   readonly keep: (path: string, onChange: (outcome: Outcome) => void) => KeptLease;
-  /** Renews nothing any more. The token is left to end, since others may use what it was given. */
+  /** Stops all renewals. Does not revoke the token, because its leases may still be in use. */
   readonly close: () => void;
 }
 
-/** Does something later; answers how to cancel it. */
+/** Schedules `work` after `ms` and returns a function that cancels it. */
 export type Later = (ms: number, work: () => void) => () => void;
 
-/** Nothing runs on for it alone. */
+/** Uses an unreferenced timer, so that renewals do not keep the process alive. */
 const byTimer: Later = (ms, work) => {
   const timer = setTimeout(work, ms).unref();
   return () => clearTimeout(timer);
 };
 
-/** A client that logs in when it first must, renews its token, and logs in again when that ends. The client stays the caller's to close. */
+/**
+ * Wraps a client to log in on first use, renew the token, and log in again when the token expires.
+ *
+ * @param client - The underlying client. The caller must still close it.
+ * @example
+ * const service = createAuthenticatedClient(client, {
+ * path: 'auth/approle/login', data: () => ({ role_id, secret_id }) });
+ * const outcome = await service.request('read', 'secret/data/app');
+ */
 export function loggedIn(client: Client, login: Login, later: Later = byTimer): LoggedInClient {
   const session = new Session(client, login, later);
   return {
@@ -58,12 +71,12 @@ interface Asked {
 class Session {
   readonly #client: Client;
   readonly #login: Login;
-  /** The login that counts; everybody who comes while it is under way waits for the same. */
+  /** The current login, shared by concurrent requests. Resolves to the token or the failed outcome. */
   #token: Promise<string | Outcome> | undefined;
   readonly #later: Later;
-  /** How to cancel what waits. */
+  /** Cancel functions of the pending timers. */
   readonly #waiting = new Set<() => void>();
-  /** What was given to a token ends with it: after another login each is looked at. */
+  /** Callbacks that renew each lease after a new login, to detect leases that expired with the previous token. */
   readonly #kept = new Set<() => void>();
   #isClosed = false;
 
@@ -77,7 +90,7 @@ class Session {
     const used = (this.#token ??= this.#logIn());
     const token = await used;
     if (typeof token !== 'string') {
-      // The next one tries again.
+      // Clear the failed login so that the next request retries it.
       if (this.#token === used) this.#token = undefined;
       return token;
     }
@@ -94,7 +107,7 @@ class Session {
     let lease: string | undefined;
     let isAsking = false;
     let cancel = (): void => undefined;
-    // One thing at a time, and one that waits.
+    // Each lease has at most one request in flight and one pending timer.
     const alone = async (work: () => Promise<void>): Promise<void> => {
       if (isAsking || this.#isClosed) return;
       isAsking = true;
@@ -120,7 +133,7 @@ class Session {
       if (!this.#kept.has(renewNow)) return;
       if (mayPass(outcome)) return next(retryMs, () => renew(longer(retryMs)));
       const granted = outcome.kind === 'applied' ? (outcome.lease?.durationSeconds ?? 0) : 0;
-      // A renewal that gives hardly any more time is the last one.
+      // Fetch a new secret if the renewal granted one second or less.
       if (granted > 1) next(renewAfter(granted), () => renew(retryMsFirst));
       else await readAnew(retryMsFirst);
     };
@@ -163,18 +176,18 @@ class Session {
     const renew = async (retryMs: number): Promise<void> => {
       const renewed = await this.#client.request('write', 'auth/token/renew-self', {}, { token });
       if (renewed.kind === 'applied') this.#renewToken(token, renewed);
-      // One that can't be renewed is used until it is refused; then there is another login.
+      // Retry only transient failures. Otherwise, use the token until it is rejected and then log in again.
       else if (mayPass(renewed)) this.#after(retryMs, () => renew(longer(retryMs)));
     };
     this.#after(renewAfter(seconds), () => renew(retryMsFirst));
   }
 
-  /** Tells a token that has ended from one that may not do this. */
+  /** Distinguishes an expired or revoked token from one that only lacks a permission. */
   async #isAlive(token: string): Promise<boolean> {
     return (await this.#client.request('read', 'auth/token/lookup-self', {}, { token })).kind !== 'refused';
   }
 
-  /** Answers how to cancel it. */
+  /** Schedules `work` and returns a function that cancels it. */
   #after(ms: number, work: () => Promise<void>): () => void {
     if (this.#isClosed) return () => undefined;
     const stop = this.#later(ms, () => {
@@ -198,7 +211,7 @@ function longer(retryMs: number): number {
   return Math.min(retryMs * 2, retryMsLast);
 }
 
-/** No answer, or none that says anything about what was asked for: the same may be granted soon. */
+/** Returns true if the outcome is unknown or a temporary error, so that a retry may succeed. */
 function mayPass(outcome: Outcome): boolean {
   return (
     outcome.kind === 'unknown' ||

@@ -1,4 +1,7 @@
-/** A google.rpc.Status with an ErrorInfo, and a BadRequest for `field`, as a node puts it into `grpc-status-details-bin`. For tests. */
+/**
+ * Encodes a `grpc-status-details-bin` value for tests: a google.rpc.Status with an ErrorInfo and an optional
+ * BadRequest.
+ */
 export function statusDetails(reason: string, domain = 'lockstep', field?: string): Buffer {
   const member = (number: number, value: Buffer): Buffer => {
     const length = value.length < 128 ? [value.length] : [(value.length % 128) | 0x80, Math.floor(value.length / 128)];

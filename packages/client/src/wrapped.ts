@@ -1,6 +1,6 @@
 import type { Applied } from './client.ts';
 
-/** As Vault tells where an answer waits. */
+/** Vault's `wrap_info` response field. `ttl` is in seconds. */
 export interface WrapInfo {
   readonly token: string;
   readonly accessor: string;

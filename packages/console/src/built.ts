@@ -1,5 +1,5 @@
-// The only file here that a node reads: where the built console lies.
+// The only module of this package that the server imports.
 import { join } from 'node:path';
 
-/** `npm run console` in the checkout fills it. */
+/** Directory of the built console assets, written by `npm run console`. */
 export const builtFolder: string = join(import.meta.dirname, '..', 'dist', 'site');

@@ -6,23 +6,23 @@ import { rowsOf, valueOfRows } from './pages/edit-secret.tsx';
 import { howChanged } from './pages/secret-versions.tsx';
 import { inWords } from './components/time.tsx';
 
-describe('a place', () => {
-  it('keeps slashes within a mount apart from those of a path', () => {
+describe('hash routes', () => {
+  it('distinguishes slashes in a mount name from path separators', () => {
     expect(placeOf('#/secrets/team%2Fkv/a/b?version=2')).toMatchObject({
-      room: 'secrets',
+      section: 'secrets',
       parts: ['team/kv', 'a', 'b'],
     });
     expect(placeOf('#/secrets/kv/folder/').parts).toEqual(['kv', 'folder', '']);
   });
 
-  it('that was typed wrongly is still one', () => {
+  it('tolerates malformed and empty input', () => {
     expect(placeOf('#/secrets/100%')).toMatchObject({ parts: ['100%'] });
-    expect(placeOf('')).toMatchObject({ room: '', parts: [] });
+    expect(placeOf('')).toMatchObject({ section: '', parts: [] });
   });
 });
 
-describe('editing by rows', () => {
-  it('gives back what was there, of any type', () => {
+describe('row editor', () => {
+  it('round-trips values of every JSON type', () => {
     const value = {
       text: 'a',
       number: 1.5,
@@ -35,21 +35,21 @@ describe('editing by rows', () => {
     expect(valueOfRows(rowsOf(value))).toEqual(value);
   });
 
-  it('refuses a value without a name, a name given twice, and broken JSON', () => {
+  it('rejects missing names, duplicate names and invalid JSON', () => {
     const row = { id: 1, key: 'a', text: '1', isJson: false };
     expect(() => valueOfRows([{ ...row, key: '' }])).toThrow('a field has a value and no name');
-    expect(() => valueOfRows([row, { ...row, id: 2 }])).toThrow('there are two fields "a"');
-    expect(() => valueOfRows([{ ...row, text: '{', isJson: true }])).toThrow('"a" was no text');
+    expect(() => valueOfRows([row, { ...row, id: 2 }])).toThrow('duplicate field "a"');
+    expect(() => valueOfRows([{ ...row, text: '{', isJson: true }])).toThrow('"a" must be valid JSON');
   });
 });
 
-it('a command that is copied does nothing else, whatever a secret is called', () => {
+it('shell-quotes the secret name in a copied command', () => {
   const mount = { path: 'team/kv', description: '', isVersioned: true };
   expect(commandFor(mount, 'web/app')).toBe('lockstep kv get -mount=team/kv web/app');
   expect(commandFor(mount, "it's; $(reboot)")).toBe(`lockstep kv get -mount=team/kv 'it'\\''s; $(reboot)'`);
 });
 
-it('a field of two versions is added, removed, changed or the same', () => {
+it('classifies field changes between two versions', () => {
   const before = { a: 1, b: [1], c: 'x' };
   const after = { b: [1], c: 'y', d: 1 };
   expect(['a', 'b', 'c', 'd'].map((key) => howChanged(before, after, key))).toEqual([
@@ -60,7 +60,7 @@ it('a field of two versions is added, removed, changed or the same', () => {
   ]);
 });
 
-it('each certificate stands in one column, and what ends later in none', () => {
+it('counts each certificate in one bucket and omits those beyond the range', () => {
   const day = 86_400_000;
   const columns = columnsOf([0, day - 1, day, 30 * day - 1, 30 * day], { now: 0, days: 30 });
   expect(columns).toHaveLength(30);
@@ -73,6 +73,6 @@ it.each([
   [3 * 3_600_000, '3 hours'],
   [47 * 3_600_000, '47 hours'],
   [400 * 86_400_000, '400 days'],
-])('%i ms are %s', (ms, words) => {
+])('formats %i ms as %s', (ms, words) => {
   expect(inWords(ms)).toBe(words);
 });

@@ -11,7 +11,7 @@ import { Refused } from './components/notices.tsx';
 
 const lookEveryMs = 3_000;
 
-/** Sealed, logged out, or at work: one of these three is shown. */
+/** Root component. Renders the unseal page, the login page or the main layout. */
 export function Console(): JSX.Element {
   const [isWaiting, setWaiting] = useState(false);
   const [status] = useRead('status', (signal) => ask('sys/seal-status', { signal }, setWaiting), lookEveryMs);
@@ -25,14 +25,14 @@ export function Console(): JSX.Element {
   const session = useMemo(() => held && sessionOf(held, { setWaiting, end }), [held, end]);
   useExpiry(held?.self, end);
 
-  // A node that is away for long takes nothing from the page: somebody may be writing there.
+  // Keep the last known status during an outage, so that unsaved edits are not lost.
   const known = useRef<Answer>(undefined);
   if (status.kind === 'read') known.current = status.value;
   if (known.current === undefined)
     return status.kind === 'refused' ? (
       <Refused error={status.error} where="this node" />
     ) : (
-      <p class="opening">Asking the node …</p>
+      <p class="opening">Connecting …</p>
     );
   const { data } = known.current;
   if (data['initialized'] !== true) return <Unseal status={data} />;
@@ -63,9 +63,9 @@ function sessionOf(
       try {
         return await ask(path, { ...question, token }, setWaiting);
       } catch (error) {
-        // Of a token that is gone and one that may not, both 403, only the first can't look itself up.
+        // A 403 means either an invalid token or a missing permission. A self-lookup distinguishes them.
         if (error instanceof Refusal && error.status === 403 && !(await isAlive(token)))
-          end('Your token has ended or was revoked. Log in again.');
+          end('Your token has expired or was revoked. Log in again.');
         throw error;
       }
     },
@@ -76,7 +76,7 @@ async function isAlive(token: string): Promise<boolean> {
   try {
     return (await lookUpSelf(token)) !== undefined;
   } catch {
-    // Nobody knows: the next question tells.
+    // The lookup was inconclusive, so keep the session until the next request.
     return true;
   }
 }
@@ -85,10 +85,10 @@ function useExpiry(self: Fields | undefined, end: (why: string) => void): void {
   useEffect(() => {
     const seconds = numberOf(self?.['ttl']);
     if (seconds === 0) return undefined;
-    // Not `expire_time`: the clock here may be another than the cluster's.
+    // Use the TTL instead of `expire_time`, because the browser's clock may differ from the cluster's.
     const until = Date.now() + seconds * 1000;
     const look = setInterval(() => {
-      if (Date.now() > until) end('Your token has ended. Log in again.');
+      if (Date.now() > until) end('Your token has expired. Log in again.');
     }, 1000);
     return () => clearInterval(look);
   }, [self, end]);

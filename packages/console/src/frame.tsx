@@ -30,24 +30,24 @@ interface FrameProps {
   readonly onSelf: (self: Fields) => void;
 }
 
-/** What stands around every page: where one can go, what the cluster does, how long one is logged in. */
+/** Renders the navigation, cluster status and session status around the current page. */
 export function Frame({ isWaiting, onSelf }: FrameProps): JSX.Element {
   const place = usePlace();
   const shown = rooms.find(({ room }) => room === place.room) ?? rooms[0];
   const isFinding = place.room === 'find';
   const heading = useRef<HTMLElement>(null);
   const at = [place.room, ...place.parts].join('/');
-  // Whoever uses a screen reader hears the new page, not the link that they left.
+  // Move focus after navigation, so that screen readers announce the new page.
   useEffect(() => heading.current?.focus({ preventScroll: true }), [at]);
   return (
     <div class="frame">
       <a class="skip" href="#page" onClick={(event) => (event.preventDefault(), heading.current?.focus())}>
-        Skip to the page
+        Skip to content
       </a>
       <header class="side">
         <Mark />
         <FindBox query={isFinding ? (place.query.get('q') ?? '') : ''} />
-        <nav aria-label="Rooms">
+        <nav aria-label="Sections">
           {rooms.map(({ room, name }) => (
             <a key={room} href={linkTo(room)} aria-current={!isFinding && room === shown?.room ? 'page' : undefined}>
               {name}
@@ -59,7 +59,7 @@ export function Frame({ isWaiting, onSelf }: FrameProps): JSX.Element {
       <main id="page" ref={heading} tabIndex={-1}>
         {isWaiting ? (
           <p class="waiting" role="status">
-            The cluster is finding a leader, or this node is away. What you see goes on by itself.
+            The cluster is electing a leader, or this node is unreachable. Retrying automatically.
           </p>
         ) : null}
         {isFinding || shown === undefined ? <Find {...place} /> : <shown.Page {...place} />}
@@ -85,7 +85,7 @@ function Mark(): JSX.Element {
   );
 }
 
-/** One search through every secret. `/` brings the cursor here from anywhere. */
+/** Search box for all secrets. Pressing `/` focuses it. */
 function FindBox({ query }: { readonly query: string }): JSX.Element {
   const box = useRef<HTMLInputElement>(null);
   useEffect(() => {
@@ -132,7 +132,7 @@ function Oneself({ onSelf }: { readonly onSelf: (self: Fields) => void }): JSX.E
     onSelf((await ask('auth/token/lookup-self')).data);
   };
   const leave = async (): Promise<void> => {
-    // A root token may be the only one there is: it is kept.
+    // Do not revoke a root token on logout, because it may be the only one.
     const isRoot = Array.isArray(self['policies']) && self['policies'].includes('root');
     if (!isRoot) await ask('auth/token/revoke-self', { method: 'POST', body: {} }).catch(() => undefined);
     end();
@@ -141,7 +141,7 @@ function Oneself({ onSelf }: { readonly onSelf: (self: Fields) => void }): JSX.E
     <div class="oneself">
       <span class="who">{textOf(self['display_name']) || 'token'}</span>
       {Number.isNaN(until) ? (
-        <span class="words">{'id' in self ? 'does not end' : 'may not look itself up'}</span>
+        <span class="words">{'id' in self ? 'never expires' : 'token details unavailable'}</span>
       ) : (
         <Lifeline fromMs={from} untilMs={until} />
       )}

@@ -9,5 +9,5 @@ import { returnToLogin } from './api/oidc.ts';
 import { Console } from './console.tsx';
 
 const at = document.getElementById('console');
-// A login elsewhere comes back to a window of its own, which hands over what it was given, and closes.
+// The OIDC popup only forwards its callback and closes, so do not render the console in it.
 if (at !== null && !returnToLogin()) render(<Console />, at);

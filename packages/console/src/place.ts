@@ -1,11 +1,12 @@
 import { useEffect, useState } from 'preact/hooks';
 
 /**
- * Where one is: `#/secrets/team/app?version=2`. Behind the `#`, since names of secrets are in it: browsers send that to nobody.
+ * A parsed route, such as `#/secrets/team/app?version=2`. Routes contain secret names, so they use the URL fragment,
+ * which browsers do not send to servers.
  */
 export interface Place {
   readonly room: string;
-  /** Each part decoded. */
+  /** Decoded path segments after the section. */
   readonly parts: readonly string[];
   readonly query: URLSearchParams;
 }
@@ -20,12 +21,12 @@ function decoded(part: string): string {
   try {
     return decodeURIComponent(part);
   } catch {
-    // Somebody typed it so.
+    // Treat invalid percent-encoding as literal text.
     return part;
   }
 }
 
-/** `parts` are joined by slashes, each encoded; an empty last one means a folder. */
+/** Builds a hash link, encoding each segment. An empty last segment denotes a folder. */
 export function linkTo(
   room: string,
   parts: readonly string[] = [],
@@ -35,7 +36,7 @@ export function linkTo(
   return `#/${[room, ...parts].map(encodeURIComponent).join('/')}${search.size > 0 ? `?${search}` : ''}`;
 }
 
-/** `team/app/` as parts of a link. */
+/** Splits a path such as `team/app/` into segments for `buildLink`. */
 export function partsOf(path: string): readonly string[] {
   return path.split('/');
 }

@@ -1,11 +1,11 @@
-/** Where audit lines go. A request is answered only after at least one sink holds its line. */
+/** A destination for audit lines. A response is sent only after at least one sink has accepted its line. */
 export interface AuditSink {
   readonly kind: string;
-  /** Takes one line (JSON, newline included) in order; resolves once the sink holds it, rejects when it does not. */
+  /** Appends one newline-terminated JSON line, in call order. Resolves once the sink has accepted it. */
   readonly write: (line: string) => Promise<void>;
-  /** Makes what it holds outlive a power cut, where the sink is on this machine's disk. */
+  /** Flushes written lines to stable storage. Only sinks on the local disk implement this. */
   readonly sync?: () => Promise<void>;
-  /** Opens the target anew, after an outside tool moved a file away (SIGHUP). */
+  /** Reopens the destination after external log rotation (SIGHUP). */
   readonly reopen: () => Promise<void>;
   readonly close: () => Promise<void>;
 }

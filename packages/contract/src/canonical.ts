@@ -3,7 +3,7 @@
 import type { FieldSpec } from './fields.ts';
 
 const lowerCase = (text: string): string => text.toLowerCase();
-/** Leaves look-alikes such as the Kelvin sign for validation to reject. */
+/** Lowercases ASCII letters only, so that validation still rejects look-alikes such as the Kelvin sign. */
 const lowerAscii = (text: string): string => text.replaceAll(/[A-Z]+/g, lowerCase);
 
 /** Declares an ASCII name that is stored in lower case. Both the ACL and the handler see the lower-case form. */
@@ -16,7 +16,7 @@ export function lowerCaseField(spec: FieldSpec<string>): FieldSpec<string> {
   };
 }
 
-/** Declares a name that is looked up in any case, but passed to the handler as the client spelled it. */
+/** Declares a case-insensitive name. The handler receives it in the client's original case. */
 export function caseInsensitiveField<T>(spec: FieldSpec<T>): FieldSpec<T> {
   return withCanonicalForm(spec, lowerCase);
 }

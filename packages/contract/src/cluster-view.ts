@@ -1,11 +1,11 @@
 import type { Rollback } from './rollback.ts';
 
-/** What an engine may know of what is around its mount. */
+/** Read-only cluster information that is available to an engine. */
 export interface ClusterView {
-  /** Where clients reach the cluster over HTTP, without a slash at the end: one member's address, the same on every node. */
+  /** Returns the cluster's HTTP base URL, without a trailing slash. Every node returns the same member's address. */
   readonly address: () => string;
   /** Returns the last restore or recovery, or `noRollback`. */
   readonly rollback: () => Rollback;
-  /** The mount for logins that has this accessor; a decision that relies on it isn't held to it. */
+  /** Looks up an auth mount by accessor. The lookup adds no precondition to the decision. */
   readonly loginMount: (accessor: string) => { readonly path: string; readonly kind: string } | undefined;
 }

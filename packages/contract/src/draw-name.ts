@@ -1,14 +1,17 @@
 const alphanumeric = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789';
 
 /**
- * Random letters and digits, 5.95 bits each; 24 unless told, which can't be guessed. Nothing else: command lines take what begins with a
- * dash for an option, and databases quote what isn't a letter.
+ * Generates a random alphanumeric string with 5.95 bits of entropy per character. Punctuation is excluded because
+ * command lines treat a leading dash as an option and databases require it to be quoted.
+ *
+ * @param random - Source of cryptographically secure bytes, such as `call.random`.
+ * @param length - Number of characters. The default of 24 is unguessable (142 bits).
  */
 export function drawName(random: (size: number) => Buffer, length = 24): string {
   let name = '';
   while (name.length < length) {
     for (const byte of random(length)) {
-      // 248 is four times 62: what lies above would make some characters likelier than others.
+      // Reject bytes from 248 (4 × 62) up to avoid modulo bias.
       if (byte < 248 && name.length < length) name += alphanumeric[byte % 62];
     }
   }

@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { defaultPasswordPolicy, drawPassword } from './draw-password.ts';
 
-test('a password has its length, its characters, and of each charset as many as it must', () => {
+test('satisfies the length, charsets and minimum counts of the policy', () => {
   const charset = fc.record({
     characters: fc.string({ minLength: 1, maxLength: 40, unit: 'grapheme-ascii' }),
     minCount: fc.integer({ min: 0, max: 10 }),
@@ -27,18 +27,18 @@ test('a password has its length, its characters, and of each charset as many as 
   );
 });
 
-test('each character is as likely as the other, at each place', () => {
+test('distributes characters uniformly at every position', () => {
   const policy = { length: 4, charsets: [{ characters: 'abc', minCount: 1 }] };
   const counts = new Map<string, number>();
   for (let drawn = 0; drawn < 30_000; drawn++) {
     for (const [place, one] of Array.from(drawPassword(randomBytes, policy)).entries())
       counts.set(`${place}${one}`, (counts.get(`${place}${one}`) ?? 0) + 1);
   }
-  // Ten standard deviations: 816.
+  // The tolerance of 816 is ten standard deviations.
   expect([...counts.values()].every((count) => Math.abs(count - 10_000) < 816)).toBe(true);
   expect(counts.size).toBe(12);
 });
 
-test('without a policy it has a letter of each case, a digit and a dash', () => {
+test('includes both letter cases, a digit and a dash by default', () => {
   expect(drawPassword(randomBytes, defaultPasswordPolicy)).toMatch(/^(?=.*[a-z])(?=.*[A-Z])(?=.*\d)(?=.*-)[\w-]{20}$/);
 });

@@ -1,10 +1,12 @@
-/** What a password must look like: its characters come from all charsets together, and of each at least so many. */
+/**
+ * Rules for generated passwords. A password uses the union of the charsets, and at least `minCount` characters of each.
+ */
 export interface PasswordPolicy {
   readonly length: number;
   readonly charsets: readonly { readonly characters: string; readonly minCount: number }[];
 }
 
-/** Where no policy is named; as in Vault. More than 110 bits. */
+/** The policy used if none is specified. It matches Vault's and gives more than 110 bits of entropy. */
 export const defaultPasswordPolicy: PasswordPolicy = {
   length: 20,
   charsets: [
@@ -15,7 +17,14 @@ export const defaultPasswordPolicy: PasswordPolicy = {
   ],
 };
 
-/** First what each charset must give, then what is missing from all, then shuffled: ends whatever the policy is. */
+/**
+ * Generates a password that satisfies `policy`. It picks each charset's minimum, fills the rest from all charsets and
+ * shuffles the result, so no policy can force unbounded retries.
+ *
+ * @param random - Source of cryptographically secure bytes.
+ * @example
+ * const password = generatePassword(call.random, defaultPasswordPolicy);
+ */
 export function drawPassword(random: (size: number) => Buffer, policy: PasswordPolicy): string {
   const below = evenly(random);
   const draw = (characters: readonly string[], count: number): readonly string[] =>
@@ -30,7 +39,7 @@ export function drawPassword(random: (size: number) => Buffer, policy: PasswordP
   return password.join('');
 }
 
-/** Whole numbers below a bound, each as likely as the other. */
+/** Returns a function that generates uniformly distributed integers in [0, bound). */
 function evenly(random: (size: number) => Buffer): (bound: number) => number {
   let pool: Buffer = Buffer.alloc(0);
   const next = (): number => {
@@ -40,7 +49,7 @@ function evenly(random: (size: number) => Buffer): (bound: number) => number {
     return drawn;
   };
   return (bound) => {
-    // What lies above the last whole multiple would make some numbers likelier.
+    // Reject values beyond the largest multiple of `bound` to avoid modulo bias.
     const limit = 2 ** 32 - (2 ** 32 % bound);
     for (;;) {
       const drawn = next();

@@ -58,31 +58,31 @@ const malformed: readonly unknown[] = [
   null,
 ];
 
-describe('a duration', () => {
-  it.each(accepted)('%j is %d s', (raw, seconds) => {
+describe('parseDuration', () => {
+  it.each(accepted)('parses %j as %d s', (raw, seconds) => {
     expect(parseDuration('ttl', raw)).toBe(seconds);
   });
 
-  it.each(malformed)('%j is refused, naming the field and the rule', (raw) => {
+  it.each(malformed)('rejects %j and names the field', (raw) => {
     expect(() => parseDuration('ttl', raw)).toThrow('ttl must be a duration such as 3600, "90s" or "1h30m"');
   });
 
-  it.each([-1, '-1', '-5s', '-0.5h', -0.1])('%j is refused, being negative', (raw) => {
+  it.each([-1, '-1', '-5s', '-0.5h', -0.1])('rejects the negative value %j', (raw) => {
     expect(() => parseDuration('ttl', raw)).toThrow('ttl must not be negative');
   });
 
   it.each([durationSecondsMax + 1, `${durationSecondsMax + 1}`, '36601d', '9'.repeat(40)])(
-    '%j is refused, being longer than 100 years',
+    'rejects %j as longer than 100 years',
     (raw) => {
       expect(() => parseDuration('ttl', raw)).toThrow('ttl is longer than 100 years');
     },
   );
 
-  it('is refused with the code of wrong input', () => {
+  it('throws invalid-input', () => {
     expect(() => parseDuration('ttl', 'x')).toThrow(expect.objectContaining({ code: 'invalid-input' }));
   });
 
-  it('of many parts is read in one pass', () => {
+  it('handles many components in linear time', () => {
     const hostile = `${'1s'.repeat(200_000)}x`;
     expect(() => parseDuration('ttl', hostile)).toThrow('ttl must be a duration');
   });
@@ -98,7 +98,7 @@ it.each([
   [3_600, '1h0m0s'],
   [3_725.25, '1h2m5.25s'],
   [2_764_800, '768h0m0s'],
-])('%s seconds are printed as Go does: %s', (seconds, text) => {
+])('formats %s seconds in Go syntax as %s', (seconds, text) => {
   expect(goDuration(seconds)).toBe(text);
   expect(parseDuration('ttl', goDuration(Math.floor(seconds)))).toBe(Math.floor(seconds));
 });

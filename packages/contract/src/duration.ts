@@ -10,12 +10,18 @@ const secondsIn: { readonly [unit: string]: number } = {
   h: 3600,
   d: 86_400,
 };
-/** 2^53-1 milliseconds could still be added to a time; a hundred years is enough for anything and far below it. */
+/** Maximum duration: 100 years. Adding it to a millisecond timestamp stays well within the safe integer range. */
 export const durationSecondsMax: number = 100 * 366 * 86_400;
 
 /**
- * Seconds from what Vault's clients send: a number of seconds, "3600", or Go's form with days ("1h30m", "30d", "1.5h").
- * Fractions of a second are dropped. Refuses a negative, malformed or absurdly long one, naming the field.
+ * Parses a duration in any form that Vault's clients send.
+ *
+ * @param field - Request field to name in the error.
+ * @param raw - Seconds as a number or string, or a Go duration extended with days (`1h30m`, `1.5h`, `30d`).
+ * @returns Seconds, rounded down.
+ * @throws {LockstepError} `invalid-input` if the value is malformed, negative or longer than 100 years.
+ * @example
+ * parseDuration('ttl', '1h30m'); // 5400
  */
 export function parseDuration(field: string, raw: unknown): number {
   const seconds = tryParseDuration(typeof raw === 'string' ? raw.trim() || 0 : raw);
@@ -51,7 +57,7 @@ function secondsOf(text: string): number | undefined {
   return at === 0 ? undefined : sign * total;
 }
 
-/** Seconds as Go prints them: `768h0m0s`, `1m0s`, `2.5s`, `20ms`. Parts of a millisecond are dropped. */
+/** Formats seconds like Go's `Duration.String` (`768h0m0s`, `2.5s`, `20ms`), truncated to milliseconds. */
 export function goDuration(seconds: number): string {
   const ms = Math.floor(seconds * 1_000);
   if (ms > 0 && ms < 1_000) return `${ms}ms`;

@@ -21,6 +21,7 @@ export type EngineClass = 'secret' | 'auth';
 
 /** HTTP POST and PUT are both `write`, which needs `create` or `update` (see `exists`). `scan` lists recursively. */
 export type Operation = 'read' | 'write' | 'patch' | 'delete' | 'list' | 'scan';
+/** A permission that an ACL policy can grant on a path. */
 export type Capability = 'create' | 'read' | 'update' | 'patch' | 'delete' | 'list' | 'scan' | 'subscribe' | 'sudo';
 
 /** A precondition checked at apply. If it fails, the transaction has no effect and the handler runs again. */
@@ -36,12 +37,22 @@ export interface Observed {
   readonly unchanged: Expect;
 }
 
-/** Reads a value that a decision depends on. The precondition refers to this read, even if the handler awaits later. */
+/**
+ * Reads a value that a decision depends on. The precondition refers to this read, even if the handler awaits later.
+ *
+ * @example
+ * const role = observe(call.state, `role/${name}`);
+ * if (role.value === undefined) throw new LockstepError('not-found', 'role does not exist');
+ * return { facts, expects: [role.unchanged], reply: {} };
+ */
 export function observe(state: Pick<ReadableState, 'get' | 'version'>, key: string): Observed {
   return { value: state.get(key), unchanged: { kind: 'unchanged', key, version: state.version(key) } };
 }
 
-/** Returns only the precondition. In a handler it refers to the first read of the key: see `rememberReads`. */
+/**
+ * Returns the precondition that `key` is unchanged at apply. In a handler it refers to the first read of the key: see
+ * `trackReadVersions`.
+ */
 export function unchanged(state: Pick<ReadableState, 'version'>, key: string): Expect {
   return { kind: 'unchanged', key, version: state.version(key) };
 }
@@ -92,7 +103,7 @@ export interface AuthReply {
 export interface Decision<Fact> {
   readonly facts?: readonly Fact[];
   readonly expects?: readonly Expect[];
-  /** Events sent to subscribers once the facts are applied; see `telling`. */
+  /** Events sent to subscribers once the facts are applied; see `withEvent`. */
   readonly events?: readonly Happening[];
   /**
    * The reply, or a function that builds it from apply's result for each fact. With a function, `data` must be exactly
@@ -116,8 +127,9 @@ export interface Decision<Fact> {
   readonly leavesNoTrace?: boolean;
 }
 
+/** The terms of a lease that a handler requests for a credential. */
 export interface LeaseGrant {
-  /** 0 is the mount's default. */
+  /** Requested TTL; 0 uses the mount's default. */
   readonly ttlSeconds: number;
   /** The maximum lifetime, including renewals; 0 is the mount's maximum. */
   readonly maxTtlSeconds: number;
@@ -135,12 +147,12 @@ export interface LoginGrant {
   /** Allows the login from outside `terms.boundCidrs`, which the host otherwise denies. The token is still bound. */
   readonly allowsAnyLoginAddress?: boolean;
   readonly displayName: string;
-  /** Shown with the token and in the audit. */
+  /** Metadata that appears in token lookups and the audit log. */
   readonly metadata: { readonly [key: string]: string };
   readonly terms: TokenTerms;
   /** Lets the token renew after its role gains policies. Otherwise the host rejects renewal after any policy change. */
   readonly allowsAddedPolicies?: boolean;
-  /** Passed to `renew`. Includes at least the role used to log in. */
+  /** Opaque data passed to the engine's `renew`. Includes at least the role used to log in. */
   readonly payload: Uint8Array;
 }
 
@@ -148,7 +160,7 @@ export interface LoginGrant {
 export interface Held {
   readonly payload: Uint8Array;
   readonly issuedMs: TimeMs;
-  /** 0 is never. */
+  /** Expiry time in milliseconds since the Unix epoch; 0 means no expiry. */
   readonly expiresMs: number;
 }
 
@@ -164,7 +176,7 @@ export interface Caller {
   readonly isRoot: boolean;
   /** Whether the caller has `sudo` on the requested path, for routes that allow such callers more. */
   readonly hasSudo: boolean;
-  /** Empty if the token has no entity. */
+  /** The caller's entity id, or empty if the token has no entity. */
   readonly entityId: string;
   /** The caller's identity, for templates in roles. If it changes during the request, the handler runs again. */
   readonly identity: TemplateIdentity;
@@ -172,7 +184,7 @@ export interface Caller {
   readonly mayUseBelow: (prefix: string) => boolean;
 }
 
-/** Where a request comes from. */
+/** The network origin of a request. */
 export interface CallOrigin {
   readonly address: string;
   /** The TLS client certificate (DER). The client has proven it holds the key; the engine must verify the issuer. */
@@ -189,7 +201,7 @@ export type Kept = object & {
   readonly close?: () => void | Promise<void>;
 };
 
-/** Everything a handler may use from outside itself. */
+/** The context passed to a handler: state, time, randomness, the caller and access to external systems. */
 export interface Call {
   readonly state: ReadableState;
   /** The leader's time at this request's read index. */
@@ -202,13 +214,16 @@ export interface Call {
   readonly presentedToken: Secret | undefined;
   /** The cluster's active fact version. A handler must not record newer facts. */
   readonly factVersion: number;
-  /** On an idempotent retry of a secret reply: the first request's apply results. Undo that request, then redo it. */
+  /**
+   * Apply results of the original request, set on an idempotent retry of a `supersede` route. The handler must revoke
+   * the original credential and issue a new one.
+   */
   readonly supersedes: readonly (JsonObject | undefined)[] | undefined;
-  /** Undefined for calls from the host itself, such as lease expiry or scheduled work. */
+  /** The request's origin. Undefined for internal calls, such as lease expiry or scheduled work. */
   readonly from: CallOrigin | undefined;
   /** The raw request body, for routes that accept non-JSON bodies. */
   readonly body: Uint8Array | undefined;
-  /** The lease that this effect is for. */
+  /** The lease created by the decision. Set only while its effect runs. */
   readonly lease: { readonly id: string; readonly expiresMs: TimeMs } | undefined;
   /** Aborts at the request's deadline or when the client disconnects. Pass it to every external call. */
   readonly signal: AbortSignal;
@@ -227,17 +242,18 @@ export interface Call {
     readonly module: URL;
     readonly exportName: string;
     readonly argument: unknown;
-    /** For work that can take seconds. A node runs one such task at a time, and tokens take turns. */
+    /** Marks work that can take seconds. A node runs one such task at a time, shared fairly between tokens. */
     readonly isSlow?: boolean;
     /** For user-supplied programs. Uses a process with memory and time limits; exceeding one throws `invalid-input`. */
     readonly isIsolated?: boolean;
   }) => Promise<R>;
 }
 
+/** The read-only settings of the mount that an engine runs in. */
 export interface MountView {
   readonly id: MountId;
   readonly namespace: NamespaceId;
-  /** With a trailing slash: `pki/`. */
+  /** Mount path with a trailing slash, such as `pki/`. */
   readonly path: string;
   /** Identifies the mount to users and in identity aliases: `kubernetes_1f2e3d4c`. */
   readonly accessor: string;
@@ -250,13 +266,20 @@ export interface MountView {
   readonly tokenKind?: TokenKind;
 }
 
+/** An API endpoint of an engine. Create routes with {@link createRouteFactory}. */
 export interface Route<Fact> {
   readonly operation: Operation;
-  /** Relative to the mount: `issue/:role`; `data/:path*` takes the rest, slashes included. Parameters are fields too. */
+  /**
+   * Path pattern relative to the mount, such as `issue/:role`. A final `:path*` matches the rest of the path, including
+   * slashes. Each parameter must also be declared in `fields`.
+   */
   readonly path: string;
   readonly summary: string;
   readonly fields: Fields;
-  /** For `write`: true requires the `update` capability, false `create`. If undefined, `update` is required. */
+  /**
+   * Existence check for writes: true requires the `update` capability, false `create`. Without it, `update` is
+   * required.
+   */
   readonly exists: ((call: Call, fields: never) => boolean) | undefined;
   /** Also requires the `sudo` capability. */
   readonly needsSudo: boolean;
@@ -273,6 +296,7 @@ export interface Route<Fact> {
   readonly handle: (call: Call, fields: never) => Decision<Fact> | Promise<Decision<Fact>>;
 }
 
+/** The declaration of a route, with typed fields and optional flags. {@link Route} documents the properties. */
 export interface RouteRow<Fact, S extends Fields> {
   readonly operation: Operation;
   readonly path: string;
@@ -289,7 +313,23 @@ export interface RouteRow<Fact, S extends Fields> {
   readonly handle: (call: Call, fields: FieldValues<S>) => Decision<Fact> | Promise<Decision<Fact>>;
 }
 
-/** `const route = routesOf<PkiFact>()`, then one `route({ … })` per row: the handler's fields are typed by the row's own specs. */
+/**
+ * Returns a function that defines routes for an engine's fact type. Each handler's field types are inferred from its
+ * route's `fields`.
+ *
+ * @example
+ * const route = createRouteFactory<NoteFact>();
+ * const writeNote = route({
+ *   operation: 'write',
+ *   path: 'notes/:name',
+ *   summary: 'Write a note',
+ *   fields: {
+ *     name: textField({ description: 'Name of the note', required: true }),
+ *     body: textField({ description: 'Text of the note', default: '' }),
+ *   },
+ *   handle: (_call, { name, body }) => ({ facts: [{ type: 'noteWritten', name, body }], reply: {} }),
+ * });
+ */
 export function routesOf<Fact>(): <S extends Fields>(row: RouteRow<Fact, S>) => Route<Fact> {
   return (row) => ({
     operation: row.operation,
@@ -310,15 +350,16 @@ export function routesOf<Fact>(): <S extends Fields>(row: RouteRow<Fact, S>) => 
 /** The log position and time of a fact. */
 export interface AppliedAt {
   readonly index: LogIndex;
-  /** The entry's time: never goes back. */
+  /** The log entry's timestamp. It never decreases. */
   readonly timeMs: TimeMs;
   /** The version that the fact was written in. */
   readonly factVersion: number;
 }
 
+/** The definition of a secrets engine or auth method. Pass it to {@link defineEngine}. */
 export interface EngineSpec<Fact> {
   readonly class: EngineClass;
-  /** `kv`, `pki`: what `sys/mounts` calls `type`. */
+  /** Engine type, such as `kv` or `pki`. It appears as `type` in `sys/mounts`. */
   readonly kind: string;
   /**
    * The fact version that introduced this engine (default 1). Older builds can't apply its facts, so it can be mounted
@@ -328,11 +369,11 @@ export interface EngineSpec<Fact> {
   readonly description: string;
   readonly facts: Codec<Fact>;
   readonly routes: readonly Route<Fact>[];
-  /** Its facts depend on the mount's options, so the handler runs again if the mounts change during a write. */
+  /** Set if facts depend on the mount's options. The handler then runs again if the mounts change during a write. */
   readonly dependsOnOptions?: boolean;
   /**
-   * Must depend only on its arguments, because every node runs it and must reach the same state. The result is passed
-   * to the decision's `reply` on the requesting node, and is stored for idempotent retries.
+   * Applies one fact to the state. Must be deterministic, because every node runs it and must reach the same state. The
+   * result is passed to the decision's `reply` on the requesting node, and is stored for idempotent retries.
    */
   readonly apply: (state: WritableState, fact: Fact, at: AppliedAt) => JsonObject | undefined;
   /**
@@ -360,6 +401,22 @@ export interface EngineSpec<Fact> {
 /** An engine as the host sees it. Facts are encoded as bytes, so that different engines fit in one list. */
 export type Engine = EngineSpec<Uint8Array>;
 
+/**
+ * Creates a mountable engine from a typed definition. `class` defaults to `secret`.
+ *
+ * @returns An engine that encodes and decodes its facts with `spec.facts`.
+ * @example
+ * const notesEngine = defineEngine<NoteFact>({
+ *   kind: 'notes',
+ *   description: 'Stores notes',
+ *   facts: facts({ noteWritten: [1, message({ name: text(1), body: text(2) })] }),
+ *   routes: [writeNote],
+ *   apply: (state, fact) => {
+ *     state.put(`note/${fact.name}`, Buffer.from(fact.body));
+ *     return undefined;
+ *   },
+ * });
+ */
 export function defineEngine<Fact>(spec: Omit<EngineSpec<Fact>, 'class'> & { readonly class?: EngineClass }): Engine {
   const { renew, revoke, due } = spec;
   const sealed = (decision: Decision<Fact>): Decision<Uint8Array> => encoded(decision, spec.facts);

@@ -30,8 +30,8 @@ const grpcNames = [
   'DATA_LOSS',
 ];
 
-describe('the error table', () => {
-  it.each(rows)('%s has statuses that exist', (code, row) => {
+describe('errorTable', () => {
+  it.each(rows)('maps %s to valid statuses', (code, row) => {
     expect(code).toMatch(/^[a-z]+(-[a-z]+)*$/);
     expect(grpcNames).toContain(row.grpc);
     expect(STATUS_CODES).toHaveProperty(String(row.http));
@@ -39,38 +39,38 @@ describe('the error table', () => {
     expect([1, 2]).toContain(row.exit);
   });
 
-  it('answers what clients retry on their own, HTTP 503 and gRPC UNAVAILABLE, only where nothing happened', () => {
+  it('uses automatically retried statuses only for requests that had no effect', () => {
     for (const [code, row] of rows) {
       if (row.http === 503 || row.grpc === 'UNAVAILABLE' || row.http === 429) expect(row.refused, code).toBe(true);
     }
   });
 
-  it('says of an unknown outcome that it may have happened', () => {
+  it('marks an unknown outcome as possibly applied', () => {
     expect(errorTable['outcome-unknown']).toMatchObject({ grpc: 'UNKNOWN', http: 409, refused: false });
   });
 });
 
-describe('a LockstepError', () => {
-  it('carries code, message, cause and a body for the reply', () => {
+describe('LockstepError', () => {
+  it('carries a code, message, cause and response body', () => {
     const cause = new Error('socket closed');
     const error = new LockstepError('unavailable', 'postgres refused the login', { cause, replyBody: { data: null } });
     expect(error).toMatchObject({ code: 'unavailable', name: 'LockstepError', cause, replyBody: { data: null } });
     expect(String(error)).toBe('LockstepError: postgres refused the login');
   });
 
-  it('of a field names it, in the message and beside it', () => {
+  it('names the invalid field in the message and in a property', () => {
     const error = fieldError('ttl', 'must not be negative');
     expect(error).toMatchObject({ code: 'invalid-input', message: 'ttl must not be negative', field: 'ttl' });
     expect(new LockstepError('denied', 'permission denied').field).toBeUndefined();
   });
 
-  it('without a cause has no property of that name', () => {
+  it('omits the cause property if there is no cause', () => {
     expect(new LockstepError('denied', 'permission denied')).not.toHaveProperty('cause');
   });
 });
 
 describe('assert', () => {
-  it('throws no LockstepError, since a wrong program must not look like wrong input', () => {
+  it('throws a plain Error, so that a bug is not reported as invalid input', () => {
     expect(() => assert(false, 'term went back')).toThrow(new Error('invariant broken: term went back'));
     expect(() => assert(false, 'x')).not.toThrow(LockstepError);
     expect(() => assert(true, 'x')).not.toThrow();

@@ -2,8 +2,8 @@
 export type ErrorCode = keyof typeof errorTable;
 
 /**
- * One row for each code: the gRPC status, the HTTP status and the CLI's exit code that a caller sees. `refused` says whether the
- * request certainly changed nothing.
+ * Maps each error code to its gRPC status, HTTP status and CLI exit code. `refused` is true if the request is
+ * guaranteed to have had no effect.
  */
 export const errorTable = {
   'invalid-input': { grpc: 'INVALID_ARGUMENT', http: 400, exit: 2, refused: true },
@@ -31,8 +31,13 @@ export const errorTable = {
 
 /**
  * An error that is safe to return to the caller. The message is in lower case, names the object and the rule, and
- * contains no secret. `replyBody` lets a 404 carry data (a soft-deleted secret's metadata), as Vault's clients expect.
- * `field` names the invalid request field, if any.
+ * contains no secret.
+ *
+ * `replyBody` lets a 404 carry data (a soft-deleted secret's metadata), as Vault's clients expect. `field` names the
+ * invalid request field, if any.
+ *
+ * @example
+ * throw new LockstepError('not-found', `role "${name}" does not exist`);
  */
 export class LockstepError extends Error {
   readonly code: ErrorCode;
@@ -55,7 +60,12 @@ export class LockstepError extends Error {
   }
 }
 
-/** An error for one request field. The message is the field's name followed by `rule`: `must be at least 1`. */
+/**
+ * Creates an `invalid-input` error whose message is the field's name followed by `rule`.
+ *
+ * @example
+ * throw fieldError('ttl', 'must be at least 1');
+ */
 export function fieldError(field: string, rule: string, options: { readonly cause?: unknown } = {}): LockstepError {
   return new LockstepError('invalid-input', `${field} ${rule}`, { ...options, field });
 }

@@ -1,9 +1,10 @@
 import { LockstepError } from './errors.ts';
 
 /**
- * The newest fact version that this build understands. A new cluster starts with it. An existing cluster records nothing of it until every
- * member runs this build and an operator has run `lockstep upgrade finish`. Raise it with the first new kind of fact, or new field that
- * apply reads, after a release.
+ * The newest fact version that this build supports. A new cluster starts at this version. An existing cluster activates
+ * it only after every member runs this build and an operator runs `lockstep upgrade finish`.
+ *
+ * Increment it with the first change after a release that adds a fact type, or a field that apply reads.
  */
 export const newestFactVersion = 4;
 

@@ -31,19 +31,19 @@ function refusal(spec: FieldSpec<unknown>, raw: unknown): string {
   throw new Error(`${JSON.stringify(raw)} was accepted`);
 }
 
-describe('a text field', () => {
+describe('textField', () => {
   const spec = textField(described);
 
-  it.each([[[]], [{}], [['a']]])('refuses %j', (raw) => {
+  it.each([[[]], [{}], [['a']]])('rejects %j', (raw) => {
     expect(refusal(spec, raw)).toBe('field must be a string');
   });
 
-  it('takes numbers and booleans as their text, as Vault does', () => {
+  it('converts numbers and booleans to strings, as Vault does', () => {
     expect(parse(spec, 7)).toBe('7');
     expect(parse(spec, true)).toBe('true');
   });
 
-  it('is bounded by default and by its own bound', () => {
+  it('enforces the default or a custom length limit', () => {
     expect(parse(spec, 'a'.repeat(textLengthMax))).toHaveLength(textLengthMax);
     expect(refusal(spec, 'a'.repeat(textLengthMax + 1))).toBe(`field must be at most ${textLengthMax} characters long`);
     const short = textField({ ...described, max: 3 });
@@ -51,12 +51,12 @@ describe('a text field', () => {
     expect(refusal(short, 'abcd')).toBe('field must be at most 3 characters long');
   });
 
-  it('refuses NUL and half surrogate pairs', () => {
+  it('rejects NUL and lone surrogates', () => {
     expect(refusal(spec, 'a\0b')).toBe('field must not contain a NUL character');
     expect(refusal(spec, 'a\ud800')).toBe('field must be valid Unicode');
   });
 
-  it('of a closed set names the set', () => {
+  it('lists the allowed values in a oneOf error', () => {
     const kind = textField({ ...described, oneOf: ['rsa', 'ec'] });
     expect(parse(kind, 'ec')).toBe('ec');
     expect(refusal(kind, 'EC')).toBe('field must be one of rsa, ec');
@@ -64,17 +64,17 @@ describe('a text field', () => {
   });
 });
 
-describe('an integer field', () => {
+describe('integerField', () => {
   const spec = integerField({ ...described, min: 2, max: 5 });
 
-  it('is bounded on both sides', () => {
+  it('enforces min and max', () => {
     expect(parse(spec, 2)).toBe(2);
     expect(parse(spec, 5)).toBe(5);
     expect(refusal(spec, 1)).toBe('field must be from 2 to 5');
     expect(refusal(spec, 6)).toBe('field must be from 2 to 5');
   });
 
-  it('without bounds takes any safe integer that is not negative', () => {
+  it('accepts any non-negative safe integer by default', () => {
     const any = integerField(described);
     expect(parse(any, 0)).toBe(0);
     expect(parse(any, Number.MAX_SAFE_INTEGER)).toBe(Number.MAX_SAFE_INTEGER);
@@ -82,19 +82,19 @@ describe('an integer field', () => {
     expect(refusal(any, Number.MAX_SAFE_INTEGER + 1)).toBe('field must be a whole number');
   });
 
-  it('takes digits as text', () => {
+  it('accepts a numeric string', () => {
     expect(parse(spec, ' 3 ')).toBe(3);
   });
 
   it.each([1.5, Number.NaN, Number.POSITIVE_INFINITY, '1.5', '0x3', '3e0', 'three', true, [3], {}, '9'.repeat(17)])(
-    'refuses %j',
+    'rejects %j',
     (raw) => {
       expect(refusal(spec, raw)).toBe('field must be a whole number');
     },
   );
 });
 
-describe('a boolean field', () => {
+describe('booleanField', () => {
   const spec = booleanField(described);
 
   it.each([true, 1, '1', 't', 'T', 'true', 'TRUE', 'True'])('%j is true', (raw) => {
@@ -103,39 +103,39 @@ describe('a boolean field', () => {
   it.each([false, 0, '0', 'f', 'F', 'false', 'FALSE', 'False'])('%j is false', (raw) => {
     expect(parse(spec, raw)).toBe(false);
   });
-  it.each([2, 'yes', 'tRUE', ' true', [], {}])('refuses %j', (raw) => {
+  it.each([2, 'yes', 'tRUE', ' true', [], {}])('rejects %j', (raw) => {
     expect(refusal(spec, raw)).toBe('field must be true or false');
   });
 });
 
-describe('a duration field', () => {
-  it('is in seconds and refuses what is none', () => {
+describe('durationField', () => {
+  it('returns seconds and rejects malformed input', () => {
     expect(parse(durationField(described), '1h')).toBe(3600);
     expect(refusal(durationField(described), 'soon')).toContain('field must be a duration');
   });
 });
 
-describe('a list field', () => {
+describe('listField', () => {
   const spec = listField(described);
 
-  it('is an array, or text with commas; blanks around elements and empty ones are dropped', () => {
+  it('accepts an array or comma-separated string, trims elements and drops empty ones', () => {
     expect(parse(spec, ['a', ' b ', '', 3])).toEqual(['a', 'b', '3']);
     expect(parse(spec, 'a, b,,c')).toEqual(['a', 'b', 'c']);
     expect(parse(spec, '')).toEqual([]);
     expect(parse(spec, [])).toEqual([]);
   });
 
-  it.each([7, true, {}])('refuses %j', (raw) => {
+  it.each([7, true, {}])('rejects %j', (raw) => {
     expect(refusal(spec, raw)).toBe('field must be a list of strings, or one string with commas');
   });
 
-  it('refuses an element that is no text, or too long', () => {
+  it('rejects non-string and oversized elements', () => {
     expect(refusal(spec, [['a']])).toBe('field must be a string');
     expect(refusal(spec, [null])).toBe('field must be a string');
     expect(refusal(spec, ['a'.repeat(textLengthMax + 1)])).toContain('must be at most');
   });
 
-  it('is bounded by default and by its own bound, in both forms', () => {
+  it('enforces the default or a custom element limit in both forms', () => {
     expect(parse(spec, Array<string>(listLengthMax).fill('a'))).toHaveLength(listLengthMax);
     expect(refusal(spec, Array<string>(listLengthMax + 1).fill('a'))).toBe('field must have at most 1000 elements');
     expect(refusal(spec, ','.repeat(listLengthMax))).toBe('field must have at most 1000 elements');
@@ -145,16 +145,16 @@ describe('a list field', () => {
   });
 });
 
-describe('a map field', () => {
+describe('mapField', () => {
   const spec = mapField(described);
 
-  it('is an object, or key=value, once or in a list', () => {
+  it('accepts an object, a key=value string or a list of such strings', () => {
     expect(parse(spec, { a: 'x', b: 2 })).toEqual({ a: 'x', b: '2' });
     expect(parse(spec, ['a=x', 'b=y=z', 'c='])).toEqual({ a: 'x', b: 'y=z', c: '' });
     expect(parse(spec, 'a=x')).toEqual({ a: 'x' });
   });
 
-  it('refuses what is neither, and a value that is no text', () => {
+  it('rejects other input and non-string values', () => {
     expect(refusal(spec, 1)).toBe('field must be an object of strings');
     expect(refusal(spec, 'a')).toBe('field must hold elements of the form key=value');
     expect(refusal(spec, ['a'])).toBe('field must hold elements of the form key=value');
@@ -162,21 +162,21 @@ describe('a map field', () => {
     expect(refusal(spec, { a: { b: 'c' } })).toBe('field.a must be a string');
   });
 
-  it('is bounded', () => {
+  it('limits the number of keys', () => {
     const keys = (count: number): object => Object.fromEntries(Array.from({ length: count }, (_, i) => [`k${i}`, 'v']));
     expect(Object.keys(parse(spec, keys(listLengthMax)) ?? {})).toHaveLength(listLengthMax);
     expect(refusal(spec, keys(listLengthMax + 1))).toBe('field must have at most 1000 keys');
   });
 
-  it('keeps __proto__ as a key like any other', () => {
+  it('treats __proto__ as an ordinary key', () => {
     const parsed = parse(spec, JSON.parse('{"__proto__": "x", "constructor": "y"}'));
     expect(Object.keys(parsed ?? {})).toEqual(['__proto__', 'constructor']);
     expect(Object.getPrototypeOf(parsed)).toBe(Object.prototype);
   });
 });
 
-describe('an object field', () => {
-  it('is passed on as it came, and nothing else is an object', () => {
+describe('objectField', () => {
+  it('returns objects unchanged and rejects other values', () => {
     const value = { a: [1, { b: null }] };
     expect(parse(objectField(described), value)).toEqual(value);
     for (const raw of [[], 'a', 7, true]) {
@@ -185,29 +185,29 @@ describe('an object field', () => {
   });
 });
 
-describe('the fields of a request', () => {
+describe('parseFields', () => {
   const specs = {
     name: textField({ ...described, required: true }),
     ttl: durationField({ ...described, default: 60 }),
     note: textField(described),
   };
 
-  it('get their defaults when absent or null', () => {
+  it('uses defaults for absent or null fields', () => {
     expect(parseFields(specs, { name: 'a', ttl: null }).values).toEqual({ name: 'a', ttl: 60, note: undefined });
   });
 
-  it('are refused when a required one is absent or null', () => {
+  it('rejects an absent or null required field', () => {
     expect(() => parseFields(specs, {})).toThrow('name is required');
     expect(() => parseFields(specs, { name: null })).toThrow('name is required');
   });
 
-  it('are not read from the prototype of the request', () => {
+  it('ignores inherited properties', () => {
     expect(() => parseFields(specs, Object.create({ name: 'inherited' }))).toThrow('name is required');
     const inherited = { toString: textField(described) };
     expect(parseFields(inherited, {}).values.toString).toBeUndefined();
   });
 
-  it('that nobody declared come back by name, __proto__ among them', () => {
+  it('reports undeclared fields, including __proto__', () => {
     const raw = JSON.parse('{"name": "a", "extra": 1, "__proto__": {"ttl": 5}, "constructor": 2}');
     const parsed = parseFields(specs, raw);
     expect(parsed.unknown).toEqual(['extra', '__proto__', 'constructor']);
@@ -215,7 +215,7 @@ describe('the fields of a request', () => {
     expect(Object.getPrototypeOf({})).toBe(Object.prototype);
   });
 
-  it('take empty text for nothing, but where it can be meant', () => {
+  it('treats an empty string as unset, except for free text and lists', () => {
     const specs = {
       kind: textField({ ...described, default: 'service', oneOf: ['service', 'batch'] }),
       count: integerField({ ...described, default: 7 }),
@@ -229,7 +229,7 @@ describe('the fields of a request', () => {
     expect(parseFields(specs, empty).values).toEqual({ ...initial, note: '', names: [] });
   });
 
-  it('take the whole body where it is a field itself, without the parameters of the path', () => {
+  it('passes the whole body to a body field, without path parameters', () => {
     const { values, unknown } = parseFields(
       { path: textField(described), all: bodyField(described) },
       { path: 'in the body', x: 1 },

@@ -2,6 +2,7 @@ import { parseDuration } from './duration.ts';
 import { fieldError } from './errors.ts';
 import type { Json, JsonObject } from './json.ts';
 
+/** The type of a request field, as listed in the API reference. */
 export type FieldType = 'string' | 'integer' | 'boolean' | 'duration' | 'list' | 'map' | 'object' | 'bytes' | 'body';
 
 /** One field of a route. Validation, error messages, the HTTP and gRPC forms and the reference derive from it. */
@@ -9,13 +10,13 @@ export interface FieldSpec<T> {
   readonly type: FieldType;
   readonly description: string;
   readonly isRequired: boolean;
-  /** What the handler sees when the caller sent nothing. */
+  /** Default value, used if the client omits the field. */
   readonly initial: T;
   /** Treats an empty string as a value, for example to clear a list. Otherwise it means that the field is unset. */
   readonly takesEmpty?: boolean;
   /** Maps all spellings of a value, or of a list's element, to one. The ACL compares this form: see canonical.ts. */
   readonly canonical?: (text: string) => string;
-  /** `parse` returns the client's spelling instead of the canonical form. */
+  /** If true, `parse` returns the client's spelling instead of the canonical form. */
   readonly keepsSpelling?: boolean;
   /** The field that this one is another name for. A policy's constraints on either name apply to both. */
   readonly aliasOf?: string;
@@ -23,14 +24,15 @@ export interface FieldSpec<T> {
   readonly isCommaSeparated?: boolean;
   /** For a list of requests: the fields that its items have besides the route's own. The ACL checks each item. */
   readonly itemFields?: Fields;
-  /** Throws `invalid-input`, naming the field and the rule. */
+  /** Validates and converts a raw value. Throws `invalid-input`, naming the field and the rule. */
   readonly parse: (name: string, raw: unknown) => T;
 }
 
 // oxlint-disable-next-line typescript/no-explicit-any -- the value type is restored per field by FieldValues.
 export type Fields = { readonly [name: string]: FieldSpec<any> };
-/** The specs for values of that type: `const fields: FieldsOf<WriteRequest> = { … }`. */
+/** The field specs that parse to the request type `V`. */
 export type FieldsOf<V> = { readonly [K in keyof V]: FieldSpec<V[K]> };
+/** The parsed values of the field specs `S`, as passed to a handler. */
 export type FieldValues<S extends Fields> = { readonly [K in keyof S]: S[K] extends FieldSpec<infer T> ? T : never };
 
 interface Described {
@@ -84,6 +86,13 @@ function parseText(options: TextOptions): (name: string, raw: unknown) => string
     return value;
   };
 }
+/**
+ * Declares a string field. Numbers and booleans are converted to strings; NUL and invalid Unicode are rejected.
+ *
+ * @param options - `max` limits the length (default {@link textLengthMax}); `oneOf` lists the allowed values.
+ * @example
+ * const keyType = textField({ description: 'Key type', oneOf: ['rsa', 'ec'], default: 'ec' });
+ */
 export function textField(options: TextOptions & (WithDefault<string> | Required)): FieldSpec<string>;
 export function textField(options: TextOptions & Described): FieldSpec<string | undefined>;
 export function textField(options: TextOptions & Described): FieldSpec<string | undefined> {
@@ -113,13 +122,24 @@ function parseInteger(options: IntegerOptions): (name: string, raw: unknown) => 
     return value;
   };
 }
+/**
+ * Declares an integer field. Accepts a number or a decimal string.
+ *
+ * @param options - `min` (default 0) and `max` (default 2^53-1) are inclusive.
+ * @example
+ * const digits = integerField({ description: 'Code length', min: 6, max: 8, default: 6 });
+ */
 export function integerField(options: IntegerOptions & (WithDefault<number> | Required)): FieldSpec<number>;
 export function integerField(options: IntegerOptions & Described): FieldSpec<number | undefined>;
 export function integerField(options: IntegerOptions & Described): FieldSpec<number | undefined> {
   return field('integer', options, parseInteger(options));
 }
 
-/** Accepts the same values as Go's strconv.ParseBool, because clients send `True`, `1` and `t`. */
+/**
+ * Parses a boolean like Go's `strconv.ParseBool`, because clients send `True`, `1` and `t`.
+ *
+ * @throws {LockstepError} `invalid-input` for any other value.
+ */
 export function parseBoolean(name: string, raw: unknown): boolean {
   if (typeof raw === 'boolean') return raw;
   const spelled = typeof raw === 'number' ? String(raw) : raw;
@@ -129,13 +149,14 @@ export function parseBoolean(name: string, raw: unknown): boolean {
   }
   return refuse(name, 'must be true or false');
 }
+/** Declares a boolean field. See {@link parseBoolean} for the accepted values. */
 export function booleanField(options: WithDefault<boolean> | (Required & Described)): FieldSpec<boolean>;
 export function booleanField(options: Described): FieldSpec<boolean | undefined>;
 export function booleanField(options: Described): FieldSpec<boolean | undefined> {
   return field('boolean', options, parseBoolean);
 }
 
-/** A duration, parsed to seconds. */
+/** Declares a duration field, such as `3600` or `"1h30m"`. The parsed value and the default are in seconds. */
 export function durationField(options: WithDefault<number> | (Required & Described)): FieldSpec<number>;
 export function durationField(options: Described): FieldSpec<number | undefined>;
 export function durationField(options: Described): FieldSpec<number | undefined> {
@@ -164,7 +185,13 @@ function parseList(options: ListOptions): (name: string, raw: unknown) => readon
     return parts.map((part: unknown) => element(name, part).trim()).filter((part) => part !== '');
   };
 }
-/** A list of strings: a JSON array, or one string separated by commas. */
+/**
+ * Declares a list of strings. Accepts a JSON array or a comma-separated string, trims the elements and drops empty
+ * ones.
+ *
+ * @example
+ * const domains = listField({ description: 'Allowed domains', max: 100, default: [] });
+ */
 export function listField(
   options: ListOptions & (WithDefault<readonly string[]> | Required),
 ): FieldSpec<readonly string[]>;
@@ -173,6 +200,7 @@ export function listField(options: ListOptions & Described): FieldSpec<readonly 
   return field('list', options, parseList(options));
 }
 
+/** Reports whether `raw` is an object other than null or an array. */
 export function isObject(raw: unknown): raw is { readonly [key: string]: unknown } {
   return typeof raw === 'object' && raw !== null && !Array.isArray(raw);
 }
@@ -181,19 +209,19 @@ function parseObject(name: string, raw: unknown): JsonObject {
   if (!isObject(raw)) return refuse(name, 'must be an object');
   return raw as JsonObject;
 }
-/** Any JSON object, as the caller sent it. */
+/** Declares a field that accepts any JSON object and passes it on unchanged. */
 export function objectField(options: WithDefault<JsonObject> | (Required & Described)): FieldSpec<JsonObject>;
 export function objectField(options: Described): FieldSpec<JsonObject | undefined>;
 export function objectField(options: Described): FieldSpec<JsonObject | undefined> {
   return field('object', options, parseObject);
 }
 
-/** The whole request body, with any keys. Path parameters are not included. */
+/** Declares a field that receives the whole request body, with any keys. Path parameters are not included. */
 export function bodyField(options: Described): FieldSpec<JsonObject> {
   return { type: 'body', description: options.description, isRequired: false, initial: {}, parse: parseObject };
 }
 
-/** A map of strings. Accepts an object, one "key=value" string, or a list of them. */
+/** Declares a map of strings. Accepts an object, one "key=value" string, or a list of them. */
 export function mapField(
   options: WithDefault<{ readonly [key: string]: string }>,
 ): FieldSpec<{ readonly [key: string]: string }>;
@@ -217,7 +245,7 @@ export function mapField(options: Described): FieldSpec<{ readonly [key: string]
   });
 }
 
-/** Whether the handler sees the field's initial value when the client sends `raw`. */
+/** Reports whether `raw` counts as omitted, so that the field's default applies. */
 export function isUnset(spec: FieldSpec<unknown>, raw: unknown): boolean {
   return raw === undefined || raw === null || (raw === '' && spec.takesEmpty === false);
 }
@@ -225,8 +253,14 @@ export function isUnset(spec: FieldSpec<unknown>, raw: unknown): boolean {
 type RawFields = { readonly [name: string]: unknown };
 
 /**
- * Parses a request's path parameters and body against the specs. Unknown fields are not an error, because Vault's
- * clients send some. Their names are returned, so that the reply can include a warning.
+ * Parses a request's body and path parameters. Unknown fields are not an error, because Vault's clients send some.
+ *
+ * @param parameters - Path parameters. They override body fields of the same name.
+ * @returns The parsed values, and the names of unknown fields for use in a warning.
+ * @throws {LockstepError} `invalid-input` if a value is invalid or a required field is missing.
+ * @example
+ * const specs = { ttl: durationField({ description: 'Lease TTL', default: 60 }) };
+ * parseFields(specs, { ttl: '1h', extra: 1 }); // { values: { ttl: 3600 }, unknown: ['extra'] }
  */
 export function parseFields<S extends Fields>(
   specs: S,

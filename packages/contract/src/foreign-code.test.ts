@@ -2,24 +2,24 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 
-// In a process of its own: the test runner takes what nobody caught for itself.
-const module = new URL('foreign-code.ts', import.meta.url).href;
+// Runs in a child process, because the test runner intercepts uncaught exceptions.
+const module = new URL('driver-errors.ts', import.meta.url).href;
 const program = `
-  const { failForeignCode, runForeignCode } = await import(${JSON.stringify(module)});
+  const { handleUncaughtDriverError, runDriverOperation } = await import(${JSON.stringify(module)});
   process.on('uncaughtException', (error) => {
-    if (!failForeignCode(error)) console.log('fatal', error.message);
+    if (!handleUncaughtDriverError(error)) console.log('fatal', error.message);
   });
   const later = (message) => setTimeout(() => { throw new Error(message); }, 1);
-  const failed = await runForeignCode('Redis', () => new Promise(() => later('driver'))).catch((error) => error);
+  const failed = await runDriverOperation('Redis', () => new Promise(() => later('driver'))).catch((error) => error);
   console.log(failed.code, failed.message);
-  console.log(await runForeignCode('Redis', async () => 'fine'));
+  console.log(await runDriverOperation('Redis', async () => 'fine'));
   later('own');
 `;
 
-test('what a driver throws where nobody catches fails its work alone; what we throw is fatal', async () => {
+test('an uncaught driver exception fails only its operation; other uncaught exceptions are fatal', async () => {
   const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '--eval', program]);
   expect(stdout.trim().split('\n')).toEqual([
-    "unavailable Redis answers what its driver can't read",
+    'unavailable Redis sent a response that its driver cannot parse',
     'fine',
     'fatal own',
   ]);

@@ -5,27 +5,39 @@ interface Work {
   readonly fail: (error: Error) => void;
 }
 
-/** Follows what is done in its name: callbacks, timers and sockets too. */
+/** Tracks the current driver operation across callbacks, timers and sockets. */
 const working = new AsyncLocalStorage<Work>();
 
 /**
- * Runs what a library does with another system. Drivers throw in the middle of a socket's event where an answer makes no sense, and nobody
- * can catch that there: it would end the process. So the process asks `failForeignCode`, and this work alone fails.
+ * Runs an operation of a third-party driver and contains its uncaught exceptions.
+ *
+ * Drivers can throw from a socket event handler on a malformed response, which would crash the process. The process
+ * passes such exceptions to {@link handleUncaughtDriverError}, so that only this operation fails.
+ *
+ * @param name - Name of the external system, for the error message.
+ * @throws {LockstepError} `unavailable` on an uncaught exception. Ordinary rejections pass through.
+ * @example
+ * const result = await runDriverOperation('PostgreSQL', () => client.query('SELECT 1'));
  */
 export function runForeignCode<T>(name: string, work: () => Promise<T>): Promise<T> {
   return new Promise<T>((resolve, reject) => {
     const fail = (cause: Error): void =>
-      reject(new LockstepError('unavailable', `${name} answers what its driver can't read`, { cause }));
+      reject(new LockstepError('unavailable', `${name} sent a response that its driver cannot parse`, { cause }));
     void working.run({ fail }, () => work().then(resolve, reject));
   });
 }
 
-/** As `runForeignCode`, for what outlives the work that it was begun for, such as a connection: `fail` hears of it, and ends that. */
+/**
+ * Like {@link runDriverOperation}, for a long-lived resource such as a connection.
+ *
+ * @param fail - Receives the resource's uncaught exceptions, and must close it.
+ * @param begin - Creates the resource.
+ */
 export function ownForeignCode<T>(fail: (error: Error) => void, begin: () => T): T {
   return working.run({ fail }, begin);
 }
 
-/** For what nobody caught: whether it was thrown by such work, which has failed by it now. */
+/** Fails the driver operation that caused an uncaught exception. Returns false if it did not come from a driver. */
 export function failForeignCode(error: unknown): boolean {
   const work = working.getStore();
   if (work === undefined) return false;

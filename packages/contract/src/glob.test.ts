@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { matchedCharactersMax, matchesGlob, requireMatchable } from './glob.ts';
 
-test('texts are refused past the bound, and not at it', () => {
+test('accepts input at the matching cost limit and rejects input above it', () => {
   const texts = ['a'.repeat(matchedCharactersMax / 2 - 1)];
   expect(() => requireMatchable('names', { patterns: ['a', 'b'], texts })).not.toThrow();
   expect(() => requireMatchable('names', { patterns: ['a', 'bc'], texts })).toThrow(/^names are too many/);
@@ -11,7 +11,7 @@ test('texts are refused past the bound, and not at it', () => {
 describe('matchesGlob', () => {
   const pattern = fc.array(fc.constantFrom('a', 'b', '*', '.'), { maxLength: 8 }).map((parts) => parts.join(''));
   const text = fc.array(fc.constantFrom('a', 'b', '.'), { maxLength: 10 }).map((parts) => parts.join(''));
-  test('is what a regular expression with .* says', () => {
+  test('agrees with the equivalent regular expression', () => {
     fc.assert(
       fc.property(pattern, text, (glob, value) => {
         const regex = new RegExp(`^${glob.replaceAll('.', '\\.').replaceAll('*', '.*')}$`);
@@ -25,7 +25,7 @@ describe('matchesGlob', () => {
     [`${'a*'.repeat(100)}b`, 'a'],
     [`*${'a'.repeat(50_000)}b${'a'.repeat(50_000)}*`, 'a'],
     [`*${'ab'.repeat(50_000)}b*`, 'ab'],
-  ])('takes time in proportion to the lengths: %.9s…', (glob, piece) => {
+  ])('runs in linear time: %.9s…', (glob, piece) => {
     const long = piece.repeat(200_000);
     const start = performance.now();
     expect(matchesGlob(glob, long)).toBe(false);

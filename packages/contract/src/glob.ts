@@ -1,12 +1,17 @@
 import { fieldError } from './errors.ts';
 import { chargeWork } from './work-budget.ts';
 
-/** Characters to look at when texts are held against patterns, each against each: at the worst 100 ms of the loop. */
+/** Maximum characters examined when matching every text against every pattern: at most 100 ms on the event loop. */
 export const matchedCharactersMax: number = 16 * 1024 * 1024;
 
 const activity = 'matching glob patterns';
 
-/** Where `*` in the pattern stands for any text, empty too. Takes time in proportion to the sum of the lengths, whatever they hold. */
+/**
+ * Reports whether `text` matches `pattern`, in which `*` matches zero or more characters. Runs in linear time.
+ *
+ * @example
+ * matchesGlob('*.example.com', 'a.b.example.com'); // true
+ */
 export function matchesGlob(pattern: string, text: string): boolean {
   const [first = '', ...rest] = pattern.split('*');
   chargeWork(activity, 150 + 40 * rest.length + pattern.length);
@@ -16,7 +21,7 @@ export function matchesGlob(pattern: string, text: string): boolean {
   const end = text.length - last.length;
   let at = first.length;
   if (rest.length > 0) chargeWork(activity, 150 * rest.length + 6 * (pattern.length + text.length));
-  // Each piece where it first fits: what follows then has the most room.
+  // Take the earliest match of each piece, which leaves the most text for the remaining pieces.
   for (const piece of rest) {
     at = endOf(piece, text, at);
     if (at > end) return false;
@@ -24,7 +29,10 @@ export function matchesGlob(pattern: string, text: string): boolean {
   return true;
 }
 
-/** Where the first `piece` in `text` from `from` on ends; Infinity without one. Knuth, Morris, Pratt: `indexOf` takes the product of the lengths. */
+/**
+ * Returns the end offset of the first `piece` at or after `from`, or Infinity if there is none. Uses Knuth-Morris-Pratt
+ * because `indexOf` is quadratic in the worst case.
+ */
 function endOf(piece: string, text: string, from: number): number {
   if (piece === '') return from;
   const borders = bordersOf(piece);
@@ -37,7 +45,9 @@ function endOf(piece: string, text: string, from: number): number {
   return Number.POSITIVE_INFINITY;
 }
 
-/** For each beginning of the text, how long its longest proper beginning is that is its end too. */
+/**
+ * Builds the Knuth-Morris-Pratt table: for each prefix, the length of its longest proper prefix that is also a suffix.
+ */
 function bordersOf(text: string): Uint32Array {
   const borders = new Uint32Array(text.length);
   let length = 0;
@@ -49,7 +59,9 @@ function bordersOf(text: string): Uint32Array {
   return borders;
 }
 
-/** Refuses texts that would hold the node up while each is held against each pattern. To be asked before the first is. */
+/**
+ * Throws `invalid-input` if matching every text against every pattern would stall the node. Call it before matching.
+ */
 export function requireMatchable(
   field: string,
   { patterns, texts }: { readonly patterns: readonly string[]; readonly texts: readonly string[] },

@@ -1,25 +1,34 @@
 import type { Call, Decision } from './engine.ts';
 
-/** Something that others may want to hear of, and may be told: names and numbers, never a secret. */
+/** An event that an engine publishes to subscribers. It may contain names and numbers, but never a secret. */
 export interface Happening {
-  /** As Vault names it, where it does: `kv-v2/data-write`. */
+  /** Event type, such as `kv-v2/data-write`. Uses Vault's name if one exists. */
   readonly type: string;
-  /** Within the mount, as the API has it. */
+  /** API path of the request, relative to the mount. */
   readonly path: string;
-  /** Where that can be read which it is about; `path` where nothing else is said. Whoever may subscribe to it hears of this. */
+  /**
+   * Path for reading the affected data; defaults to `path`. Clients that may subscribe to this path receive the event.
+   */
   readonly dataPath?: string;
   readonly metadata?: { readonly [name: string]: string };
-  /** What only apply knows: members of what the decision's last fact comes to, by the names that they are told under. */
+  /** Metadata known only at apply time. Maps each metadata name to a property of the last fact's apply result. */
   readonly fromResult?: { readonly [name: string]: string };
 }
 
-/** The same handler, whose decisions tell of what they change. Where there is an effect, it is told once that is done. */
+/**
+ * Wraps a handler so that it publishes an event for each successful change. If the decision has an effect, the event is
+ * published after the effect completes.
+ *
+ * @param event - Builds the event from the request.
+ * @example
+ * const handle = withEvent(({ name }: NoteRequest) => ({ type: 'notes/write', path: `notes/${name}` }), writeNote);
+ */
 export function telling<Fact, Asked>(
   happening: (fields: Asked, call: Call) => Happening,
   handle: (call: Call, fields: Asked) => Decision<Fact> | Promise<Decision<Fact>>,
 ): (call: Call, fields: Asked) => Promise<Decision<Fact>> {
   return async (call, fields) => {
-    // Before: what the handler's facts change may be what the name depends on.
+    // Build the event first, because it may depend on state that the request changes.
     const told = happening(fields, call);
     const decision = await handle(call, fields);
     const changes = (decision.facts ?? []).length > 0 || decision.effect !== undefined;

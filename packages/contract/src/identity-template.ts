@@ -1,23 +1,28 @@
 import { chargeWork } from './work-budget.ts';
 
-/** Who asks, as templates in policies and roles need it. Whoever keeps identities gives this; metadata is a Map, so that no name is special. */
+/**
+ * The caller's identity, used to expand templates in policies and roles. Metadata is stored in Maps so that keys such
+ * as `__proto__` are safe.
+ */
 export interface TemplateIdentity {
-  /** Undefined where the token belongs to nobody. */
+  /** The token's entity, or undefined if it has none. */
   readonly entity: TemplateEntity | undefined;
-  /** All that the entity is in, through other groups too. */
+  /** All groups that the entity belongs to, directly or transitively. */
   readonly groups: readonly TemplateGroup[];
-  /** A missing value may exist elsewhere, so a `deny` rule that needs it fails closed. */
+  /** Set if the identity is incomplete. A `deny` rule that needs a missing value then fails closed. */
   readonly isPartial?: boolean;
 }
 
+/** The values available under `identity.entity` in a template. */
 export interface TemplateEntity {
   readonly id: string;
   readonly name: string;
   readonly metadata: ReadonlyMap<string, string>;
-  /** One for each mount at most. */
+  /** The entity's aliases, at most one per auth mount. */
   readonly aliases: readonly TemplateAlias[];
 }
 
+/** The values available under `identity.entity.aliases.<accessor>` in a template. */
 export interface TemplateAlias {
   readonly id: string;
   readonly name: string;
@@ -26,39 +31,45 @@ export interface TemplateAlias {
   readonly customMetadata: ReadonlyMap<string, string>;
 }
 
+/** The values available under `identity.groups` in a template. */
 export interface TemplateGroup {
   readonly id: string;
   readonly name: string;
   readonly metadata: ReadonlyMap<string, string>;
 }
 
-/** A text with `{{…}}` in it: its plain parts, and what is looked up of who asks. */
+/** A parsed template: a sequence of literal strings and `{{…}}` identity lookups. */
 export type Template = readonly (string | Lookup)[];
-/** Who belongs to no entity. */
+/** The identity of a caller without an entity. */
 export const nobody: TemplateIdentity = { entity: undefined, groups: [] };
 
-/** Undefined where who asks has no such thing. */
+/** Resolves one placeholder. Returns undefined if the identity lacks the value. */
 export type Lookup = (identity: TemplateIdentity) => string | undefined;
 
-/** Undefined for a text without templates. Throws by `refuse` for what can't be looked up, so that nothing is written that never fits anybody. */
+/**
+ * Parses a string with placeholders such as `{{identity.entity.name}}`.
+ *
+ * @param fail - Called for unbalanced braces or an unknown placeholder, which could never resolve. Must throw.
+ * @returns The template, or undefined if `text` has no placeholders.
+ */
 export function parseTemplate(text: string, refuse: (rule: string) => never): Template | undefined {
   if (!text.includes('{{') && !text.includes('}}')) return undefined;
   const parts: (string | Lookup)[] = [];
   for (const [at, piece] of text.split('{{').entries()) {
     const [inside = '', after, more] = piece.split('}}');
     if (more !== undefined || (after === undefined) !== (at === 0))
-      refuse('has "{{" and "}}" that do not belong together');
+      refuse('has unbalanced "{{" and "}}"');
     if (after === undefined) parts.push(inside);
     else
       parts.push(
-        charged(lookupOf(inside.trim()) ?? refuse(`asks for "${inside.trim()}", which no identity has`)),
+        charged(lookupOf(inside.trim()) ?? refuse(`uses "${inside.trim()}", which is not an identity attribute`)),
         after,
       );
   }
   return parts;
 }
 
-/** A short placeholder can expand to a long value, which the caller then has to process. */
+/** Charges each lookup to the work budget, because a short placeholder can expand to a long value. */
 function charged(lookup: Lookup): Lookup {
   return (identity) => {
     const value = lookup(identity);

@@ -7,7 +7,7 @@ describe.each([
   ['node id', NodeId],
   ['time', TimeMs],
 ])('a %s', (name, make) => {
-  it('is a safe integer that is not negative', () => {
+  it('must be a non-negative safe integer', () => {
     expect(make(0)).toBe(0);
     expect(make(Number.MAX_SAFE_INTEGER)).toBe(Number.MAX_SAFE_INTEGER);
     for (const wrong of [-1, 0.5, Number.NaN, Number.POSITIVE_INFINITY, Number.MAX_SAFE_INTEGER + 1]) {

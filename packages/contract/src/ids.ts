@@ -5,13 +5,13 @@ type Branded<T, Name extends string> = T & { readonly [brand]: Name };
 export type LogIndex = Branded<number, 'LogIndex'>;
 /** Raft's term. The first term is 1; 0 means "before any election". */
 export type Term = Branded<number, 'Term'>;
-/** A node for life: 53 random bits, never reused. 0 means "no node". */
+/** A node's permanent id: 53 random bits, never reused. 0 means "no node". */
 export type NodeId = Branded<number, 'NodeId'>;
 /** Milliseconds since the Unix epoch, by the log's clock. */
 export type TimeMs = Branded<number, 'TimeMs'>;
-/** Names a mount for life, whatever path it is moved to. */
+/** A mount's permanent id. It does not change when the mount moves to another path. */
 export type MountId = Branded<string, 'MountId'>;
-/** Names a tenant. Only `root` exists so far. */
+/** The id of a namespace (tenant). Only `root` exists so far. */
 export type NamespaceId = Branded<string, 'NamespaceId'>;
 
 function checked(n: number, what: string): number {
@@ -26,5 +26,5 @@ export const TimeMs = (n: number): TimeMs => checked(n, 'time') as TimeMs;
 export const MountId = (s: string): MountId => s as MountId;
 export const NamespaceId = (s: string): NamespaceId => s as NamespaceId;
 
-/** The namespace that every mount, policy, token and lease lives in until tenants exist. */
+/** The only namespace so far. It contains every mount, policy, token and lease. */
 export const rootNamespace: NamespaceId = NamespaceId('root');

@@ -15,7 +15,7 @@ const state: ReadableState = {
     ),
 };
 
-test('a list is complete up to its bound, and needs pages beyond it', async () => {
+test('returns a full list up to the limit and requires pagination above it', async () => {
   expect(await listPage(state, 'k/', { after: '', limit: 0 }, 2_500)).toEqual(names);
   await expect(listPage(state, 'k/', { after: '', limit: 0 }, 2_499)).rejects.toThrow('in pages');
   expect(await listPage(state, 'k/', { after: '10000', limit: 1_500 }, 2_499)).toEqual(names.slice(1, 1_501));

@@ -5,28 +5,35 @@ import type { ReadableState } from './state.ts';
 
 export interface PageRequest {
   readonly after: string;
-  /** 0 means no limit. */
+  /** Maximum number of names to return; 0 means no limit. */
   readonly limit: number;
 }
 
-/** Reads -1 as 0: OpenBao's clients send either for "no limit". */
-export function limitField(max: number, description = 'Return at most this many; 0 returns all'): FieldSpec<number> {
+/** Declares the `limit` field of a list. It parses -1 as 0, because OpenBao's clients send either for "no limit". */
+export function limitField(max: number, description = 'Maximum number of results; 0 returns all'): FieldSpec<number> {
   const spec = integerField({ description, default: 0, max });
   return { ...spec, parse: (name, raw) => (raw === -1 || raw === '-1' ? 0 : spec.parse(name, raw)) };
 }
 
-/** Keys in one response: a few megabytes at most. */
+/** Maximum keys per page, which limits a response to a few megabytes. */
 const pageKeysMax = 20_000;
-/** Keys of one range read. Other requests run between reads. */
+/** Number of keys per range read. Other requests run between reads. */
 const keysPerRead = 1_000;
 
-/** The fields of a list that `listPage` or `slicePage` answers. */
+/** Pagination fields for routes that use `listPage` or `slicePage`. */
 export const listPageFields: FieldsOf<PageRequest> = {
   after: textField({ description: 'Start after this name', default: '' }),
   limit: limitField(pageKeysMax),
 };
 
-/** The names below `prefix`, in byte order. Without a limit it refuses more than `max`, because a truncated list would look complete. */
+/**
+ * Returns one page of the keys under `prefix`, in byte order and with the prefix removed.
+ *
+ * @param max - Maximum number of keys for a request without a limit.
+ * @throws {LockstepError} `failed-precondition` above `max`, because a truncated list would look complete.
+ * @example
+ * const names = await listPage(call.state, 'role/', { after: 'web', limit: 100 }, 10_000);
+ */
 export async function listPage(
   state: ReadableState,
   prefix: string,
@@ -48,7 +55,7 @@ export async function listPage(
   return keys.map((key) => key.slice(prefix.length));
 }
 
-/** One page of a short list that is sorted by its ASCII ids. */
+/** Returns one page of a short in-memory list, which must be sorted by ASCII id. */
 export function slicePage<T extends { readonly id: string }>(
   all: readonly T[],
   { after, limit }: PageRequest,

@@ -1,12 +1,12 @@
-/** When somebody is locked out of a login by name and password, as its mount says. */
+/** An auth mount's settings for locking out users after failed password logins. */
 export interface Lockout {
   readonly isOff: boolean;
-  /** Wrong passwords in a row. */
+  /** Number of consecutive failed logins that triggers a lockout. */
   readonly threshold: number;
   readonly lockedMs: number;
-  /** After so long a time without another the count begins anew. */
+  /** Time without a failed login after which the failure count resets. */
   readonly resetMs: number;
 }
 
-/** Vault's defaults. */
+/** Default lockout settings, the same as Vault's. */
 export const usualLockout: Lockout = { isOff: false, threshold: 5, lockedMs: 15 * 60_000, resetMs: 15 * 60_000 };

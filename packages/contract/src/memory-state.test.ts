@@ -13,14 +13,14 @@ function stateWith(...keys: readonly string[]): MemoryState {
 }
 
 describe('keys', () => {
-  it('come in the order of their UTF-8 bytes, not of their UTF-16 units', async () => {
+  it('sorts by UTF-8 bytes, not UTF-16 code units', async () => {
     // U+FFFD sorts before U+1F600 in bytes and after its surrogates in UTF-16.
     const state = stateWith('k/\u{1f600}', 'k/\ufffd', 'k/Z', 'k/a', 'k/');
     const keys = await state.readable.keys({ prefix: 'k/', limit: 10 });
     expect(keys).toEqual(['k/', 'k/Z', 'k/a', 'k/\ufffd', 'k/\u{1f600}']);
   });
 
-  it('begin with the prefix, from `from` on, at most `limit`', async () => {
+  it('honors prefix, from and limit', async () => {
     const state = stateWith('a/1', 'a/2', 'a/3', 'a', 'b/1');
     expect(await state.readable.keys({ prefix: 'a/', limit: 2 })).toEqual(['a/1', 'a/2']);
     expect(await state.readable.keys({ prefix: 'a/', from: 'a/2', limit: 2 })).toEqual(['a/2', 'a/3']);
@@ -30,7 +30,7 @@ describe('keys', () => {
     expect(await state.readable.keys({ prefix: 'a/', limit: 0 })).toEqual([]);
   });
 
-  it('and entries agree on the order, whatever was written', () => {
+  it('returns entries in byte order for arbitrary keys', () => {
     fc.assert(
       fc.property(fc.uniqueArray(fc.string({ unit: 'grapheme', maxLength: 6 })), (keys) => {
         const listed = stateWith(...keys)
@@ -43,8 +43,8 @@ describe('keys', () => {
   });
 });
 
-describe('a transaction', () => {
-  it('that throws changes nothing', () => {
+describe('transact', () => {
+  it('rolls back if the callback throws', () => {
     const state = stateWith('a', 'b');
     const before = state.entries();
     expect(() =>
@@ -67,7 +67,7 @@ describe('a transaction', () => {
     expect(seen).toEqual([undefined, value('new'), undefined]);
   });
 
-  it('gives each key that it wrote its index as version, and none to what it deleted', () => {
+  it('sets the version of written keys to the log index, and of deleted keys to 0', () => {
     const state = stateWith('a', 'b', 'c');
     state.transact(7, (writable) => {
       writable.put('a', value('a'));
@@ -77,7 +77,7 @@ describe('a transaction', () => {
     expect(state.size).toBe(2);
   });
 
-  it('returns what apply returns', () => {
+  it('returns the result of the callback', () => {
     expect(stateWith().transact(1, () => 42)).toBe(42);
   });
 });

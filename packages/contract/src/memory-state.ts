@@ -5,7 +5,14 @@ interface Cell {
   readonly version: number;
 }
 
-/** The state of one mount in memory, with the semantics of the real one. For engines' tests and the simulator. */
+/**
+ * An in-memory mount state with the same semantics as the persistent one, for engine tests and the simulator.
+ *
+ * @example
+ * const state = new MemoryState();
+ * state.transact(7, (writable) => writable.put('a', Buffer.from('one')));
+ * state.readable.version('a'); // 7
+ */
 export class MemoryState {
   readonly #cells = new Map<string, Cell>();
   readonly #wakes = new Map<string, number>();
@@ -27,7 +34,7 @@ export class MemoryState {
       .map((key) => key.toString());
   }
 
-  /** Runs one transaction's apply at a log index: all of its writes, or none when it throws. */
+  /** Runs `apply` atomically at a log index. If it throws, its writes are discarded. */
   transact<R>(index: number, apply: (state: WritableState) => R): R {
     const writes = new Map<string, Uint8Array | undefined>();
     const wakes = new Map<string, number | undefined>();
@@ -48,13 +55,13 @@ export class MemoryState {
     return result;
   }
 
-  /** Keys that are due at `nowMs`, the longest due first. */
+  /** Returns the keys that are due at `nowMs`, earliest first. */
   due(nowMs: number): readonly string[] {
     const due = [...this.#wakes].filter(([, atMs]) => atMs <= nowMs);
     return due.sort(([a, aMs], [b, bMs]) => aMs - bMs || (a < b ? -1 : 1)).map(([key]) => key);
   }
 
-  /** When `key` falls due; undefined where it doesn't. */
+  /** Returns the time for which `key` is scheduled, or undefined if it is not scheduled. */
   wakesAt(key: string): number | undefined {
     return this.#wakes.get(key);
   }
@@ -63,7 +70,7 @@ export class MemoryState {
     return this.#cells.size;
   }
 
-  /** Every key with its value, in byte order. */
+  /** Returns all key-value pairs in byte order. */
   entries(): readonly (readonly [string, Uint8Array])[] {
     return this.#keys({ prefix: '', limit: Number.MAX_SAFE_INTEGER }).map((key) => [
       key,

@@ -1,11 +1,11 @@
 import type { Capability, Operation } from './engine.ts';
 
-/** Whether it changes nothing, whatever path it is asked on. */
+/** Reports whether the operation is `read`, `list` or `scan`. */
 export function isReading(operation: Operation): boolean {
   return operation === 'read' || isListing(operation);
 }
 
-/** Whether it answers names below a path. */
+/** Reports whether the operation lists the names under a path. */
 export function isListing(operation: Operation | Capability): boolean {
   return operation === 'list' || operation === 'scan';
 }

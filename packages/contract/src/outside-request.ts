@@ -1,12 +1,12 @@
-/** A request to another system over HTTP. Redirects are not followed. */
+/** Options for an HTTP request to an external system. Redirects are not followed. */
 export interface OutsideRequest {
   readonly method?: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE' | 'SCAN';
   readonly headers?: { readonly [name: string]: string };
   readonly body?: string | Uint8Array;
-  /** PEM: trust these authorities, and no others. */
+  /** PEM-encoded CA certificates to trust instead of the default trust store. */
   readonly ca?: string;
-  /** How long to wait for the whole answer; as long as the request itself may take unless given. */
+  /** Timeout for the complete response. Defaults to the deadline of the calling request. */
   readonly timeoutMs?: number;
-  /** Answers are at most so long; 1 MiB unless given. */
+  /** Maximum response size. Defaults to 1 MiB. */
   readonly answerBytesMax?: number;
 }

@@ -1,15 +1,15 @@
-/** A program of somebody else's that this node's configuration allows: one file, as it was when its hash was written down. */
+/** A third-party plugin that this node may run: a single file, pinned by its SHA-256 hash. */
 export interface PluginFile {
   readonly name: string;
-  /** `v1.2.3`; empty for the one that is used where no version is asked for. */
+  /** Plugin version, such as `v1.2.3`. Empty for the default, unversioned plugin. */
   readonly version?: string;
-  /** Empty where this node has no folder for plugins. */
+  /** Path of the plugin file, or empty if this node has no plugin directory. */
   readonly path: string;
-  /** Hex. */
+  /** Expected SHA-256 hash of the file, in hexadecimal. */
   readonly sha256: string;
-  /** For programs of Vault's protocol: what they are started with, settings of the environment as `NAME=value`. */
+  /** Command-line arguments for plugins that use Vault's protocol. `env` has their environment, as `NAME=value`. */
   readonly args?: readonly string[];
   readonly env?: readonly string[];
-  /** Another number, another start. */
+  /** Reload counter. The plugin restarts when it changes. */
   readonly reloads?: number;
 }

@@ -17,11 +17,11 @@ test.each([
   'a/',
   'a//b',
   'a"',
-])('%j is no name of a policy', (name) => {
+])('rejects the policy name %j', (name) => {
   expect(() => policyName('policies', name)).toThrow(/^policies must be ascii letters/);
 });
 
-test('a name may be as long as its limit', () => {
+test('enforces the maximum name length', () => {
   expect(policyName('name', 'a'.repeat(policyNameLengthMax))).toHaveLength(policyNameLengthMax);
   expect(() => policyName('name', 'a'.repeat(policyNameLengthMax + 1))).toThrow('name must be at most 128 characters');
 });
@@ -31,6 +31,6 @@ test.each([
   ['ROOT', 'root'],
   ['team/App-1.x', 'team/app-1.x'],
   ['_a', '_a'],
-])('%s is the policy %s', (name, kept) => {
+])('normalizes %s to %s', (name, kept) => {
   expect(policyName('name', name)).toBe(kept);
 });

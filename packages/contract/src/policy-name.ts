@@ -1,11 +1,14 @@
 import { fieldError } from './errors.ts';
 
-/** Characters of a policy's name: fits a path segment, a certificate's subject and a log line. */
+/** Maximum length of a policy name, chosen to fit a path segment, a certificate subject and a log line. */
 export const policyNameLengthMax = 128;
 
 /**
- * A policy's name as it is kept: capitals become small letters, as in Vault, so that `Web` and `web` are one policy. Only ASCII is taken, or
- * letters that merely look like `root` would pass for another name here and for that one elsewhere.
+ * Validates a policy name and lowercases it, as Vault does. Only ASCII is allowed, because a Unicode look-alike of
+ * `root` could pass a check here and be normalized to `root` elsewhere.
+ *
+ * @param field - Request field to name in the error.
+ * @throws {LockstepError} `invalid-input` if the name is malformed or too long.
  */
 export function policyName(field: string, name: string): string {
   if (name.length > policyNameLengthMax)

@@ -4,12 +4,15 @@ const distinctiveLengthMin = 10;
 const alphanumeric = /[a-z0-9]/i;
 
 /**
- * Replaces known secrets in text from another system with `[secret]`, in any letter case and also escaped, in base64 or in hexadecimal.
- * Call it before truncating the text.
+ * Replaces known secrets in text from another system with `[secret]`. Matching ignores case and covers escaped, base64
+ * and hexadecimal forms. Call it before truncating the text.
  *
- * Prefixes do not match. Otherwise a client that can get its input echoed could guess a stored secret one character at a time.
+ * Prefixes do not match. Otherwise a client that can get its input echoed could guess a stored secret one character at
+ * a time.
  *
  * @param secrets - Values other than non-empty strings are skipped.
+ * @example
+ * redact('bad password hunter2', ['hunter2']); // 'bad password [secret]'
  */
 export function redact(text: string, secrets: readonly unknown[]): string {
   const folded = foldCase(text);
@@ -73,7 +76,10 @@ function* findMatches(text: string, form: string): Generator<{ readonly start: n
   }
 }
 
-/** Preserves offsets: U+0130 is the only character whose lower case is longer. A final sigma depends on its context. */
+/**
+ * Lowercases text without shifting offsets. U+0130 is replaced first because its lower case is longer, and final sigma
+ * is normalized because it depends on context.
+ */
 function foldCase(text: string): string {
   return text.replaceAll('\u0130', 'i').toLowerCase().replaceAll('\u03c2', '\u03c3');
 }

@@ -25,7 +25,7 @@ function found(operation: Operation, path: string): string {
   return [lookup.match.route.path, ...parameters].join(' ');
 }
 
-describe('a path', () => {
+describe('RouteTable', () => {
   it.each([
     ['read', 'unknown', 'none'],
     ['read', 'roles/a/b', 'none'],
@@ -33,7 +33,7 @@ describe('a path', () => {
     ['delete', 'roles/a', 'other-operations'],
     ['read', 'roles', 'other-operations'],
     ['patch', 'data/a', 'other-operations'],
-  ] as const)('%s %s leads to nothing: %s', (operation, path, kind) => {
+  ] as const)('finds no route for %s %s: %s', (operation, path, kind) => {
     expect(found(operation, path)).toBe(kind);
   });
 
@@ -49,16 +49,16 @@ describe('a path', () => {
     ['list', 'data/a/', 'data/:path* path=a'],
     ['list', 'data/', 'data/:path* path='],
     ['list', 'data', 'data/:path* path='],
-  ] as const)('%s %s leads to %s', (operation, path, expected) => {
+  ] as const)('resolves %s %s to %s', (operation, path, expected) => {
     expect(found(operation, path)).toBe(expected.trim());
   });
 
-  it('leads to the row with more literal segments, whatever the order of rows', () => {
+  it('prefers the route with more literal segments, regardless of order', () => {
     expect(found('read', 'issuer/default/crl')).toBe('issuer/default/crl');
     expect(found('read', 'data/fixed')).toBe('data/fixed');
   });
 
-  it('leads to the earlier of two rows that fit alike', () => {
+  it('prefers the earlier of two equally specific routes', () => {
     const twice = new RouteTable([row('read', ':first/x'), row('read', 'x/:second')]);
     const lookup = twice.find('read', 'x/x');
     expect(lookup.kind === 'found' && lookup.match.route.path).toBe(':first/x');

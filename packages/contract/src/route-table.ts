@@ -1,11 +1,12 @@
 import type { Operation, Route } from './engine.ts';
 
+/** A matched route and the values of its path parameters. */
 export interface RouteMatch<Fact> {
   readonly route: Route<Fact>;
   readonly parameters: { readonly [name: string]: string };
 }
 
-/** What a path leads to: a route, a path that exists for other operations only, or nothing. */
+/** The result of a route lookup. `other-operations` means that the path exists but does not support the operation. */
 export type RouteLookup<Fact> =
   | { readonly kind: 'found'; readonly match: RouteMatch<Fact> }
   | { readonly kind: 'other-operations' }
@@ -17,7 +18,7 @@ interface CompiledRoute<Fact> {
   readonly takesRest: boolean;
 }
 
-/** Finds routes by path. Literal segments win over parameters, earlier rows over later ones. */
+/** Matches request paths to routes. The route with the most literal segments wins, then the one declared first. */
 export class RouteTable<Fact> {
   readonly #compiled: readonly CompiledRoute<Fact>[];
 
@@ -32,7 +33,11 @@ export class RouteTable<Fact> {
       .sort((a, b) => literalCount(b.route) - literalCount(a.route));
   }
 
-  /** `path` is relative to the mount, without a leading slash, already decoded and checked. */
+  /**
+   * Finds the route for a request.
+   *
+   * @param path - Decoded and validated path, relative to the mount and without a leading slash.
+   */
   find(operation: Operation, path: string): RouteLookup<Fact> {
     const segments = path === '' ? [] : path.replace(/\/$/, '').split('/');
     let pathExists = false;

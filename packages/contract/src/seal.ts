@@ -2,21 +2,24 @@ import { type ErrorCode, LockstepError } from './errors.ts';
 import type { Secret } from './secret.ts';
 
 /**
- * Guards the root key without an operator: something outside (a KMS, a key file) wraps and unwraps it. Each call is one try, which ends
- * when `signal` aborts; whoever calls decides about deadlines and further tries. Throws `SealError`.
+ * Protects the root key with an external key, such as a KMS key or a key file, so that a node can unseal without an
+ * operator.
+ *
+ * Each call makes one attempt and stops when `signal` aborts. The caller handles deadlines and retries. Failures throw
+ * {@link SealError}.
  */
 export interface AutoSeal {
-  /** Tells it from the cluster's other seals. */
+  /** Name of the seal, unique within the cluster. */
   readonly name: string;
   readonly kind: string;
   readonly wrap: (rootKey: Secret, context: Uint8Array, signal: AbortSignal) => Promise<Uint8Array>;
-  /** Refuses a wrapped key that was changed, or was wrapped for another context. */
+  /** Decrypts the root key. Rejects if the ciphertext was modified or was wrapped with a different context. */
   readonly unwrap: (wrapped: Uint8Array, context: Uint8Array, signal: AbortSignal) => Promise<Secret>;
 }
 
 /**
- * Why what guards the root key didn't do it: nobody answers, too much is asked of it, it doesn't allow this node, it doesn't answer in
- * time, or it answers what makes no sense.
+ * The reason for a seal failure: the provider is unreachable, throttles requests, denies access, times out or returns
+ * an invalid response.
  */
 export type SealFault = 'down' | 'throttled' | 'forbidden' | 'slow' | 'nonsense';
 
@@ -28,7 +31,7 @@ const codes: { readonly [fault in SealFault]: ErrorCode } = {
   nonsense: 'unavailable',
 };
 
-/** Nothing of the cluster was changed. The message names the seal and holds no secret. */
+/** A failed seal operation, which left the cluster unchanged. The message names the seal and contains no secret. */
 export class SealError extends LockstepError {
   readonly fault: SealFault;
 

@@ -6,9 +6,9 @@ import { Secret } from './secret.ts';
 
 const plaintext = 'hunter2';
 const secret = Secret.fromText(plaintext);
-// oxlint-disable-next-line typescript/restrict-template-expressions -- what lint refuses must be harmless where lint is off.
+// oxlint-disable-next-line typescript/restrict-template-expressions -- interpolation must be safe even in code that is not linted.
 const inTemplate = `${secret}`;
-// oxlint-disable-next-line typescript/no-misused-spread -- likewise.
+// oxlint-disable-next-line typescript/no-misused-spread -- spreading must be safe even in code that is not linted.
 const spread = { ...secret };
 
 function printed(value: unknown): string {
@@ -27,7 +27,7 @@ function printed(value: unknown): string {
   return chunks.join('');
 }
 
-describe('a secret cannot be printed', () => {
+describe('Secret redaction', () => {
   const error = new Error('refused', { cause: secret });
   it.each([
     ['a template', inTemplate],
@@ -39,10 +39,10 @@ describe('a secret cannot be printed', () => {
     ['inspect through a proxy', inspect(new Proxy(secret, {}), { showProxy: true })],
     ['format', format('%s %o %O %j', secret, secret, secret, secret)],
     ['the console', printed({ secret, deep: { er: { still: { secret } } } })],
-    ['an error that it caused', inspect(error) + String(error) + String(error.stack)],
-    ['its own keys', JSON.stringify([Object.keys(secret), Object.entries(secret), spread])],
+    ['an error cause', inspect(error) + String(error) + String(error.stack)],
+    ['property enumeration', JSON.stringify([Object.keys(secret), Object.entries(secret), spread])],
     ['a structured clone', inspect(structuredClone(secret), { showHidden: true })],
-  ])('by %s', (_way, output) => {
+  ])('does not leak through %s', (_way, output) => {
     const forms = [plaintext, Buffer.from(plaintext).toString('hex'), Buffer.from(plaintext).toString('base64')];
     const bytes = [...Buffer.from(plaintext)];
     for (const form of [...forms, bytes.join(','), bytes.join(', '), inspect(Buffer.from(plaintext)).slice(8, -1)]) {
@@ -50,15 +50,15 @@ describe('a secret cannot be printed', () => {
     }
   });
 
-  it('and says so where it stands', () => {
+  it('prints a placeholder', () => {
     expect(inTemplate).toBe('[secret]');
     expect(JSON.stringify({ secret })).toBe('{"secret":"[secret]"}');
     expect(inspect({ secret })).toBe('{ secret: [secret] }');
   });
 });
 
-describe('a secret', () => {
-  it('reveals its bytes and text to who asks by name', () => {
+describe('Secret', () => {
+  it('returns its contents from reveal and revealText', () => {
     expect(secret.reveal()).toEqual(Buffer.from(plaintext));
     expect(secret.revealText()).toBe(plaintext);
   });
@@ -70,7 +70,7 @@ describe('a secret', () => {
     expect(Secret.fromText('').equals(Secret.fromText(''))).toBe(true);
   });
 
-  it('is gone once wiped, from the buffer it took over too', () => {
+  it('zeroes the original buffer when wiped', () => {
     const bytes = Buffer.from('key material');
     const taken = new Secret(bytes);
     taken.wipe();

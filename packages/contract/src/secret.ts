@@ -3,11 +3,19 @@ import { inspect } from 'node:util';
 
 const hidden = '[secret]';
 
-/** Bytes that must not be printed. Holds the only copy it knows of; `wipe` overwrites it. */
+/**
+ * Sensitive bytes that appear as `[secret]` in strings, JSON and console output. `wipe` zeroes the buffer, but not
+ * copies made from it.
+ *
+ * @example
+ * const password = Secret.fromText('hunter2');
+ * JSON.stringify({ password }); // '{"password":"[secret]"}'
+ * password.revealText(); // 'hunter2'
+ */
 export class Secret {
   readonly #bytes: Buffer;
 
-  /** Takes the buffer over: the caller must not keep using it. */
+  /** Takes ownership of `bytes`. The caller must not use the buffer afterwards. */
   constructor(bytes: Buffer) {
     this.#bytes = bytes;
   }
@@ -16,12 +24,12 @@ export class Secret {
     return new Secret(Buffer.from(text, 'utf8'));
   }
 
-  /** A copy of its own: wiping either leaves the other. */
+  /** Returns an independent copy. Wiping one does not affect the other. */
   copy(): Secret {
     return new Secret(Buffer.from(this.#bytes));
   }
 
-  /** The bytes themselves, not a copy. Reveal at the last moment, in the narrowest scope. */
+  /** Returns the underlying buffer, not a copy. Call it as late as possible, in the narrowest scope. */
   reveal(): Buffer {
     return this.#bytes;
   }
@@ -30,7 +38,7 @@ export class Secret {
     return this.#bytes.toString('utf8');
   }
 
-  /** Compares in time that depends on the lengths only. */
+  /** Compares two secrets in constant time. Only their lengths affect the timing. */
   equals(other: Secret): boolean {
     return this.#bytes.length === other.#bytes.length && timingSafeEqual(this.#bytes, other.#bytes);
   }

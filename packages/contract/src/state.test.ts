@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { MemoryState } from './memory-state.ts';
 import { memoise, rememberReads } from './state.ts';
 
-it('a memoised parser runs once for a value, and again once the value was written anew', () => {
+it('a memoized parser runs once per value, and again after a rewrite', () => {
   let runs = 0;
   const parse = memoise((bytes) => ({ text: Buffer.from(bytes).toString(), run: (runs += 1) }));
   const state = new MemoryState();
@@ -17,8 +17,8 @@ it('a memoised parser runs once for a value, and again once the value was writte
   expect(read()).toEqual({ text: 'a', run: 2 });
 });
 
-describe('what a request has read', () => {
-  it('is expected as it was then, though it was changed while the request waited', () => {
+describe('trackReadVersions', () => {
+  it('reports the version of the first read despite later writes', () => {
     const memory = new MemoryState();
     memory.transact(1, (state) => state.put('a', Buffer.from('one')));
     const seen = rememberReads(memory.readable);

@@ -1,37 +1,44 @@
-/** The state of one mount as handlers see it: readable, never writable. Keys are relative to the mount. */
+/** The read-only view of a mount's state that handlers receive. Keys are relative to the mount. */
 export interface ReadableState {
   /**
-   * The value, or undefined. While the value is unchanged the same array may be returned again, so results parsed from it can be
-   * remembered by its identity (see `memoise`). Callers must not change it.
+   * Returns the value at `key`, or undefined. An unchanged value may return the same array, so parsed results can be
+   * cached by identity (see `memoizeParser`). Callers must not modify it.
    */
   readonly get: (key: string) => Uint8Array | undefined;
-  /** What `unchanged` expects: the log index of the last write to the key, or 0 when it is absent. */
+  /** Returns the log index of the last write to `key`, or 0 if it is absent. `unchanged` expectations compare this. */
   readonly version: (key: string) => number;
-  /** Keys that begin with `prefix`, in byte order, from `from` (inclusive) on, `limit` at most. For handlers, never in apply. */
+  /** Lists up to `limit` keys with `prefix` in byte order, starting at `from` (inclusive). Not available in apply. */
   readonly keys: (range: KeyRange) => Promise<readonly string[]>;
 }
 
+/** A range of up to `limit` keys that share `prefix`. `from` is a full key, and is inclusive. */
 export interface KeyRange {
   readonly prefix: string;
   readonly from?: string;
   readonly limit: number;
 }
 
-/** The state of one mount as `apply` sees it: point reads and writes only. Only `apply` is ever given one. */
+/** The view of a mount's state that only `apply` receives. It supports point reads and writes, but no range reads. */
 export interface WritableState {
   readonly get: (key: string) => Uint8Array | undefined;
   readonly put: (key: string, value: Uint8Array) => void;
   readonly delete: (key: string) => void;
   /**
-   * Has the engine's `due` called with `key` when the log's time reaches `atMs`; undefined takes it back. A key has one time: the last that
-   * was named. The key need not stand in the state.
+   * Schedules the engine's `due` handler for `key` at log time `atMs`, replacing any earlier schedule for that key.
+   * Undefined cancels it. The key does not have to exist in the state.
    */
   readonly wake: (key: string, atMs: number | undefined) => void;
 }
 
+/** A zero-length value for index and marker keys. */
 export const emptyValue: Uint8Array = new Uint8Array(0);
 
-/** Remembers `parse(bytes)` for as long as those very bytes live, so that a changed value is parsed anew. */
+/**
+ * Caches a parser's results by the identity of the input array, so that a value is parsed again after it changes.
+ *
+ * @example
+ * const decodeRole = memoizeParser(roleCodec.decode);
+ */
 export function memoise<T extends object>(parse: (bytes: Uint8Array) => T): (bytes: Uint8Array) => T {
   const remembered = new WeakMap<Uint8Array, T>();
   return (bytes) => {
@@ -44,8 +51,8 @@ export function memoise<T extends object>(parse: (bytes: Uint8Array) => T): (byt
 }
 
 /**
- * The same state for one request, which remembers the version of each key as it was first read. So what a decision expects is what it was
- * made by, also where other requests changed the key while the handler waited.
+ * Wraps the state for one request and records each key's version at its first read. Expectations then refer to the
+ * values that the handler used, even if another request changes them while it awaits.
  */
 export function rememberReads(state: ReadableState): ReadableState {
   const versions = new Map<string, number>();

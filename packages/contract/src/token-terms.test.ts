@@ -5,8 +5,8 @@ import { storedTokenTermsCodec } from './token-terms.generated.ts';
 
 const given = (raw: { readonly [name: string]: unknown }) => parseFields(tokenTermFields, raw).values;
 
-describe('the terms of a role', () => {
-  it('keep what is not given', () => {
+describe('token terms', () => {
+  it('preserves omitted fields', () => {
     const first = changedTerms(noTerms, given({ token_ttl: '1h', token_policies: 'web,db' }));
     const second = changedTerms(first, given({ token_max_ttl: '2h' }));
     expect(second).toEqual({ ...noTerms, policies: ['web', 'db'], ttlSeconds: 3600, maxTtlSeconds: 7200 });
@@ -22,11 +22,11 @@ describe('the terms of a role', () => {
     [{ token_policies: ' Root ' }, 'token_policies cannot have "root"'],
     [{ token_policies: 'ｒｏｏｔ' }, 'token_policies must be ascii letters'],
     [{ token_type: 'recovery' }, 'token_type must be one of'],
-  ])('refuse %j', (raw, message) => {
+  ])('rejects %j', (raw, message) => {
     expect(() => changedTerms(noTerms, given(raw))).toThrow(message);
   });
 
-  it('come back from their record as they were', () => {
+  it('round-trips through the stored form', () => {
     const terms: TokenTerms = { ...noTerms, policies: ['a'], boundCidrs: ['10.0.0.0/8'], kind: 'batch', numUses: 0 };
     expect(restoredTerms(storedTokenTermsCodec.decode(storedTokenTermsCodec.encode(terms)))).toEqual(terms);
     expect(restoredTerms(undefined)).toEqual(noTerms);

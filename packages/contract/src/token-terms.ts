@@ -13,18 +13,21 @@ import type { JsonObject } from './json.ts';
 import { policyName } from './policy-name.ts';
 import type { StoredTokenTerms } from './token-terms.generated.ts';
 
-/** What kind of token a login gives. `default` leaves it to the mount. */
+/** The type of token that a login issues. `default` uses the mount's setting. */
 export type TokenKind = 'default' | 'service' | 'batch' | 'default-service' | 'default-batch';
 const kinds: readonly TokenKind[] = ['default', 'service', 'batch', 'default-service', 'default-batch'];
 
-/** `default` for what is none. */
+/** Parses a token type. Returns `default` for a missing or unknown value. */
 export function tokenKindOf(spelled: string | undefined): TokenKind {
   return kinds.find((kind) => kind === spelled) ?? 'default';
 }
 
-/** What every role of every login method says of the tokens that it gives. Times of 0 are the mount's, a number of 0 sets no bound. */
+/**
+ * Token settings shared by the roles of all auth methods. A TTL of 0 uses the mount's value; `numUses` 0 is unlimited.
+ */
 export type TokenTerms = Omit<StoredTokenTerms, 'kind'> & { readonly kind: TokenKind };
 
+/** The token settings of a new role. */
 export const noTerms: TokenTerms = {
   policies: [],
   ttlSeconds: 0,
@@ -38,7 +41,7 @@ export const noTerms: TokenTerms = {
   bindsToAddress: false,
 };
 
-/** Vault's `token_*` fields, for a role's route to spread into its own. What isn't given stays as it was. */
+/** Vault's `token_*` fields. Spread them into a role's fields and pass the values to {@link updateTokenTerms}. */
 export const tokenTermFields: {
   readonly token_policies: FieldSpec<readonly string[] | undefined>;
   readonly token_ttl: FieldSpec<number | undefined>;
@@ -51,19 +54,25 @@ export const tokenTermFields: {
   readonly token_type: FieldSpec<string | undefined>;
   readonly token_strictly_bind_ip: FieldSpec<boolean | undefined>;
 } = {
-  token_policies: listField({ description: 'Policies of the tokens that a login gives' }),
-  token_ttl: durationField({ description: 'How long a token lives until it is renewed' }),
-  token_max_ttl: durationField({ description: 'How long a token lives at most, renewed or not' }),
-  token_explicit_max_ttl: durationField({ description: 'When a token ends whatever else is set, a period included' }),
-  token_period: durationField({ description: 'Each renewal gives a token this long, for ever' }),
-  token_num_uses: integerField({ description: 'Requests that a token may make; 0 is any number', max: 2 ** 31 - 1 }),
-  token_bound_cidrs: listField({ description: 'Networks that a token may be used from; without any, all' }),
-  token_no_default_policy: booleanField({ description: 'Leave out the policy `default`' }),
-  token_type: textField({ description: "service, batch, or default for the mount's", oneOf: kinds }),
-  token_strictly_bind_ip: booleanField({ description: 'A token may be used from where it was asked for only' }),
+  token_policies: listField({ description: 'Policies to attach to issued tokens' }),
+  token_ttl: durationField({ description: 'Initial TTL of issued tokens' }),
+  token_max_ttl: durationField({ description: 'Maximum token lifetime, including renewals' }),
+  token_explicit_max_ttl: durationField({ description: 'Hard limit on the token lifetime, which also applies to periodic tokens' }),
+  token_period: durationField({ description: 'Renewal period; a periodic token can be renewed indefinitely' }),
+  token_num_uses: integerField({ description: 'Maximum number of requests per token; 0 is unlimited', max: 2 ** 31 - 1 }),
+  token_bound_cidrs: listField({ description: 'CIDR blocks that a token may be used from; empty allows any address' }),
+  token_no_default_policy: booleanField({ description: 'Do not attach the `default` policy' }),
+  token_type: textField({ description: 'Token type: service, batch, or default to use the mount\'s setting', oneOf: kinds }),
+  token_strictly_bind_ip: booleanField({ description: 'Restrict each token to the IP address that logged in' }),
 };
 
-/** The terms of a role after a write: what was given, and what it had before. Refuses what could never give a token. */
+/**
+ * Merges a request's `token_*` fields into a role's token settings. Omitted fields keep their current values.
+ *
+ * @throws {LockstepError} `invalid-input` if the settings are malformed, conflict, or include the `root` policy.
+ * @example
+ * const terms = updateTokenTerms(role?.terms ?? defaultTokenTerms, fields);
+ */
 export function changedTerms(before: TokenTerms, given: FieldValues<typeof tokenTermFields>): TokenTerms {
   const terms: TokenTerms = {
     policies: given.token_policies?.map((name) => policyName('token_policies', name)) ?? before.policies,
@@ -77,7 +86,7 @@ export function changedTerms(before: TokenTerms, given: FieldValues<typeof token
     kind: kinds.find((kind) => kind === given.token_type) ?? before.kind,
     bindsToAddress: given.token_strictly_bind_ip ?? before.bindsToAddress,
   };
-  // Whoever may write a role must not become root by it.
+  // Permission to write a role must not allow escalation to root.
   if (terms.policies.includes('root'))
     throw fieldError('token_policies', 'cannot have "root": no login gives a root token');
   if (terms.maxTtlSeconds > 0 && terms.ttlSeconds > terms.maxTtlSeconds)
@@ -89,7 +98,7 @@ export function changedTerms(before: TokenTerms, given: FieldValues<typeof token
   return terms;
 }
 
-/** The fields as a role is read. */
+/** Formats token settings as the `token_*` fields of a role's read response. */
 export function termsReply(terms: TokenTerms): JsonObject {
   return {
     token_bound_cidrs: terms.boundCidrs,
@@ -105,6 +114,7 @@ export function termsReply(terms: TokenTerms): JsonObject {
   };
 }
 
+/** Converts stored token settings to {@link TokenTerms}. Returns the defaults if none are stored. */
 export function restoredTerms(stored: StoredTokenTerms | undefined): TokenTerms {
   if (stored === undefined) return noTerms;
   return { ...stored, kind: tokenKindOf(stored.kind) };

@@ -1,5 +1,5 @@
-// Runs one engine on a memory state, through the same steps as a node: route, fields, handler, expects, apply, effect, reply. For
-// engines' tests, and where an engine is of use without a cluster.
+// Runs one engine on in-memory state, for tests and other uses without a cluster. A request takes the same steps as on
+// a node: routing, field parsing, handler, expectations, apply, effect and reply.
 import { readCounter } from './counter.ts';
 import {
   type Call,
@@ -32,22 +32,22 @@ export interface TryEngineOptions {
   readonly options?: { readonly [key: string]: string };
   readonly caller?: Caller;
   readonly presentedToken?: Secret;
-  /** Deterministic randomness for a test that needs it. */
+  /** Source of random bytes. Pass a seeded generator for deterministic tests. */
   readonly random: (size: number) => Buffer;
   readonly startMs?: number;
-  /** The newest unless given. */
+  /** Active fact version. Defaults to the newest. */
   readonly factVersion?: number;
-  /** 768 hours, as a mount's default, unless given. */
+  /** The mount's maximum lease TTL. Defaults to 768 hours. */
   readonly maxLeaseTtlSeconds?: number;
-  /** Where the requests come from; 127.0.0.1 without a certificate unless given. */
+  /** Origin of the requests. Defaults to 127.0.0.1 without a client certificate. */
   readonly from?: Call['from'];
   readonly fetch?: Call['fetch'];
   readonly environment?: Call['environment'];
-  /** Without one, every accessor is of `auth/<accessor>/`. */
+  /** Cluster view. The default resolves every accessor to a mount at `auth/<accessor>/`. */
   readonly cluster?: Call['cluster'];
   readonly databasePlugins?: ReturnType<Call['databasePlugins']>;
   readonly passwordPolicy?: Call['passwordPolicy'];
-  /** Of each call; one that aborts after 30 seconds unless given. */
+  /** Creates the abort signal for each call. Defaults to a 30-second timeout. */
   readonly signal?: () => AbortSignal;
 }
 
@@ -57,39 +57,40 @@ export interface TriedLease extends Held {
   readonly isRenewable: boolean;
 }
 
+/** An engine that runs on in-memory state with a manual clock. See {@link tryEngine}. */
 export interface TriedEngine {
   readonly state: MemoryState;
-  /** Throws the LockstepError that the caller would get. */
+  /** Runs a request to completion. Rejects with the LockstepError that a client would receive. */
   readonly request: (operation: Operation, path: string, raw?: { readonly [name: string]: unknown }) => Promise<Reply>;
-  /** A request that must end in a login: who it was. */
+  /** Runs a login request and returns its grant. Rejects if the handler grants no login. */
   readonly logIn: (path: string, raw: { readonly [name: string]: unknown }) => Promise<LoginGrant>;
-  /** Decides without recording, so that a test can let something happen in between. */
+  /** Runs the handler without recording its decision, so that a test can interleave other requests. */
   readonly decide: (
     operation: Operation,
     path: string,
     raw?: { readonly [name: string]: unknown },
   ) => Promise<Decision<Uint8Array>>;
-  /** What the engine's handlers get, for those that are called directly. */
+  /** Builds a `Call` for invoking a handler directly. */
   readonly call: (changed?: Partial<Call>) => Call;
-  /** Records the facts alone: no effect runs. */
+  /** Checks a decision's expectations and applies its facts, without running its effect. */
   readonly record: (
     decision: Decision<Uint8Array>,
   ) => { readonly kind: 'applied'; readonly reply: Reply } | { readonly kind: 'conflict' };
-  /** What was leased and not revoked yet. */
+  /** Returns the leases that have not been revoked. */
   readonly leases: () => readonly TriedLease[];
   readonly renew: (lease: TriedLease, incrementSeconds?: number) => Promise<LeaseGrant | undefined>;
   readonly revoke: (lease: TriedLease) => Promise<void>;
-  /** Does the work that is due by now, each key once, and tells which. */
+  /** Runs the `due` handler once for each due key, and returns those keys. */
   readonly runDue: () => Promise<readonly string[]>;
   readonly advance: (ms: number) => void;
   /** Advances the clock by 1 ms, and behaves as if the current state had just been restored or recovered. */
   readonly markRollback: () => void;
   readonly nowMs: () => number;
-  /** Closes what the engine keeps. */
+  /** Closes the engine's cached resources. */
   readonly close: () => Promise<void>;
 }
 
-/** Who asks unless somebody else is given. */
+/** The harness's default caller, which has root privileges. */
 export const trialCaller: Caller = {
   tokenId: 'trial',
   accessor: 'trial',
@@ -120,12 +121,23 @@ function mountView(options: TryEngineOptions): MountView {
   };
 }
 
+/** Reports whether `state` satisfies an expectation. */
 export function holds(expect: Expect, state: ReadableState): boolean {
   if (expect.kind === 'unchanged') return state.version(expect.key) === expect.version;
   if (expect.kind === 'absent') return state.get(expect.key) === undefined;
   return readCounter(state.get(expect.key)) < expect.limit;
 }
 
+/**
+ * Runs an engine without a node. Requests are not authenticated, authorized or audited.
+ *
+ * @example
+ * const notes = tryEngine(notesEngine, { random: randomBytes });
+ * await notes.request('write', 'notes/todo', { body: 'rotate keys' });
+ * notes.advance(60_000);
+ * await notes.runDue();
+ * await notes.close();
+ */
 export function tryEngine(engine: Engine, options: TryEngineOptions): TriedEngine {
   const trial = new Trial(engine, options);
   return {
@@ -137,7 +149,7 @@ export function tryEngine(engine: Engine, options: TryEngineOptions): TriedEngin
     logIn: async (path, raw) => {
       const decision = await trial.decide('write', path, raw);
       await trial.settle(decision);
-      if (decision.login === undefined) throw new Error(`${path} did not end in a login`);
+      if (decision.login === undefined) throw new Error(`${path} did not grant a login`);
       return decision.login;
     },
     leases: () => [...trial.leases.values()],
@@ -203,7 +215,7 @@ class Trial {
     return { kind: 'applied', reply: typeof reply === 'function' ? reply(results) : reply };
   }
 
-  /** Records a decision, runs its effect, and so on until there is a reply. */
+  /** Records a decision, runs its chain of effects and returns the final reply. */
   async settle(decision: Decision<Uint8Array>): Promise<Reply> {
     const recorded = this.record(decision);
     if (recorded.kind === 'conflict')
@@ -234,7 +246,7 @@ class Trial {
   }
 
   async renew(lease: TriedLease, incrementSeconds: number): Promise<LeaseGrant | undefined> {
-    if (this.#engine.renew === undefined) throw new Error('the engine renews nothing');
+    if (this.#engine.renew === undefined) throw new Error('the engine has no `renew` handler');
     const decision = await this.#engine.renew(this.call(undefined), { ...lease, incrementSeconds });
     const { lease: grant, ...rest } = decision;
     await this.settle(rest);
@@ -245,7 +257,7 @@ class Trial {
   }
 
   async revoke(lease: TriedLease): Promise<void> {
-    if (this.#engine.revoke === undefined) throw new Error('the engine revokes nothing');
+    if (this.#engine.revoke === undefined) throw new Error('the engine has no `revoke` handler');
     await this.settle(await this.#engine.revoke(this.call(undefined), lease));
     this.leases.delete(lease.id);
   }
@@ -253,7 +265,7 @@ class Trial {
   async runDue(): Promise<readonly string[]> {
     const keys = this.state.due(this.nowMs);
     for (const key of keys) {
-      if (this.#engine.due === undefined) throw new Error('the engine wakes keys and has no `due`');
+      if (this.#engine.due === undefined) throw new Error('the engine schedules work but has no `due` handler');
       const decision = await this.#engine.due(this.call(undefined), key);
       this.state.transact(this.#index, (writable) => writable.wake(key, undefined));
       await this.settle(decision);
@@ -282,7 +294,7 @@ class Trial {
       body: undefined,
       lease,
       signal: this.#options.signal?.() ?? AbortSignal.timeout(trialDeadlineMs),
-      fetch: fetch ?? (() => Promise.reject(new LockstepError('unavailable', 'this trial has no way out'))),
+      fetch: fetch ?? (() => Promise.reject(new LockstepError('unavailable', 'outbound requests are not configured in this harness'))),
       keep: (name, make) => this.#keep(name, make),
       passwordPolicy: passwordPolicy ?? refuseAnyPolicy,
       environment: environment ?? {},
@@ -307,5 +319,5 @@ function refuseAnyPolicy(): never {
   throw new LockstepError('not-found', 'policy does not exist');
 }
 
-/** As a node's default. */
+/** The same as a node's default request deadline. */
 const trialDeadlineMs = 30_000;

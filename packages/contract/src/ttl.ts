@@ -1,14 +1,18 @@
 import { goDuration } from './duration.ts';
 import type { MountView } from './engine.ts';
 
+/** A granted TTL, with a warning if the requested value was capped. */
 export interface Ttl {
   readonly seconds: number;
   readonly warnings: readonly string[];
 }
 
 /**
- * The time to live that is given for the one that is asked for: the mount's default when none is, never past the mount's largest, nor
- * past the explicit maximum of what it is for. `ageSeconds` is what has passed of both.
+ * Calculates the TTL of a new or renewed lease or token. It uses the period, the requested TTL or the mount's default,
+ * in that order, capped by the mount's maximum and the explicit maximum.
+ *
+ * @param request - Durations in seconds; 0 means unset. `ageSeconds` is the time since issuance, which counts against
+ * the maximums.
  */
 export function grantTtl(
   mount: Pick<MountView, 'defaultLeaseTtlSeconds' | 'maxLeaseTtlSeconds'>,
@@ -22,7 +26,7 @@ export function grantTtl(
   const { periodSeconds, explicitMaxTtlSeconds, ageSeconds } = asked;
   const isPeriodic = periodSeconds > 0;
   const wanted = isPeriodic ? periodSeconds : asked.ttlSeconds > 0 ? asked.ttlSeconds : mount.defaultLeaseTtlSeconds;
-  // Each renewal gives what is periodic its whole period, so that it may live for ever; only an explicit maximum ends it.
+  // A periodic token gets its full period at every renewal. Only an explicit maximum limits its lifetime.
   const mountMax = isPeriodic ? mount.maxLeaseTtlSeconds : mount.maxLeaseTtlSeconds - ageSeconds;
   const explicitMax = explicitMaxTtlSeconds > 0 ? explicitMaxTtlSeconds - ageSeconds : Number.POSITIVE_INFINITY;
   const seconds = Math.max(0, Math.min(wanted, mountMax, explicitMax));

@@ -1,7 +1,15 @@
 import { fieldError } from './errors.ts';
 import type { FieldSpec } from './fields.ts';
 
-/** For what Vault has and this doesn't: taken at the value that changes nothing, so that nobody thinks it was done at another. */
+/**
+ * Declares a Vault field that Lockstep does not implement. It accepts only empty values and `neutralValue`, so that a
+ * setting is never silently ignored.
+ *
+ * @param reason - Explanation for the error message and the API reference.
+ * @param neutralValue - The value that leaves the feature off.
+ * @example
+ * const local = unsupportedField('all mounts are replicated', false);
+ */
 export function unsupportedField(what: string, idle: unknown): FieldSpec<undefined> {
   const spellings = ['', [], {}, idle, `${JSON.stringify(idle)}`, String(idle)].map((one) => JSON.stringify(one));
   const isIdle = (raw: unknown): boolean => spellings.includes(JSON.stringify(raw));

@@ -34,7 +34,7 @@ const everyKind = message({
   names: repeatedText(10),
   bodies: repeatedBytes(11),
   counts: repeatedUint(12),
-  // Above 15 the tag takes two bytes, above 2047 three.
+  // Field numbers above 15 need a two-byte tag, and those above 2047 a three-byte tag.
   parts: repeatedEmbed(16, inner),
   last: text(2048),
 });
@@ -75,7 +75,7 @@ const anyMessage = fc.record({
   last: anyText,
 });
 
-/** What is compared: bytes as hex, since a Buffer and a Uint8Array of the same bytes are equal here, and nothing absent. */
+/** Normalizes a value for comparison: drops undefined fields, and converts Buffers and Uint8Arrays to hex. */
 function comparable(value: unknown): unknown {
   if (value instanceof Uint8Array) return Buffer.from(value).toString('hex');
   if (Array.isArray(value)) return value.map(comparable);
@@ -88,7 +88,7 @@ function read(encoded: Uint8Array): object {
   return reference.toObject(reference.decode(encoded), { longs: Number, arrays: true });
 }
 
-/** protobufjs fills in no defaults unless asked, and when asked does so for optional fields as well. */
+/** Defaults of the non-optional fields. The `defaults` option of protobufjs would also fill in optional ones. */
 const zeroes: { readonly [name: string]: unknown } = {
   count: 0,
   isOn: false,
@@ -105,7 +105,7 @@ function withZeroes(plain: object): object {
   return Object.fromEntries(filled);
 }
 
-/** The fields that a canonical proto3 writer writes: none that has its default and is not optional. */
+/** Drops non-optional fields that have their default value, as a canonical proto3 encoder does. */
 function withoutZeroes(value: object): { [name: string]: unknown } {
   const isZero = (field: unknown): boolean => field === 0 || field === false || field === '' || isEmptyBytes(field);
   const part = (field: object): object =>
@@ -124,8 +124,8 @@ function isEmptyBytes(field: unknown): boolean {
   return field instanceof Uint8Array && field.length === 0;
 }
 
-describe('a message', () => {
-  it('is read by protobufjs as what was written', () => {
+describe('message codec', () => {
+  it('encodes messages that protobufjs can decode', () => {
     fc.assert(
       fc.property(anyMessage, (value) => {
         expect(comparable(withZeroes(read(everyKind.encode(value))))).toEqual(comparable(value));
@@ -133,7 +133,7 @@ describe('a message', () => {
     );
   });
 
-  it('that protobufjs wrote is read as what it wrote', () => {
+  it('decodes messages encoded by protobufjs', () => {
     fc.assert(
       fc.property(anyMessage, (value) => {
         const written = reference.encode(reference.fromObject(withoutZeroes(value))).finish();
@@ -142,7 +142,7 @@ describe('a message', () => {
     );
   });
 
-  it('is byte for byte what protobufjs writes', () => {
+  it('produces the same bytes as protobufjs', () => {
     fc.assert(
       fc.property(anyMessage, (value) => {
         const written = reference.encode(reference.fromObject(withoutZeroes(value))).finish();
@@ -151,7 +151,7 @@ describe('a message', () => {
     );
   });
 
-  it('of defaults only takes no bytes', () => {
+  it('encodes a default message as zero bytes', () => {
     expect(everyKind.encode(everyKind.initial)).toHaveLength(0);
     expect(everyKind.decode(new Uint8Array(0))).toEqual(everyKind.initial);
   });
@@ -162,7 +162,7 @@ describe('a message', () => {
   });
 });
 
-describe('a reader that meets what it does not know', () => {
+describe('decoder compatibility', () => {
   const narrow = message({ count: uint(1) });
 
   it('skips unknown fields of every wire type', () => {
@@ -183,29 +183,29 @@ describe('a reader that meets what it does not know', () => {
     expect(() => narrow.decode(elevenBytes)).toThrow('integer has more than ten bytes');
   });
 
-  it('takes numbers that were packed together, as other writers send them', () => {
+  it('accepts packed repeated integers', () => {
     const numbers = message({ counts: repeatedUint(1) });
     expect(numbers.decode(Buffer.from([0x0a, 3, 1, 0x80, 1, 0x08, 5]))).toEqual({ counts: [1, 128, 5] });
     expect(() => numbers.decode(Buffer.from([0x0a, 1, 0x80]))).toThrow('message is cut short');
   });
 
-  it('takes the last of a field that is there twice', () => {
+  it('uses the last value of a duplicated field', () => {
     expect(narrow.decode(Buffer.from([0x08, 1, 0x08, 2]))).toEqual({ count: 2 });
   });
 
-  it('refuses groups and wire types that do not exist', () => {
+  it('rejects groups and invalid wire types', () => {
     for (const wireType of [3, 4, 6, 7]) {
       expect(() => narrow.decode(Buffer.from([(9 << 3) | wireType]))).toThrow(`unknown wire type ${wireType}`);
     }
   });
 
-  it('refuses a known field with another wire type', () => {
+  it('rejects a known field with the wrong wire type', () => {
     expect(() => narrow.decode(Buffer.from([0x0a, 0]))).toThrow('field 1 has wire type 2, not 0');
   });
 });
 
-describe('a damaged message', () => {
-  it('throws a WireError or decodes, whatever the bytes', () => {
+describe('corrupt input', () => {
+  it('either decodes arbitrary bytes or throws WireError', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 64 }), (noise) => {
         try {
@@ -218,7 +218,7 @@ describe('a damaged message', () => {
     );
   });
 
-  it('that was cut inside a field is refused', () => {
+  it('rejects a truncated field', () => {
     const whole = message({ name: text(1) }).encode({ name: 'ten bytes!' });
     for (let length = 1; length < whole.length; length++) {
       expect(() => message({ name: text(1) }).decode(whole.subarray(0, length))).toThrow('message is cut short');
@@ -228,23 +228,23 @@ describe('a damaged message', () => {
     expect(() => inner.decode(Buffer.from([0x1d, 1, 2, 3]))).toThrow('message is cut short');
   });
 
-  it('with text that is not UTF-8 is refused', () => {
+  it('rejects invalid UTF-8', () => {
     const codec = message({ name: text(1) });
     for (const bad of [[0xff], [0xc3], [0xed, 0xa0, 0x80], [0xc0, 0xaf], [0xf4, 0x90, 0x80, 0x80]]) {
       expect(() => codec.decode(Buffer.from([0x0a, bad.length, ...bad]))).toThrow('text is not UTF-8');
     }
   });
 
-  it('keeps a byte order mark, which is text like any other', () => {
+  it('preserves a byte order mark', () => {
     const codec = message({ name: text(1) });
     expect(codec.decode(codec.encode({ name: '\ufeffa' }))).toEqual({ name: '\ufeffa' });
   });
 });
 
-describe('an integer', () => {
+describe('integers', () => {
   const codec = message({ count: uint(1) });
 
-  it('of 2^53-1 travels whole, and one more is refused on both ways', () => {
+  it('round-trips 2^53-1 and rejects larger values in both directions', () => {
     expect(codec.decode(codec.encode({ count: 2 ** 53 - 1 }))).toEqual({ count: 2 ** 53 - 1 });
     expect(() => codec.encode({ count: 2 ** 53 })).toThrow('not an unsigned safe integer');
     const larger = protobuf.Writer.create().uint32(8).uint64('9007199254740992').finish();
@@ -253,13 +253,13 @@ describe('an integer', () => {
     expect(() => codec.decode(largest)).toThrow('integer is larger than 2^53-1');
   });
 
-  it('that is negative or a fraction is refused', () => {
+  it('rejects negative and fractional values', () => {
     for (const count of [-1, 0.5, Number.NaN, Number.POSITIVE_INFINITY]) {
       expect(() => codec.encode({ count })).toThrow('not an unsigned safe integer');
     }
   });
 
-  it('of more than ten bytes is refused', () => {
+  it('rejects a varint longer than ten bytes', () => {
     const padded = (zeros: number): Buffer => Buffer.from([0x08, ...Array<number>(zeros).fill(0x80), 0]);
     expect(codec.decode(padded(9))).toEqual({ count: 0 });
     expect(() => codec.decode(padded(10))).toThrow('integer has more than ten bytes');
@@ -278,7 +278,7 @@ describe('nesting', () => {
     return { encoded: codec.encode(value as never), decode: codec.decode };
   }
 
-  it('of 32 levels is read, and of 33 refused', () => {
+  it('accepts 32 levels and rejects 33', () => {
     const deepest = nested(32);
     expect(() => deepest.decode(deepest.encoded)).not.toThrow();
     const deeper = nested(33);
@@ -286,12 +286,12 @@ describe('nesting', () => {
   });
 });
 
-describe('a table of fields', () => {
-  it('with one number twice is a wrong program', () => {
+describe('field tables', () => {
+  it('rejects duplicate field numbers', () => {
     expect(() => message({ a: text(1), b: uint(1) })).toThrow('two fields have number 1');
   });
 
-  it('does not share its lists between messages', () => {
+  it('does not share arrays between decoded messages', () => {
     const codec = message({ names: repeatedText(1) });
     const first = codec.decode(codec.encode({ names: ['a'] }));
     expect(codec.decode(codec.encode({ names: ['b'] }))).toEqual({ names: ['b'] });
@@ -306,18 +306,18 @@ describe('facts', () => {
   const codec = facts({ secretWritten: [1, secretWritten], secretDeleted: [7, secretDeleted] });
   const written = { type: 'secretWritten', path: 'a/b', version: 3 } as const;
 
-  it('come back with their names', () => {
+  it('round-trips facts with their type names', () => {
     expect(codec.decode(codec.encode(written))).toEqual(written);
     const deleted = { type: 'secretDeleted', path: '' } as const;
     expect(codec.decode(codec.encode(deleted))).toEqual(deleted);
   });
 
-  it('of an unknown number are refused, so that a node stops rather than skips them', () => {
+  it('rejects an unknown fact number instead of skipping it', () => {
     const newer = facts({ secretSplit: [9, secretDeleted] });
     expect(() => codec.decode(newer.encode({ type: 'secretSplit', path: 'a' }))).toThrow('unknown fact number 9');
   });
 
-  it('that are empty, followed by more or of another wire type are refused', () => {
+  it('rejects empty input, trailing bytes and a wrong wire type', () => {
     expect(() => codec.decode(new Uint8Array(0))).toThrow('message is cut short');
     expect(() => codec.decode(Buffer.concat([codec.encode(written), codec.encode(written)]))).toThrow('bytes follow');
     expect(() => codec.decode(Buffer.from([0x08, 1]))).toThrow('unknown fact number 1');

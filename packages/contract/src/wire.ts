@@ -1,7 +1,7 @@
 // Codecs in protobuf's wire format (proto3), written as tables. The tables of persistent formats are generated.
 import { Secret } from './secret.ts';
 
-/** One field of a message: its number, and how its value travels. */
+/** A protobuf field: its number and its encoding. */
 export interface Field<T> {
   readonly number: number;
   readonly wireType: 0 | 2;
@@ -13,24 +13,29 @@ export interface Field<T> {
   readonly read: (from: WireReader, wireType: number, before: T) => T;
 }
 
+/** A message definition that maps property names to protobuf fields. */
 export type Shape = { readonly [name: string]: Field<never> | Field<unknown> | AnyField };
 // oxlint-disable-next-line typescript/no-explicit-any -- a table's value types are only known per field; `Values` restores them.
 type AnyField = Field<any>;
+/** The decoded type of the message definition `S`. */
 export type Values<S extends Shape> = { readonly [K in keyof S]: S[K] extends Field<infer T> ? T : never };
 
+/** Converts values to and from bytes. */
 export interface Codec<T> {
   readonly encode: (value: T) => Buffer;
-  /** Throws a WireError on anything that is not such a message. Unknown fields are skipped, so that newer writers can be read. */
+  /** Decodes a message, skipping unknown fields for forward compatibility. Throws WireError on malformed input. */
   readonly decode: (bytes: Uint8Array) => T;
 }
 
+/** Thrown for malformed protobuf input, or for a value that cannot be encoded. */
 export class WireError extends Error {}
 
-/** A fact that this build does not know: what happened can't be told, so nothing that follows it may be applied. */
+/** Thrown for a fact type that this build does not support. The node must not apply any later entry. */
 export class UnknownFact extends WireError {}
 
 const depthMax = 32;
 
+/** Writes protobuf primitives to a growing buffer. */
 export class WireWriter {
   #buffer = Buffer.allocUnsafe(256);
   #at = 0;
@@ -74,6 +79,7 @@ export class WireWriter {
 
 const strictText = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
+/** Reads protobuf primitives. Throws {@link WireError} on malformed input. Returned bytes share the input's memory. */
 export class WireReader {
   readonly #bytes: Uint8Array;
   #at = 0;
@@ -105,7 +111,7 @@ export class WireReader {
     throw new WireError('integer has more than ten bytes');
   }
 
-  /** Of any 64 bits: a newer writer's field may hold what this one could not. */
+  /** Skips a varint of up to 64 bits. An unknown field may exceed the safe integer range. */
   #skipVarint(): void {
     for (let i = 0; i < 10; i++) {
       const byte = this.#bytes[this.#at++];
@@ -247,10 +253,10 @@ function repeatedOf<T>(number: number, scalar: Scalar<T>): Field<readonly T[]> {
       }
     },
     read: (from, wireType, before) => {
-      // `before` is this decode's own array, made by `initial`.
+      // Mutating `before` is safe, because `initial` creates a new array for each decode.
       const values = before as T[];
       if (scalar.wireType === 0 && wireType === 2) {
-        // Packed, as other writers send numbers.
+        // Other encoders send repeated numbers in packed form.
         const packed = new WireReader(from.bytes(), from.depth);
         while (!packed.isAtEnd) values.push(scalar.read(packed));
         return values;
@@ -262,17 +268,20 @@ function repeatedOf<T>(number: number, scalar: Scalar<T>): Field<readonly T[]> {
   };
 }
 
-/** uint64 (uint32, enums too), as a safe integer. */
+/** Declares a uint64, uint32 or enum field. Values must be safe integers. */
 export const uint = (number: number): Field<number> => single(number, uintScalar);
+/** Declares a protobuf `bool` field. */
 export const bool = (number: number): Field<boolean> => single(number, boolScalar);
+/** Declares a protobuf `string` field. Decoding rejects invalid UTF-8. */
 export const text = (number: number): Field<string> => single(number, textScalar);
+/** Declares a protobuf `bytes` field. Decoded values share the input's memory. */
 export const bytes = (number: number): Field<Uint8Array> => single(number, bytesScalar);
-/** `optional` in proto3: undefined differs from the default. */
+/** Declares a proto3 `optional` integer field, which distinguishes undefined from 0. */
 export const optionalUint = (number: number): Field<number | undefined> => optionalOf(number, uintScalar);
 export const optionalBool = (number: number): Field<boolean | undefined> => optionalOf(number, boolScalar);
 export const optionalText = (number: number): Field<string | undefined> => optionalOf(number, textScalar);
 export const optionalBytes = (number: number): Field<Uint8Array | undefined> => optionalOf(number, bytesScalar);
-/** A message within the message; undefined when absent. */
+/** Declares an embedded message field, which decodes to undefined if absent. */
 export const embed = <T>(number: number, codec: MessageCodec<T>): Field<T | undefined> =>
   optionalOf(number, embedScalar(codec));
 export const repeatedText = (number: number): Field<readonly string[]> => repeatedOf(number, textScalar);
@@ -292,12 +301,22 @@ export function secretBytes(number: number): Field<Secret> {
   };
 }
 
+/** A codec that can be embedded in another message. `initial` is the message with all defaults. */
 export interface MessageCodec<T> extends Codec<T> {
   readonly initial: T;
   readonly read: (from: WireReader) => T;
 }
 
-/** A codec from a table of fields: `message({ path: text(1), version: uint(2) })`. Numbers are for ever; fields are only added. */
+/**
+ * Creates a protobuf codec from a table of fields. Fields may be added, but their numbers must never change or be
+ * reused.
+ *
+ * @throws {Error} If two fields have the same number.
+ * @see https://protobuf.dev/programming-guides/encoding/
+ * @example
+ * const codec = message({ path: text(1), version: uint(2) });
+ * const encoded = codec.encode({ path: 'app/db', version: 3 });
+ */
 export function message<S extends Shape>(shape: S): MessageCodec<Values<S>> {
   const names = Object.keys(shape);
   const fields: readonly AnyField[] = names.map((name) => shape[name] as AnyField);
@@ -344,7 +363,7 @@ export function message<S extends Shape>(shape: S): MessageCodec<Values<S>> {
 type FactTable = { readonly [name: string]: readonly [number, MessageCodec<never> | AnyMessage] };
 // oxlint-disable-next-line typescript/no-explicit-any -- as above: `FactOf` restores the type of each variant.
 type AnyMessage = MessageCodec<any>;
-/** The union that a table of facts describes: each variant is its message's fields and its name as `type`. */
+/** The discriminated union for a fact table. Each variant has its message's fields, and its name as `type`. */
 export type FactOf<T extends FactTable> = {
   readonly [K in keyof T & string]: T[K] extends readonly [number, MessageCodec<infer V>]
     ? { readonly type: K } & V
@@ -352,8 +371,13 @@ export type FactOf<T extends FactTable> = {
 }[keyof T & string];
 
 /**
- * A `oneof` as a union: `facts({ secretWritten: [1, secretWritten], … })`. A fact of an unknown number refuses to decode: a
- * node that doesn't know what happened must stop rather than skip it.
+ * Creates the codec for an engine's facts, encoded as a protobuf `oneof`. Decoding an unknown number throws {@link
+ * UnknownFactError}, because a node that skipped a fact would diverge.
+ *
+ * @param table - Maps each fact name to its field number and message codec.
+ * @example
+ * const codec = facts({ noteDeleted: [1, message({ name: text(1) })] });
+ * const encoded = codec.encode({ type: 'noteDeleted', name: 'todo' });
  */
 export function facts<const T extends FactTable>(table: T): Codec<FactOf<T>> {
   const names = new Map<number, string>(Object.keys(table).map((name) => [table[name]?.[0] ?? 0, name]));

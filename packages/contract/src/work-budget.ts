@@ -4,9 +4,9 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { LockstepError } from './errors.ts';
 
-/** Estimated work between two yield points. Well below the election timeout. */
+/** Maximum estimated CPU time between two yield points. Well below the election timeout. */
 export const stepNanosecondsMax = 100_000_000;
-/** Estimated work of all steps together. */
+/** Maximum estimated CPU time of one request, over all its steps. */
 export const totalNanosecondsMax = 5_000_000_000;
 /** How long `mapYielding` runs before it yields. */
 const yieldAfterMs = 5;
@@ -16,7 +16,7 @@ interface Budget {
   total: number;
   yieldedAtMs: number;
   exceeded: LockstepError | undefined;
-  /** Timers and sockets inherit the context, and may outlive the request that created them. */
+  /** Set when the request ends. Timers and sockets inherit the budget, and may outlive the request. */
   isClosed: boolean;
 }
 

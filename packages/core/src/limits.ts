@@ -1,43 +1,45 @@
 const KiB = 1024;
 const MiB = 1024 * KiB;
 
-/** One request's facts. A KV value of 1 MiB (OpenBao's bound), and half as much again, so that its index and other facts fit beside it. */
+/** Maximum size of a transaction: a 1 MiB KV value (OpenBao's limit), plus 50% for its index and other facts. */
 export const transactionBytesMax: number = 1.5 * MiB;
 
-/** Plain transactions in one entry. Sealed it still fits a peer frame (4 MiB) with room for heads, and one fsync of it takes under 20 ms. */
+/** Maximum plaintext size of an entry. The encrypted entry fits a peer frame, and its fsync takes under 20 ms. */
 export const entryBytesMax: number = 2 * MiB;
 
-/** Transactions in one entry: apply of one entry stays under about 10 ms, so that no heartbeat waits behind it. */
+/** Maximum transactions per entry. Keeps apply under about 10 ms, so that heartbeats are not delayed. */
 export const transactionsPerEntryMax = 1024;
 
-/** Transactions that wait here for a leader or for their turn: a few seconds of the highest rate we have measured. */
+/** Maximum queued transactions: a few seconds at the highest measured rate. */
 export const proposalsWaitingMax = 16_384;
 
-/** Bytes of the same. They are plain text in memory, so few. */
+/** Maximum total size of queued transactions. It is small because they are held in memory as plaintext. */
 export const proposalBytesWaitingMax: number = 32 * MiB;
 
-/** Transactions sent to the leader and not yet answered. As many as may wait: the leader's queue has the same bound. */
+/** Maximum forwarded transactions awaiting the leader's response. Matches the leader's queue limit. */
 export const proposalsForwardedMax = 16_384;
 
-/** Callers that wait for a read index: one each for every request that the doors let in, with room. */
+/** Maximum callers waiting for a read index. Exceeds the number of requests that the listeners admit. */
 export const readsWaitingMax = 65_536;
 
-/** Rounds of ReadIndex under way from one node. More would send a heartbeat each without confirming sooner than the next round does. */
+/** Maximum in-flight ReadIndex rounds per node. More rounds would add heartbeats without reducing latency. */
 export const readRoundsMax = 4;
 
-/** Peers' read requests that wait for a new leader's first commit; a peer has at most `readRoundsMax` of them, resent a few times. */
+/**
+ * Maximum peer read requests waiting for a new leader's first commit. Each peer sends `readRoundsMax`, plus retries.
+ */
 export const peerReadsWaitingMax = 1024;
 
-/** Messages that came in one turn: past this the newest are dropped, as a full network would (Raft repeats what matters). */
+/** Maximum incoming messages per loop iteration. The excess is dropped, and Raft retransmits as needed. */
 export const inboxMessagesMax = 65_536;
 
-/** Ready rounds in one turn of the loop, so that timers and sockets get their share. */
+/** Maximum `Ready` batches per loop iteration, so that timers and sockets are not starved. */
 export const readyRoundsMax = 16;
 
-/** Bytes of batches merged into one store write: an fsync of this much stays well under an election timeout on a slow disk. */
+/** Maximum size of one merged log write. Its fsync stays well below an election timeout on a slow disk. */
 export const writeBytesMax: number = 8 * MiB;
 
-/** Bytes of committed entries read back in one piece for a state that catches up after unseal: bounds memory and the length of a turn. */
+/** Maximum size of one log read while the state catches up after unseal. Bounds memory use and event loop delay. */
 export const catchUpBytesMax: number = 4 * MiB;
 
 /** Applied entries between two compactions (etcd: 10,000 to 100,000; hashicorp/raft: 8,192). */
@@ -46,92 +48,116 @@ export const compactionEntries = 10_000;
 /** Applied bytes between two compactions: keeps the log database near this size plus its tail. */
 export const compactionBytes: number = 64 * MiB;
 
-/** Entries that stay behind a compaction, so that a follower that was away for some seconds needs no snapshot (etcd: 5,000). */
+/** Entries retained after compaction, so that a briefly disconnected follower needs no snapshot (etcd: 5,000). */
 export const tailEntriesKept = 5_000;
 
-/** Bytes of the same: large entries must not keep gigabytes. */
+/** Maximum size of the entries retained after compaction. */
 export const tailBytesKept: number = 32 * MiB;
 
-/** The tail's size is known at every so many entries: 64 keeps the table of a 10,000-entry log under 200 rows. */
+/** Entries between samples of the cumulative log size. A 10,000-entry log needs fewer than 200 samples. */
 export const sizeCheckpointEntries = 64;
 
-/** Leaderless timeouts after which a sealed voter, or one whose disk is full, campaigns all the same: others come first, but someone must lead. */
+/**
+ * Election timeouts that a sealed voter, or one with an unhealthy disk, waits before campaigning, so that better
+ * candidates win first.
+ */
 export const unfitTimeoutsMax = 3;
 
-/** Heartbeats withheld in a row from a peer that is busy with entries: with the default timings one is sent every half second, twice in the shortest election timeout. */
+/**
+ * Maximum consecutive suppressed heartbeats. With default timings, a peer still receives two per minimum election
+ * timeout.
+ */
 export const heartbeatsWithheldMax = 4;
 
-/** A tick this many intervals late is a process that was paused: it reads its sockets before it judges anybody's silence. */
+/** Timer delay, in ticks, that indicates a process pause. The node then reads its sockets before it ticks. */
 export const lateTicksMax = 4;
 
-/** Times that one snapshot is offered to a follower before another is taken: its contents may be gone or damaged. */
+/**
+ * Maximum offers of one snapshot to a follower. A new snapshot is then taken, in case the file is missing or corrupt.
+ */
 export const snapshotAttemptsMax = 6;
 
-/** How often a leader asks the voters for their clocks: clocks that are kept drift by far less than a millisecond meanwhile. */
+/**
+ * Interval between the leader's polls of the voters' clocks. Synchronized clocks drift far less than 1 ms in this time.
+ */
 export const clockAskMs = 1_000;
 
-/** A reading whose question and answer took longer tells the time no better than to half of it. */
+/** Maximum round-trip time of a clock reading. Its error is up to half the round trip. */
 export const clockRoundTripMsMax = 2_000;
 
-/** A voter that was silent this long has no say in what time it is. */
+/** Age after which a voter's clock reading is excluded from the median. */
 export const clockReadingMs = 60_000;
 
-/** A leader whose clock is this far from the median of the voters' hands over: something is wrong with its machine. */
+/** Maximum offset of the leader's clock from the voters' median before it transfers leadership. */
 export const clockOffMsMax = 60_000;
 
-/** How often the free space is measured. At 100 MB a second, what it says is 100 MB old: less than half of the least mark. */
+/** Interval between free-space checks. At 100 MB/s, the error is less than half the lowest threshold. */
 export const freeSpaceCheckMs = 1_000;
 
-/** A level of the disk's space is left for a better one only when so many times its bound is free. */
+/** Factor by which free space must exceed a threshold before the disk level recovers. */
 export const diskLevelRise = 1.1;
 
-/** The share of the stop mark below which nothing is stored that can wait, so that LevelDB's own work never meets a full disk. */
+/** Fraction of `stopBytes` below which only essential writes are stored. Reserves space for LevelDB's compactions. */
 export const exhaustedShare = 0.25;
 
-/** How often a node tells the others about itself. */
+/** Interval between a node's status reports to its peers. */
 export const reportMs = 1_000;
 
-/** A report older than this says nothing any more: its node is down or cut off. */
+/** Age after which a status report is ignored, because its sender is down or partitioned. */
 export const reportStaleMs = 5_000;
 
-/** How often a leader whose disk is full or hangs tries to hand over: a transfer takes a few round trips. */
+/** Interval between leadership transfer attempts by a leader with a full disk. A transfer takes a few round trips. */
 export const handOverEveryMs = 2_000;
 
-/** Election timeouts without a stall before a node whose disk has stalled stands for election again. */
+/** Election timeouts without a disk stall before a node campaigns normally again. */
 export const stallCalmTimeouts = 5;
 
-/** Requests of one node that wait for the leader, and of all nodes that wait at it: they are made by operators, a few at a time. */
+/** Maximum pending administrative requests, on the sender and on the leader. Operators send only a few at a time. */
 export const asksWaitingMax = 64;
 
-/** A learner this many entries behind catches up within a second or two: until then a voter more would commit no faster (hashicorp/raft-autopilot: 250 to 1,000). */
+/** Maximum lag of a learner at promotion: one or two seconds of catch-up (hashicorp/raft-autopilot: 250 to 1,000). */
 export const promotionLagEntriesMax = 1_000;
 
-/** How often a node whose state is damaged asks for another: one snapshot takes the other node seconds to make. */
+/** Interval between snapshot requests by a node with a corrupt state. Taking a snapshot needs several seconds. */
 export const refetchAskMs = 3_000;
 
-/** Checkpoints of each member that are remembered: some seconds' worth, so that two nodes' are of one entry now and then. */
+/** State checkpoints retained per peer. They span several seconds, so that two nodes have an index in common. */
 export const checkpointsKept = 16;
 
-/** How long a node that leaves waits for a member's word that it has left, when the one that it asked is lost: streams are opened again every two seconds. */
+/**
+ * Maximum wait for a peer to confirm this node's removal after the leader's response is lost. Streams reconnect every
+ * two seconds.
+ */
 export const leavingMs = 5_000;
 
-/** How often a leader's autopilot looks at the members: as often as they tell about themselves (hashicorp: every two seconds). */
+/**
+ * Interval between autopilot evaluations. Matches the status report interval (hashicorp/raft-autopilot: two seconds).
+ */
 export const autopilotEveryMs = 1_000;
 
-/** A leader that has not looked for so long was paused: what it did not see counts against nobody. Less than any dead member's silence. */
+/**
+ * Maximum gap between autopilot evaluations. A longer gap indicates a pause and resets the health history. Must be
+ * below any dead-member threshold.
+ */
 export const autopilotGapMsMax = 10_000;
 
-/** How long a step may take until it is proposed (a confirmed read, an audit line): as long as a request gets. */
+/** Timeout for approving an autopilot step (a linearizable read and an audit record). Matches the request timeout. */
 export const autopilotBeginMs = 30_000;
 
-/** After a step that came to nothing, so that whatever stands against it is not tried at every look. */
+/** Delay after a failed autopilot step, so that it is not retried on every evaluation. */
 export const autopilotRetryMs = 10_000;
 
-/** How often what one node forges is logged: it may come thousands of times a second. */
+/** Minimum interval between forgery log lines per node. Forgeries can arrive thousands of times per second. */
 export const forgeryLogMs = 10_000;
 
-/** How far the term may rise above that of a node's start: an election each millisecond for thirty years. What is beyond is forged. */
+/**
+ * Maximum term increase since startup: one election per millisecond for thirty years. Higher terms are treated as
+ * forged.
+ */
 export const termLeapMax: number = 2 ** 40;
 
-/** The latest term that a node takes part in: so far below what a number can count that leaps up to it would need thousands of restarts. */
+/**
+ * Highest accepted term. It is well below `Number.MAX_SAFE_INTEGER`, and reaching it with forged terms takes thousands
+ * of restarts.
+ */
 export const termMax: number = 2 ** 52;

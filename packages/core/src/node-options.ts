@@ -20,7 +20,7 @@ import type { Clock, Timings } from './clocks/timings.ts';
 export interface NodeOptions {
   readonly id: NodeId;
   readonly clock: Clock;
-  /** An integer in [0, below). */
+  /** Returns a random integer in [0, below). */
   readonly random: (below: number) => number;
   readonly store: LogStore;
   readonly stored: StoredLog;
@@ -28,63 +28,72 @@ export interface NodeOptions {
   readonly peers: (events: PeerEvents) => Peers;
   readonly pullSnapshot: PullSnapshot;
   readonly machine: StateMachine;
-  /**
-   * A new log that names no voters begins with all of them, this node included, as voters. What the membership in force says of them
-   * comes before what is said here.
-   */
+  /** Initial voters of a new log, including this node. A stored membership takes precedence. */
   readonly members: readonly FoundingMember[];
-  /** This node joins a cluster that is there already: `members` are whom to hear from, until a snapshot tells who the members are. */
+  /**
+   * Whether this node joins an existing cluster. If so, `members` are only contacts until a snapshot supplies the
+   * membership.
+   */
   readonly isJoining?: boolean;
-  /** Drawn when this node's disk was formatted; the leader records it in the membership. */
+  /** Random disk id, generated when the disk was initialized. The leader records it in the membership. */
   readonly incarnation?: number;
-  /** What this node tells the others that it runs. */
+  /** Version information that this node reports to its peers. */
   readonly build?: Build;
   readonly log: (event: string, fields: Readonly<Record<string, string | number | boolean>>) => void;
-  /** Called at most once, after which the loop stands still: the process must end. */
+  /** Called at most once, on an unrecoverable error. The driver has stopped, and the process must exit. */
   readonly onFatal: (error: unknown) => void;
   readonly timings?: Partial<Timings>;
   readonly compaction?: CompactionPolicy;
   readonly raftLimits?: RaftLimits;
-  /** Makes the core: one that also tells what it does. Default a plain `Raft`. */
+  /** Factory for the Raft core, for example to add tracing. Defaults to a plain `Raft`. */
   readonly newRaft?: (options: RaftOptions) => Raft;
-  /** Leases of the core, which trust clocks: all members have them, or none. Default none; the driver's own reads never rely on them. */
+  /**
+   * Enables clock-based leader leases. Set it on all members or none. Disabled by default; the driver's reads never use
+   * leases.
+   */
   readonly lease?: LeaseOptions;
-  /** What is free on this node's disk. Without it there is always room. */
+  /** Returns the free disk space. If omitted, space is unlimited. */
   readonly diskSpace?: () => DiskSpace;
-  /** Where the others' footprints are kept over restarts. Without it they are forgotten with the process. */
+  /** Persistent store for the peers' high-water marks. If omitted, they are lost on restart. */
   readonly memory?: PeerMemory;
-  /** Why this node must not take part: from an earlier run, which told it by `onQuarantine`. */
+  /** Quarantine reason that an earlier process passed to `onQuarantine`. If set, the node stays out of service. */
   readonly quarantine?: string;
-  /** This node's disk has gone back: it takes no part from now on, nor after a restart. `why` must be kept, and handed to each later run. */
+  /**
+   * Called when a rollback of the local disk is proven. The caller must persist `reason` and pass it as `quarantine` on
+   * every later start.
+   */
   readonly onQuarantine?: (why: string) => void;
-  /** Promotes and removes members by itself while this node leads. Without it only operators do. */
+  /** Enables automatic promotion and removal of members while this node is the leader. */
   readonly autopilot?: AutopilotHost;
-  /** Answers what another node, or this one, asks of who hosts the leader: `Consensus.askLeadersHost`. Must call `done` once, and not throw. */
+  /** Handles `Consensus.callLeaderHost` requests on the leader. Must call `done` once and must not throw. */
   readonly onHostAsked?: (asked: Uint8Array, done: (answer: Uint8Array) => void) => void;
-  /** Runs a turn after the input that is already there. Default `setImmediate`. */
+  /** Schedules a loop iteration after pending I/O. Defaults to `setImmediate`. */
   readonly schedule?: (turn: () => void) => void;
 }
 
-/** What the process around the node needs besides the port. */
+/** Extends `Consensus` with controls for the process that runs the node. */
 export interface ConsensusNode extends Consensus {
-  /** The state machine can take entries again (it was unsealed). */
+  /** Resumes applying entries, for example after unseal. */
   readonly resumeApply: () => void;
-  /** Begins an election now, for tests and for the first start of a cluster. */
+  /** Starts an election immediately. Used in tests and at bootstrap. */
   readonly campaign: () => void;
-  /** Hands leadership over without a word, if this node leads: to `to`, or to the voter that has most of the log. */
+  /**
+   * Starts a leadership transfer to `to`, or to the most up-to-date voter, without reporting the result. Does nothing
+   * on a follower.
+   */
   readonly transferLeader: (to?: NodeId) => void;
-  /** The term of a committed entry; undefined once compaction has passed it. */
+  /** Returns the term of a committed entry, or undefined if it was compacted. */
   readonly termAt: (index: LogIndex) => Term | undefined;
   readonly status: () => DriverStatus;
   readonly load: () => NodeLoad;
 }
 
-/** Counted since this process started. */
+/** Node status with driver metrics. Counters start at zero with each process. */
 export interface DriverStatus extends NodeStatus {
   readonly turns: number;
   readonly lateTicks: number;
   readonly messagesDropped: number;
-  /** What came with a member's TLS key and no member says: somebody may have its disk. */
+  /** Number of forged messages received with a member's TLS key. They can indicate a stolen disk. */
   readonly forgeries: number;
   readonly proposalsForwarded: number;
   readonly outcomesUnknown: number;
@@ -92,15 +101,15 @@ export interface DriverStatus extends NodeStatus {
   readonly snapshotsTaken: number;
   readonly snapshotsInstalled: number;
   readonly isDiskStalled: boolean;
-  /** Times that a write of the log took so long that this node gave up leadership, or would have. */
+  /** Number of times that a log write exceeded the stall threshold. */
   readonly diskStalls: number;
-  /** The state is damaged, and another node's is awaited. */
+  /** Whether the state is corrupt and is being replaced with a peer's snapshot. */
   readonly isStateRefetching: boolean;
   readonly statesRefetched: number;
-  /** Undefined where nobody measures it. */
+  /** Free disk space, or undefined if it is not monitored. */
   readonly diskSpace: DiskSpace | undefined;
-  /** How far a leader's clock is ahead of the median of the voters'; 0 elsewhere. */
+  /** Offset of the leader's clock from the voters' median, positive if ahead. Always 0 on followers. */
   readonly clockOffMs: number;
-  /** As the autopilot of this node sees it while it leads; undefined elsewhere. */
+  /** Cluster health according to autopilot. Undefined on followers. */
   readonly clusterHealth: ClusterHealth | undefined;
 }

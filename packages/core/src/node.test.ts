@@ -21,7 +21,7 @@ function read(at: TestNode): { outcome: ReadOutcome | undefined } {
   return result;
 }
 
-/** Three nodes, of which node 1 leads. */
+/** Starts a cluster and elects node 1. */
 function led(count = 3, options: ConstructorParameters<typeof TestNodes>[1] = {}): TestNodes {
   const nodes = new TestNodes(count, options);
   nodes.get(1).node.campaign();
@@ -30,7 +30,7 @@ function led(count = 3, options: ConstructorParameters<typeof TestNodes>[1] = {}
   return nodes;
 }
 
-test('a transaction without a leader is refused after the leader wait, not before', () => {
+test('refuses a transaction only after leaderWaitMs without a leader', () => {
   const nodes = new TestNodes(3, { timings: { leaderWaitMs: 300 } });
   const result = propose(nodes.get(2), 'a');
   nodes.time.pass(290);
@@ -46,7 +46,7 @@ test('a read without a leader is refused after its deadline', () => {
   expect(result.outcome).toEqual({ kind: 'refused', reason: 'no-leader' });
 });
 
-test('a transaction at the bound is taken, one byte more is refused', () => {
+test('enforces transactionBytesMax', () => {
   const nodes = led();
   const fits = propose(nodes.get(1), new Uint8Array(transactionBytesMax));
   const tooLarge = propose(nodes.get(1), new Uint8Array(transactionBytesMax + 1));
@@ -55,14 +55,14 @@ test('a transaction at the bound is taken, one byte more is refused', () => {
   expect(tooLarge.outcome).toEqual({ kind: 'refused', reason: 'too-large' });
 });
 
-test('as many transactions wait as the bound allows, one more is refused', () => {
+test('enforces proposalsWaitingMax', () => {
   const nodes = new TestNodes(3);
   const results = Array.from({ length: proposalsWaitingMax + 1 }, () => propose(nodes.get(1), 'x'));
   expect(results.at(-2)?.outcome).toBeUndefined();
   expect(results.at(-1)?.outcome).toEqual({ kind: 'refused', reason: 'busy' });
 });
 
-test('a sealed leader orders no transaction, and takes a control entry', () => {
+test('a sealed leader refuses transactions but accepts control entries', () => {
   const nodes = led();
   nodes.get(1).machine.isSealed = true;
   const refused = propose(nodes.get(1), 'a');
@@ -76,7 +76,7 @@ test('a sealed leader orders no transaction, and takes a control entry', () => {
   expect(nodes.nodes.map((node) => node.machine.controls.length)).toEqual([1, 1, 1]);
 });
 
-test('a follower passes a control entry on to the leader, and waits for one', () => {
+test('a follower forwards control entries, and waits if there is no leader', () => {
   const nodes = led();
   const outcomes: ProposeOutcome[] = [];
   const give = (): void =>
@@ -94,7 +94,7 @@ test('a follower passes a control entry on to the leader, and waits for one', ()
   expect(outcomes[1]).toEqual({ kind: 'refused', reason: 'no-leader' });
 });
 
-test('a control entry whose answer is lost has an unknown outcome', () => {
+test('a control entry has an unknown outcome if the response is lost', () => {
   const nodes = led();
   const outcomes: ProposeOutcome[] = [];
   nodes.get(2).node.proposeControl(Buffer.from('a'), (outcome) => outcomes.push(outcome));
@@ -105,7 +105,7 @@ test('a control entry whose answer is lost has an unknown outcome', () => {
   expect(outcomes).toEqual([{ kind: 'unknown' }]);
 });
 
-test('all transactions of a turn share one entry, and each learns its place', () => {
+test('batches the transactions of one iteration into an entry and returns their positions', () => {
   const nodes = led();
   const [a, b, c] = [propose(nodes.get(1), 'a'), propose(nodes.get(2), 'b'), propose(nodes.get(2), 'c')];
   nodes.time.pass(100);
@@ -131,7 +131,7 @@ test('a read is confirmed on every node, with an index no lower than what was ac
   }
 });
 
-test('a forwarded transaction whose answer is lost has an unknown outcome', () => {
+test('a forwarded transaction has an unknown outcome if the response is lost', () => {
   const nodes = led();
   const result = propose(nodes.get(2), 'a');
   nodes.time.pass(0);
@@ -151,7 +151,7 @@ test('a transaction that waits for a new leader is appended by it', () => {
   expect(nodes.get(3).machine.texts.at(-1)?.endsWith('a')).toBe(true);
 });
 
-test('a transaction that a silent leader never answers has an unknown outcome after the forward timeout', () => {
+test('a forwarded transaction has an unknown outcome after forwardTimeoutMs', () => {
   const nodes = led(3, { timings: { forwardTimeoutMs: 500 } });
   nodes.cutOff.add(nodes.get(1).id);
   const result = propose(nodes.get(2), 'a');
@@ -177,7 +177,7 @@ test('a sealed node keeps its cursor and applies after resumeApply', () => {
   expect(sealed.machine.texts.length).toBe(3);
 });
 
-test('a follower behind the compacted log installs a snapshot and goes on from it', () => {
+test('a follower behind the compacted log installs a snapshot and resumes replication', () => {
   const nodes = led();
   const behind = nodes.get(3);
   nodes.cutOff.add(behind.id);
@@ -198,7 +198,7 @@ test('a follower behind the compacted log installs a snapshot and goes on from i
   expect(behind.node.status().raft.firstIndex).toBe(appliedIndex + 1);
 });
 
-test('a follower far behind a leader that goes on serving needs at most two snapshots', () => {
+test('a follower far behind a busy leader needs at most two snapshots', () => {
   const compaction = { everyEntries: 50, everyBytes: 1_000_000, tailEntries: 25, tailBytes: 1_000_000 };
   const nodes = led(3, { compaction });
   const [leader, behind] = [nodes.get(1), nodes.get(3)];
@@ -221,7 +221,7 @@ test('a follower far behind a leader that goes on serving needs at most two snap
   }
   expect(behind.node.status().snapshotsInstalled).toBeGreaterThanOrEqual(1);
   expect(behind.node.status().snapshotsInstalled).toBeLessThanOrEqual(2);
-  // The pull took longer than the leader needs to compact once.
+  // The snapshot transfer spanned at least one compaction interval.
   expect(served).toBeGreaterThan(compaction.everyEntries);
 });
 
@@ -256,7 +256,7 @@ test('a node that was paused ticks once for the gap', () => {
   expect(nodes.get(1).node.status().raft.role).toBe('leader');
 });
 
-test('a closed node answers everything that waits', async () => {
+test('closing a node completes all pending requests', async () => {
   const nodes = led();
   const forwarded = propose(nodes.get(2), 'a');
   nodes.time.pass(0);
@@ -269,23 +269,23 @@ test('a closed node answers everything that waits', async () => {
   expect(propose(nodes.get(2), 'c').outcome).toEqual({ kind: 'refused', reason: 'no-leader' });
 });
 
-test('a node whose turn fails says nothing more, not even what it had to say in that turn', () => {
+test('sends no messages after a fatal error, including queued ones', () => {
   const nodes = led();
   const node = nodes.get(2);
   const framesSent = (): number => nodes.senders.filter((from) => from === node.id).length;
   let before = 0;
   node.machine.apply = () => {
     before = framesSent();
-    throw new Error('the state is damaged');
+    throw new Error('apply failed');
   };
   propose(nodes.get(1), 'a');
   nodes.time.pass(5_000);
-  expect(node.errors).toMatchObject([{ message: 'the state is damaged' }]);
+  expect(node.errors).toMatchObject([{ message: 'apply failed' }]);
   expect(before).toBeGreaterThan(0);
   expect(framesSent()).toBe(before);
 });
 
-/** Node 3 was away while nodes 1 and 2 compacted to the end of their logs; it is back. */
+/** Partitions node 3 while the leader writes and compacts its log, then heals the partition. */
 function behindCompacted(): { readonly nodes: TestNodes; readonly behind: TestNode } {
   const nodes = led();
   const behind = nodes.get(3);
@@ -303,7 +303,7 @@ function behindCompacted(): { readonly nodes: TestNodes; readonly behind: TestNo
   return { nodes, behind };
 }
 
-test('a compaction that ends after a snapshot was installed forgets nothing of it', () => {
+test('a compaction that finishes after a snapshot installation preserves the snapshot', () => {
   const { nodes, behind } = behindCompacted();
   behind.node.stateSynced(LogIndex(2));
   behind.machine.onInstall = (swap) => {
@@ -316,14 +316,14 @@ test('a compaction that ends after a snapshot was installed forgets nothing of i
   expect(behind.node.status().raft.firstIndex).toBe(8);
 });
 
-test('compaction never passes the end of the log, though a snapshot brought the state further', () => {
+test('compaction never passes the last log index, even if the state is ahead', () => {
   const { nodes, behind } = behindCompacted();
   let swapState: (() => void) | undefined;
   behind.machine.onInstall = (swap) => {
     swapState = swap;
   };
   while (swapState === undefined) nodes.time.pass(1);
-  // Without a leader there is nobody in whose name the core could be told.
+  // The snapshot cannot be delivered to the Raft core while there is no leader.
   nodes.cutOff.add(behind.id);
   while (behind.node.status().raft.leader !== 0) nodes.time.pass(10);
   swapState();
@@ -337,7 +337,7 @@ test('compaction never passes the end of the log, though a snapshot brought the 
   expect(behind.node.status().raft.firstIndex).toBe(8);
 });
 
-test('a crash between the switch of the state and the reset of the log is finished at start', () => {
+test('startup completes a snapshot installation interrupted before the log reset', () => {
   const nodes = led();
   const behind = nodes.get(3);
   nodes.cutOff.add(behind.id);
@@ -359,7 +359,7 @@ test('a crash between the switch of the state and the reset of the log is finish
     nodes.nodes.map((node) => node.id),
     { image, machine: behind.machine },
   );
-  // The leader learns of the restart when it hears of the node again, and offers the snapshot anew.
+  // The leader offers the snapshot again once the restarted node responds.
   nodes.time.pass(3_000);
   propose(nodes.get(1), 'after');
   nodes.time.pass(200);
@@ -368,7 +368,7 @@ test('a crash between the switch of the state and the reset of the log is finish
   expect(again.log.durableImage().snapshot.index).toBe(6);
 });
 
-test('a state that holds more than the log is refused', () => {
+test('startup fails if the state is ahead of the log', () => {
   const nodes = led();
   propose(nodes.get(1), 'a');
   nodes.time.pass(100);

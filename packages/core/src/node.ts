@@ -35,15 +35,16 @@ import { TurnLoop } from './driver/turn-loop.ts';
 export type { ConsensusNode, DriverStatus, NodeOptions } from './node-options.ts';
 
 /**
- * Starts one node: the only loop around the pure core. Whatever happens (messages, finished writes, timers, requests) is entered
- * into the next turn; a turn steps the core through it and then does what the core is ready for. Throws `failed-precondition`
- * when log and state can't belong together.
+ * Starts a consensus node: the driver loop around the pure Raft core. Messages, write completions, timers and requests
+ * are queued. Each iteration feeds them to the core and then processes its `Ready` output.
+ *
+ * @throws {LockstepError} `damaged` if the log and the state machine are inconsistent.
  */
 export function startNode(options: NodeOptions): ConsensusNode {
   const node = new Driver(options);
   node.begin();
   return {
-    propose: (transaction, done, asked) => node.proposals.propose(transaction, done, asked?.allowedWhenDiskFull),
+    propose: (transaction, done, flags) => node.proposals.propose(transaction, done, flags?.allowedWhenDiskFull),
     readIndex: (done) => node.reads.readIndex(done),
     stateSynced: (index) => node.compaction.synced(index),
     status: () => node.status(),
@@ -174,7 +175,7 @@ class Driver {
     return this.#disk.quarantine.why;
   }
 
-  /** It neither votes nor acknowledges: it is no member any more, or may have forgotten what it promised. */
+  /** Whether the node is barred from voting and acknowledging, by its membership status or a disk rollback. */
   get #isSilenced(): boolean {
     return this.membership.isSilenced || this.#disk.quarantine.isSilenced;
   }
@@ -279,7 +280,10 @@ class Driver {
     });
   }
 
-  /** Everything that was entered has run: requests, the tick, what the core is ready for, the next write, and out. */
+  /**
+   * Runs one loop iteration: drains requests, ticks, processes `Ready` output, starts the next write and sends
+   * messages.
+   */
   #turn(isTick: boolean): void {
     this.membership.fencing.verifyPending();
     this.#talk.inbox.empty();
@@ -290,12 +294,12 @@ class Driver {
     if (isTick) this.#tick();
     this.proposals.drain();
     let rounds = this.#drainReady();
-    // Callers whose transactions were applied just now may have brought their next ones: those leave in the same frames.
+    // Applying entries may have triggered new proposals. Send them in the same frames.
     this.proposals.drain();
     rounds += this.#drainReady();
     this.#commits.start(isTick);
     this.#talk.flush(isTick ? 'all' : 'news');
-    // What waits may go on now that something has moved; otherwise the next input or tick wakes it.
+    // Run again only if progress may have unblocked pending work. Otherwise wait for the next input or tick.
     const isWaiting = this.proposals.waitingCount > 0 || this.reads.hasWaiting || this.leaderRequests.calls.hasWaiting;
     if (rounds > 0 && (isWaiting || this.core.hasReady())) this.loop.wake();
   }
@@ -346,12 +350,12 @@ class Driver {
     this.core.appliedTo(last.index);
   }
 
-  /** Takes effect here at commit, sealed or not; the state may follow when it is saved. */
+  /** Applies a committed membership change, even while sealed. The state machine waits until the change is durable. */
   #applyMembership(entry: Entry): void {
     const { index } = entry;
     const membership = this.core.applyMembership(decodeMembershipChange(entry.data), index);
     this.leaderRequests.applied(entry, membership);
-    // A node that leaves hears the last word before nothing is said to it any more.
+    // Flush first, so that a removed node receives its final messages before it is disconnected.
     this.#talk.flush('all');
     this.membership.changed(index, membership);
     this.#options.store.saveMembership(membership, index, () => this.loop.enter(() => this.#saved(index)));
@@ -371,7 +375,7 @@ class Driver {
   }
 
   #durable({ sequence, messages }: Durable): void {
-    // The write that finished an interrupted install at start is not one of the core's.
+    // Sequence 0 is the startup recovery write, which the core did not request.
     if (sequence > 0) this.core.persisted(sequence);
     this.#disk.written(sequence);
     if (this.#restoring !== undefined && sequence >= this.#restoring.sequence) {
@@ -404,7 +408,7 @@ class Driver {
     void this.#peers.close();
   }
 
-  /** A peer that serves clients is unsealed: it leads better than this node, which can order no transaction. */
+  /** Transfers leadership from a sealed leader to a peer that forwarded a client request and is therefore unsealed. */
   #handOverIfSealed(to: NodeId): void {
     if (this.core.role === 'leader' && this.#options.machine.encoder() === undefined) this.core.transferLeader(to);
   }
@@ -420,7 +424,7 @@ class Driver {
 
   #postAll(messages: readonly Message[]): void {
     for (const message of messages) {
-      // Silent while the disk hangs: followers must not go on waiting for a leader that can't write.
+      // Suppress heartbeats and appends during a disk stall, so that followers elect a new leader.
       if (this.#disk.isStalled && (message.type === 'heartbeat' || message.type === 'append')) continue;
       if (message.to === this.#options.id) this.core.step(message);
       else this.#talk.outbox.add(message.to, { kind: 'raft', message });

@@ -11,55 +11,68 @@ import type { RefusedReason } from './peers/peers.ts';
 import type { EntryType, Member, Membership, RaftStatus, SnapshotMeta } from './raft/types.ts';
 
 /**
- * The consensus port: all that the rest of Lockstep knows of Raft, in bytes and numbers. Its side owns the log database, the
- * peers and the entry encoder; the other side owns state, handlers and doors.
+ * The interface to Raft for the rest of Lockstep. The consensus layer owns the log and the peer transport, and treats
+ * data as opaque bytes. The caller owns the state, handlers and listeners.
  */
 export interface Consensus {
   /**
-   * Hands one transaction to the leader, wherever it is. `done` is called once: with the place where the leader put it (it
-   * is not committed yet: wait for the apply of that index and compare the term), or `refused` (nothing was appended, safe
-   * to send again), or `unknown` (the answer was lost). Refused with `disk-full` while the disks can't take it, unless it
-   * `allowedWhenDiskFull`: what deletes or revokes is taken until nothing at all can be stored.
+   * Submits a transaction to the leader, from any node. Calls `done` once with:
+   * - `appended`: not yet committed. Wait until that index is applied, then compare the term.
+   * - `refused`: nothing was appended, so a retry is safe.
+   * - `unknown`: the response was lost.
+   *
+   * A full disk causes a `disk-full` refusal. Set `allowedWhenDiskFull` for deletions and revocations, which are
+   * accepted until the disk is exhausted.
    */
   readonly propose: (
     transaction: Uint8Array,
     done: (outcome: ProposeOutcome) => void,
-    asked?: { readonly allowedWhenDiskFull: boolean },
+    options?: { readonly allowedWhenDiskFull: boolean },
   ) => void;
-  /** Hands an unsealed control entry to the leader, wherever it is; `done` as for `propose`. */
+  /** Submits an unencrypted control entry to the leader. Outcomes are the same as for `propose`. */
   readonly proposeControl: (data: Uint8Array, done: (outcome: ProposeOutcome) => void) => void;
   /**
-   * Confirms with a quorum that no later write was acknowledged before this call, batched over all callers of a turn. When
-   * `index` is applied here, the state is at least as new as any write acknowledged before the call. `timeMs` is the leader's log time.
+   * Obtains a read index from a quorum; concurrent calls are batched. Once `index` is applied locally, the state
+   * includes every write acknowledged before this call. `timeMs` is the leader's log time.
    */
   readonly readIndex: (done: (outcome: ReadOutcome) => void) => void;
-  /** The state machine reports up to where its own database is fsynced: compaction never passes it. */
+  /** Reports the index through which the state machine is durable. Compaction never passes it. */
   readonly stateSynced: (index: LogIndex) => void;
   readonly status: () => NodeStatus;
-  /** Why this node takes no part any more, neither votes nor acknowledges nor answers; undefined where it does. */
+  /**
+   * Returns the reason why this node is quarantined, if it is. A quarantined node does not vote, acknowledge or
+   * respond.
+   */
   readonly quarantine: () => string | undefined;
-  /** What this node is in its cluster. Only a member may lead. */
+  /** Returns this node's status in the cluster. Only a `member` may become leader. */
   readonly standing: () => Standing;
   /**
-   * Changes the membership, on whichever node it is called. `done` is called once: with the index of the membership that is in force
-   * then, or `refused` (nothing was changed), or `unknown` (the answer was lost: look at the membership). Throws `invalid-input` for what
-   * is no change: too many steps, texts that are too long.
+   * Changes the membership, from any node. Calls `done` once with the new membership index, `refused` (no effect) or
+   * `unknown` (the response was lost; read the membership to find out).
+   *
+   * @throws {LockstepError} `invalid-input` if there are too many steps or a field is too long.
    */
   readonly changeMembership: (request: MembershipRequest, done: (outcome: MembershipOutcome) => void) => void;
-  /** Leadership is to move: to `to`, or to the voter that has most of the log. `done` is called once, when another leads. */
+  /**
+   * Transfers leadership to `to`, or to the most up-to-date voter. Calls `done` once, when the transfer completes or
+   * fails.
+   */
   readonly handOver: (to: NodeId | undefined, done: (outcome: HandOverOutcome) => void) => void;
-  /** What the leader knows of all members now: what `planChange` takes. */
+  /** Fetches the leader's view of the members, which is the input to `planMembershipChange`. */
   readonly members: (done: (outcome: MembersOutcome) => void) => void;
-  /** What the leader's autopilot knows of all members now. Refused where the leader has none, or can't tell. */
+  /** Fetches the leader's autopilot state. Refused if the leader has no autopilot or cannot read its configuration. */
   readonly autopilot: (done: (outcome: AutopilotOutcome) => void) => void;
   /**
-   * Brings a question to whoever hosts the leader, which may be this node, sealed on its way. `done` is called once: with the answer, or
-   * `refused` (nobody was asked), or `unknown` (the answer was lost).
+   * Sends an opaque request to the leader's host, encrypted in transit. The leader may be this node. Calls `done` once
+   * with the response, `refused` (not delivered) or `unknown` (the response was lost).
    */
   readonly askLeadersHost: (asked: Uint8Array, done: (outcome: HostOutcome) => void) => void;
-  /** Compacts now up to the synced state (keeping no tail), so that a follower behind it needs a snapshot. For operators and tests. */
+  /**
+   * Compacts the log up to the durable state, retaining no tail, so lagging followers will need a snapshot. Intended
+   * for operators and tests.
+   */
   readonly compactNow: () => LogIndex;
-  /** The state was found damaged, and takes no entries: it is replaced by another node's, by `installSnapshot`, as soon as that can be. */
+  /** Starts replacing a corrupt state with a peer's snapshot, through `installSnapshot`. */
   readonly refetchState: () => void;
   readonly close: () => Promise<void>;
 }
@@ -74,13 +87,13 @@ export type ReadOutcome =
   | { readonly kind: 'refused'; readonly reason: RefusedReason };
 
 /**
- * One step is made at once; several go through a joint configuration, which is left by itself. A voter is a learner first, and caught
- * up. A leader that is to leave hands leadership over before.
+ * A request to change the membership. One step applies directly; several use a joint configuration that is left
+ * automatically. Only a caught-up learner can become a voter. A departing leader transfers leadership first.
  */
 export interface MembershipRequest extends WantedChange {
-  /** Compare and set: refused with `membership-moved` when the membership in force is another one. */
+  /** Expected membership index (compare-and-set). A mismatch is refused with `membership-moved`. */
   readonly ifMembershipIndex?: LogIndex;
-  /** Refused with `voters-min` when fewer voters would be left than that. Default 1. */
+  /** Minimum number of remaining voters. A violation is refused with `voters-min`. Defaults to 1. */
   readonly votersMin?: number;
 }
 
@@ -114,7 +127,7 @@ export interface CommittedEntry {
   readonly data: Uint8Array;
 }
 
-/** Seals one entry's transactions for its place in the log. Only the leader calls it, and only while it is unsealed. */
+/** Encrypts an entry's transactions and binds them to its index and term. Only an unsealed leader uses it. */
 export interface EntryEncoder {
   readonly encode: (
     place: { readonly index: LogIndex; readonly term: Term },
@@ -124,85 +137,102 @@ export interface EntryEncoder {
 }
 
 /**
- * Seals what one member says to another that only an unsealed one may say, or hear. Holding a member's TLS key is not enough: that
- * lies on its disk.
+ * Encrypts and authenticates peer messages with the cluster keys. TLS alone is insufficient, because the TLS key is
+ * stored on disk.
  */
 export interface MemberSealer {
   /** For that place only: `open` is given the same again. With the `first` key version, a member that has missed key rotations can open it. */
   readonly seal: (place: Uint8Array, words: Uint8Array, keyVersion?: 'first') => Uint8Array;
-  /** Undefined for what no holder of the cluster's keys has sealed for that place. */
+  /** Decrypts a message, or returns undefined if authentication fails for this `position`. */
   readonly open: (place: Uint8Array, sealed: Uint8Array) => Uint8Array | undefined;
   /** Computes a MAC that is the same on every unsealed member, including one that has missed key rotations. */
   readonly mac: (message: Uint8Array) => Uint8Array;
 }
 
-/** The other side of the port. All calls come from the driver's loop, one at a time; none may throw. */
+/** The replicated state machine. The driver calls its methods one at a time, and they must not throw. */
 export interface StateMachine {
-  /** Undefined while sealed: then this node orders no client's transaction. */
+  /** Returns the entry encoder, or undefined while sealed. A sealed node cannot append client transactions. */
   readonly encoder: () => EntryEncoder | undefined;
-  /** Undefined while sealed: then this node asks nothing of a leader that takes the keys, and grants nothing of it. */
+  /**
+   * Returns the cipher for peer messages, or undefined while sealed. A sealed node cannot send or serve requests that
+   * need the cluster keys.
+   */
   readonly memberSealer: () => MemberSealer | undefined;
-  /** Whether an entry of type `transactions` was sealed for its place with the cluster's keys. Asked only while unsealed. */
+  /**
+   * Returns whether a `transactions` entry was encrypted with the cluster keys for its index and term. Called only
+   * while unsealed.
+   */
   readonly isGenuine: (entry: CommittedEntry) => boolean;
-  /** Whether any member may have this control entry appended, keys or not: the one that founds the cluster, as long as it has no keys. */
+  /**
+   * Returns whether a control entry bootstraps a cluster that has no keys yet. Any member may propose such an entry.
+   */
   readonly isFounding: (control: Uint8Array) => boolean;
-  /** The last log time known to the state, so that a new leader never stamps an earlier one. */
+  /** Returns the last applied log time, so that a new leader never issues an earlier timestamp. */
   readonly lastTimeMs: () => number;
-  /** Committed and durable here, in order, each once per run. A sealed node keeps them in the log and takes them later: it answers false, and the driver offers them again after `resumeApply`. */
+  /**
+   * Applies committed, locally durable entries, in order and once per process. Returns false while sealed; the driver
+   * then retries after `resumeApply`.
+   */
   readonly apply: (entries: readonly CommittedEntry[]) => boolean;
   /**
-   * A committed control entry, offered at commit whether sealed or not, before (and independent of) `apply`, which is given
-   * it too. It may be offered again after a restart: the machine keeps its own cursor for control entries.
+   * Handles a control entry at commit, even while sealed. `apply` receives the same entry later. Entries may repeat
+   * after a restart, so the implementation must track its own position.
    */
   readonly control: (entry: CommittedEntry) => void;
-  /** The last index in the state's own database, when the process started. */
+  /** Returns the applied index stored in the state database at startup. */
   readonly appliedIndex: () => LogIndex;
-  /** Writes the state as of its applied index into a file (or whatever the implementation reads back), and names it. */
+  /** Takes a snapshot at the applied index and passes its id to `done`. */
   readonly takeSnapshot: (
     done: (snapshot: { readonly id: string; readonly index: LogIndex } | undefined) => void,
   ) => void;
-  /** Bytes of a snapshot that was taken here; undefined when it is gone. `total` is its length in bytes. */
+  /**
+   * Reads a chunk of a local snapshot, or yields undefined if it no longer exists. `total` is the snapshot's size in
+   * bytes.
+   */
   readonly readSnapshot: (
     at: { readonly id: string; readonly offset: number; readonly bytesMax: number },
     done: (chunk: { readonly data: Uint8Array; readonly total: number } | undefined) => void,
   ) => void;
-  /** Stores bytes of a snapshot that another node offers; `received` answers how many bytes are here already (resume). */
+  /** Stores a chunk of a peer's snapshot. `receivedBytes` returns the offset at which to resume. */
   readonly receiveSnapshot: (
     at: { readonly id: string; readonly offset: number; readonly data: Uint8Array },
     done: (ok: boolean) => void,
   ) => void;
   readonly receivedBytes: (id: string) => number;
   /**
-   * Checks the received snapshot in full and swaps it in, durably, before `done(true)`. Until then the old state serves. It is ahead
-   * of the state, unless the state is damaged.
+   * Verifies a received snapshot and durably installs it before calling `done(true)`. The old state serves requests
+   * until then. The snapshot is newer than the state, unless the state is corrupt.
    */
   readonly installSnapshot: (meta: SnapshotMeta, done: (ok: boolean) => void) => void;
   /**
-   * The last snapshot that `installSnapshot` swapped in, stored in the same step as the swap. After a crash between the swap
-   * and the reset of the log, the driver finishes from it. A machine without it can't tell the two apart: install is refused.
+   * Returns the last installed snapshot, which must be recorded atomically with the installation. The driver uses it to
+   * recover from a crash before the log reset, and refuses snapshots if this method is missing.
    */
   readonly installedSnapshot?: () => SnapshotMeta | undefined;
-  /** The state was damaged when the process started: it takes no entries until `installSnapshot` has replaced it. */
+  /**
+   * Returns whether the state was corrupt at startup. A corrupt state applies no entries until `installSnapshot`
+   * replaces it.
+   */
   readonly isDamaged?: () => boolean;
-  /** What the cluster goes by: a member whose build does not speak it is refused. 0 while that can't be told. */
+  /** Returns the cluster version that every member must support, or 0 if it is unknown. */
   readonly neededVersion?: () => number;
-  /** The state at an entry of the last seconds, as a digest that is the same wherever the state is the same. For each report anew. */
+  /** Returns the state digest at a recent index, for comparison between nodes. Called for each status report. */
   readonly checkpoint?: () => StateCheckpoint | undefined;
-  /** The same at that entry; undefined where it is not known (any more, or yet). */
+  /** Returns the state digest at `index`, or undefined if it is unavailable. */
   readonly digestAt?: (index: number) => Uint8Array | undefined;
   /**
-   * Another node's state is not the same at an entry. `isOutvoted`: most of the voters have another one, so this one is wrong, and
-   * must be given up (`Consensus.refetchState`). Otherwise either may be wrong.
+   * Called when a peer's digest differs at the same index. If `isOutvoted`, a majority agrees with the peer, and the
+   * local state must be replaced (`Consensus.refetchState`). Otherwise either state may be wrong.
    */
   readonly differs?: (found: { readonly index: number; readonly node: NodeId; readonly isOutvoted: boolean }) => void;
 }
 
 export interface NodeStatus {
   readonly raft: RaftStatus;
-  /** What each member has told about itself lately, this node included. */
+  /** Recent status reports of all members, including this node. */
   readonly reports: ReadonlyMap<NodeId, OwnReport>;
   readonly id: NodeId;
-  /** Who they are, by the membership that is in force here. */
+  /** Member records of the locally applied membership. */
   readonly members: readonly Member[];
   readonly membership: Membership;
   readonly standing: Standing;

@@ -9,7 +9,7 @@ import type { SnapshotSource } from './peers/snapshot-transfer.ts';
 import type { CommittedEntry, EntryEncoder, MemberSealer, StateMachine } from './port.ts';
 import type { SnapshotMeta } from './raft/types.ts';
 
-/** Time that passes only when a test says so; everything asynchronous of a test cluster happens on it. */
+/** Manually advanced clock that schedules all asynchronous work of a test cluster. */
 export class VirtualTime {
   nowMs = 0;
   #events: { readonly atMs: number; readonly order: number; readonly run: () => void }[] = [];
@@ -23,12 +23,12 @@ export class VirtualTime {
     };
   }
 
-  /** The whole process stands still for `ms`. */
+  /** Advances time without running events, to simulate a process pause. */
   pause(ms: number): void {
     this.nowMs += ms;
   }
 
-  /** Runs what is due within the next `ms`. */
+  /** Advances time by `ms` and runs the events that become due. */
   pass(ms: number): void {
     const untilMs = this.nowMs + ms;
     for (;;) {
@@ -43,23 +43,23 @@ export class VirtualTime {
   }
 }
 
-/** A state that remembers what was applied, as text `time:transaction,transaction`. */
+/** State machine that records applied entries as text: `time:transaction,transaction`. */
 export class TestMachine implements StateMachine {
   isSealed = false;
-  /** It takes no entry until a snapshot was installed. */
+  /** If true, entries are refused until a snapshot is installed. */
   isStateDamaged = false;
-  /** The cluster has no keys yet. */
+  /** If true, the cluster has no keys yet and accepts the bootstrap entry. */
   mayFound = false;
-  /** What this state has that none should. */
+  /** Text appended to the digest to simulate a diverged state. */
   oddity = '';
   readonly found: { readonly index: number; readonly node: NodeId; readonly isOutvoted: boolean }[] = [];
   readonly #digests = new Map<number, Uint8Array>();
   applied: CommittedEntry[] = [];
   controls: CommittedEntry[] = [];
   installed: SnapshotMeta | undefined;
-  /** Called when a snapshot is about to be swapped in, with what swaps it. */
+  /** Hook for delaying a snapshot installation. Call `swap` to complete it. */
   onInstall: (swap: () => void) => void = (swap) => swap();
-  /** Called when a snapshot is asked for, with what makes it. */
+  /** Hook for delaying the creation of a snapshot. Call `take` to complete it. */
   onTake: (take: () => void) => void = (take) => take();
   readonly #received = new Map<string, Uint8Array>();
   readonly #snapshots = new Map<string, { readonly bytes: Uint8Array; readonly entries: readonly CommittedEntry[] }>();
@@ -81,7 +81,7 @@ export class TestMachine implements StateMachine {
     };
   }
 
-  /** Stands for the keyring: what is sealed names its place, and whoever has this seals and opens. */
+  /** Returns a fake cipher that prefixes the plaintext with its associated data. */
   memberSealer(): MemberSealer | undefined {
     if (this.isSealed) return undefined;
     return {
@@ -97,7 +97,7 @@ export class TestMachine implements StateMachine {
   }
 
   isFounding(control: Uint8Array): boolean {
-    return this.mayFound && textOf(control) === 'founding';
+    return this.mayFound && textOf(control) === 'bootstrap';
   }
 
   lastTimeMs(): number {
@@ -160,7 +160,7 @@ export class TestMachine implements StateMachine {
     done: (chunk: { readonly data: Uint8Array; readonly total: number } | undefined) => void,
   ): void {
     const bytes = this.#snapshots.get(at.id)?.bytes;
-    // Small chunks, so that a snapshot is more than one.
+    // Use small chunks, so that every snapshot needs several.
     const end = at.offset + Math.min(at.bytesMax, 64);
     done(bytes === undefined ? undefined : { data: bytes.subarray(at.offset, end), total: bytes.length });
   }
@@ -201,15 +201,15 @@ export class TestMachine implements StateMachine {
 
 const roomy: DiskSpace = { level: 'ok', freeBytes: 9_000, warnBytes: 2_000, stopBytes: 1_000 };
 
-/** A disk with so much free. */
+/** Returns a disk space measurement at the given level. */
 export function spaceOf(level: DiskLevel): DiskSpace {
   return { ...roomy, level, freeBytes: { ok: 9_000, low: 1_500, full: 900, exhausted: 100 }[level] };
 }
 
-/** Longer than anything takes that a test waits for. */
+/** Timeout of `until`, in virtual time. */
 const untilMsMax = 60_000;
 
-/** What a node begins with besides its options: what was on its disk. */
+/** Node options, plus the log image and state machine to restart from. */
 export type TestStart = Partial<Omit<NodeOptions, 'machine'>> & {
   readonly image?: MemoryLogImage;
   readonly machine?: TestMachine;
@@ -224,23 +224,23 @@ export interface TestNode {
   readonly errors: unknown[];
 }
 
-/** Nodes 1…n of one cluster on virtual time, with a network and disks that take a millisecond. */
+/** A cluster of nodes 1…n on virtual time, with 1 ms of network and disk latency. */
 export class TestNodes {
   readonly time: VirtualTime = new VirtualTime();
   readonly network: MemoryNetwork;
   readonly nodes: TestNode[] = [];
-  /** Nodes that hear nothing and are not heard. */
+  /** Nodes whose incoming and outgoing frames are dropped. */
   readonly cutOff: Set<NodeId> = new Set();
-  /** Who sent each frame. */
+  /** Sender of each frame, in order. */
   readonly senders: NodeId[] = [];
-  /** Nodes whose disk answers nothing any more. */
+  /** Nodes whose disk operations never complete. */
   readonly hanging: Set<NodeId> = new Set();
-  /** How long a node's disk takes for each piece of work, in milliseconds; one where nothing is said. */
+  /** Disk latency per node, in milliseconds. Defaults to 1. */
   readonly slowness: Map<number, () => number> = new Map();
-  /** What is free on a node's disk; enough where nothing is said. */
+  /** Free disk space per node. Defaults to level `ok`. */
   readonly spaces: Map<number, DiskSpace> = new Map();
   #drawn = 0;
-  /** How far a node's wall clock is ahead. */
+  /** Wall clock offset per node. */
   readonly aheadMs: Map<NodeId, number> = new Map();
   readonly crashed: Set<NodeId> = new Set();
   readonly #options: TestStart;
@@ -275,7 +275,8 @@ export class TestNodes {
         wallMs: () => 1_000_000 + time.nowMs + (this.aheadMs.get(id) ?? 0),
         setTimer: (ms, run) => time.after(ms, run),
       },
-      // Different timeouts for each node: the first one wins. What must differ from run to run is drawn below more.
+      // Small ranges give each node a distinct election timeout. Large ranges are for ids, which must differ across
+      // restarts.
       random: (below) => (below > 1_000_000 ? ++this.#drawn : (id * 3) % below),
       diskSpace: () => this.spaces.get(id) ?? roomy,
       onQuarantine: (why) => events.push(`must be kept: ${why}`),
@@ -295,7 +296,7 @@ export class TestNodes {
       members: members.map((member) => ({ node: member, address: `${member}:1` })),
       log: (event) => events.push(event),
       onFatal: (error) => errors.push(error),
-      onHostAsked: (asked, done) => done(Buffer.from(`${id} heard ${textOf(asked)}`)),
+      onHostAsked: (asked, done) => done(Buffer.from(`${id} received ${textOf(asked)}`)),
       schedule: (turn) => void time.after(0, turn),
       ...given,
     });
@@ -305,31 +306,31 @@ export class TestNodes {
     return started;
   }
 
-  /** A node that is to join what is there. */
+  /** Starts a node that joins the existing cluster. */
   join(id: NodeId, given: TestStart = {}): TestNode {
     const contacts = this.nodes.filter((node) => node !== undefined).map((node) => node.id);
     return this.start(id, contacts, { isJoining: true, ...given });
   }
 
-  /** Ends a node at once, as a crash does; what is on its disk is returned. */
+  /** Simulates a crash and returns the node's durable state. */
   crash(id: number): { readonly image: MemoryLogImage; readonly machine: TestMachine } {
     const { log, machine, node } = this.get(id);
     const image = log.durableImage();
     this.network.leave(NodeId(id));
-    // Nobody hears what it does in ending.
+    // The node has left the network, so closing it sends nothing.
     void node.close();
     this.crashed.add(NodeId(id));
     return { image, machine };
   }
 
-  /** Passes time until the claim holds. */
+  /** Advances time until the condition holds. */
   until(claim: () => boolean, stepMs: number = 10): void {
     for (const endMs = this.time.nowMs + untilMsMax; !claim(); this.time.pass(stepMs)) {
-      if (this.time.nowMs >= endMs) throw new Error(`not so within ${untilMsMax} ms`);
+      if (this.time.nowMs >= endMs) throw new Error(`condition not met within ${untilMsMax} ms`);
     }
   }
 
-  /** The one that leads in the latest term, of those that run. */
+  /** Waits for a leader and returns the running one with the highest term. */
   leader(): TestNode {
     let leader: TestNode | undefined;
     this.until(() => {

@@ -1,32 +1,52 @@
-// What every database must do, whoever wrote its plugin: run each check in a test of your own, against a real server.
+// Conformance checks that every database implementation must pass, whether built in or a plugin.
 import { LockstepError } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
 import type { ConnectionDetails, Database, DatabaseKind } from './database.ts';
 import { LoginRefused } from './login-refused.ts';
 
+/** The database implementation and test server that the conformance checks run against. */
 export interface ConformanceSubject {
   readonly kind: DatabaseKind;
-  /** Of a real server, with an administrator who may make accounts. */
+  /** Connection details of a real server, with an administrator that can create accounts. */
   readonly details: ConnectionDetails;
-  /** Make an account that can log in. */
+  /** Statements that create an account able to log in. */
   readonly creationStatements: readonly string[];
-  /** Fail on the server, after an account was made by `creationStatements`. */
+  /** Statements that the server rejects. They run after `creationStatements` to test rollback. */
   readonly brokenStatements: readonly string[];
-  /** Only the first of several statements counts, as in Vault's plugin for Redis. */
+  /** Whether the implementation ignores all statements but the first, as Vault's Redis plugin does. */
   readonly readsOneStatement?: boolean;
-  /** Draws names that the server takes, each another. */
+  /** Generates a unique username that the server accepts. */
   readonly drawUsername: () => string;
 }
 
+/** One conformance check, usable with any test framework. */
 export interface ConformanceCheck {
-  /** A claim. */
+  /** Description of the expected behavior, suitable as a test name. */
   readonly name: string;
-  /** Rejects where it doesn't hold. */
+  /** Runs the check. Rejects if it fails. */
   readonly run: () => Promise<void>;
 }
 
 const deadlineMs = 60_000;
 
+/**
+ * Creates the conformance checks, which `lockstep plugin check` also runs. They create and drop accounts, so use a test
+ * server.
+ *
+ * @param subject - Called at the start of each check, so the server can be started in a setup hook.
+ * @returns Independent checks. Each opens and closes its own `Database`.
+ * @example
+ * ```ts
+ * const checks = createConformanceChecks(() => ({
+ *   kind,
+ *   details: { fields: { address: '127.0.0.1:7070', username: 'admin' }, password: Secret.fromText('change-me') },
+ *   creationStatements: ['read:orders'],
+ *   brokenStatements: ['no-such-right'],
+ *   generateUsername: () => `v-${randomBytes(10).toString('hex')}`,
+ * }));
+ * for (const { name, run } of checks) test(name, run);
+ * ```
+ */
 export function conformanceChecks(subject: () => ConformanceSubject): readonly ConformanceCheck[] {
   return Object.entries(checks).map(([name, check]) => ({
     name,
@@ -55,7 +75,7 @@ class Trial {
     return AbortSignal.timeout(deadlineMs);
   }
 
-  /** Answers with the account as it is there: some plugins name it themselves. */
+  /** Creates the account and returns it with its actual username, which some plugins choose themselves. */
   async create(account: Account, statements = this.subject.creationStatements): Promise<Account> {
     const named = await this.database.createUser(
       {
@@ -90,7 +110,7 @@ interface Account {
   readonly expiresMs: number;
 }
 
-/** In 2100: the kit has no clock. */
+/** A fixed expiry in the year 2100, so that the checks need no clock. */
 const farFutureMs = 4_102_444_800_000;
 
 function require(claim: boolean, otherwise: string): void {
@@ -102,50 +122,50 @@ async function errorOf(work: Promise<unknown>): Promise<LockstepError> {
     await work;
   } catch (error) {
     if (error instanceof LockstepError) return error;
-    throw new Error('what goes wrong must be told by a LockstepError', { cause: error });
+    throw new Error('failures must be reported as a LockstepError', { cause: error });
   }
-  throw new Error('this should have been refused');
+  throw new Error('expected the call to fail');
 }
 
 const checks: { readonly [claim: string]: (trial: Trial) => Promise<void> } = {
   'the administrator can log in': async ({ database, signal }) => database.verify(signal),
 
-  "a wrong password of the administrator's is told as that, and not repeated": async ({ subject, signal }) => {
+  'a wrong administrator password is reported without being revealed': async ({ subject, signal }) => {
     const wrong = subject.kind.open({ ...subject.details, password: Secret.fromText('not-the-password') });
     try {
       const error = await errorOf(wrong.verify(signal));
-      require(error instanceof LoginRefused, `it must be a LoginRefused, not: ${error.message}`);
-      require(!error.message.includes('not-the-password'), 'the message repeats the password');
+      require(error instanceof LoginRefused, `expected LoginRefused, got: ${error.message}`);
+      require(!error.message.includes('not-the-password'), 'the error message contains the password');
     } finally {
       await wrong.close();
     }
   },
 
-  'an account logs in by its own password alone, until it is dropped': async (trial) => {
+  'an account can log in only with its password and only until it is dropped': async (trial) => {
     const account = await trial.create(trial.account('Right-password-1'));
-    require(await trial.canLogIn(account), 'the account that was made can not log in');
-    require(!(await trial.canLogIn(account, Secret.fromText('Wrong-password-1'))), 'any password will do');
+    require(await trial.canLogIn(account), 'the created account cannot log in');
+    require(!(await trial.canLogIn(account, Secret.fromText('Wrong-password-1'))), 'a wrong password was accepted');
     await trial.drop(account);
-    require(!(await trial.canLogIn(account)), 'an account that was dropped logs in');
+    require(!(await trial.canLogIn(account)), 'the dropped account can still log in');
   },
 
-  'accounts that can be listed are listed until they are dropped': async (trial) => {
+  'listUsers includes an account until it is dropped': async (trial) => {
     const { listUsers } = trial.database;
     if (listUsers === undefined) return;
     const account = trial.account('Right-password-1');
     const username = `${account.username}${'x'.repeat(20)}`;
     const list = async (): Promise<readonly string[]> => await listUsers.call(trial.database, trial.signal);
     await trial.create({ ...account, username });
-    require((await list()).includes(username), 'an account that was made is not listed');
+    require((await list()).includes(username), 'the created account is not listed');
     await trial.drop({ username });
-    require(!(await list()).includes(username), 'an account that was dropped is listed');
+    require(!(await list()).includes(username), 'the dropped account is still listed');
   },
 
-  'an account that is gone is dropped again without an error': async (trial) => {
+  'dropping a nonexistent account succeeds': async (trial) => {
     await trial.drop({ username: trial.subject.drawUsername() });
   },
 
-  'another password takes the place of the first, however often it is set': async (trial) => {
+  'a password change replaces the old password and is idempotent': async (trial) => {
     const account = await trial.create(trial.account('First-password-1'));
     const password = Secret.fromText('Second-password-2');
     for (const _ of [1, 2]) {
@@ -161,37 +181,37 @@ const checks: { readonly [claim: string]: (trial: Trial) => Promise<void> } = {
     await trial.drop(account);
   },
 
-  'an account that lives longer still logs in': async (trial) => {
+  'a renewed account can still log in': async (trial) => {
     const account = await trial.create(trial.account('Right-password-1'));
     const { username, expiresMs } = account;
     await trial.database.extendUser({ username, expiresMs: expiresMs + 1_000, statements: [] }, trial.signal);
-    require(await trial.canLogIn(account), 'the renewed account can not log in');
+    require(await trial.canLogIn(account), 'the renewed account cannot log in');
     await trial.drop(account);
   },
 
-  'where a statement fails no account is left, and the password is not told': async (trial) => {
+  'a failed statement leaves no account and does not reveal the password': async (trial) => {
     const account = trial.account('Unlucky-password-1');
     const { creationStatements, brokenStatements, readsOneStatement = false } = trial.subject;
     const statements = readsOneStatement ? brokenStatements : [...creationStatements, ...brokenStatements];
     const error = await errorOf(trial.create(account, statements));
-    require(!error.message.includes('Unlucky'), `the message tells of the password: ${error.message}`);
-    require(!(await trial.canLogIn(account)), 'half an account was left behind');
+    require(!error.message.includes('Unlucky'), `the error message contains the password: ${error.message}`);
+    require(!(await trial.canLogIn(account)), 'a partially created account was left behind');
   },
 
-  'a password may hold any printable character': async (trial) => {
+  'a password may contain any printable character': async (trial) => {
     const account = await trial.create(trial.account(` !"#$%&'()*+,-./0:;<=>?@A[\\]^_\`a{|}~`));
-    require(await trial.canLogIn(account), 'the password that was set is not the one that was given');
+    require(await trial.canLogIn(account), 'the account cannot log in with the given password');
     await trial.drop(account);
   },
 
-  'twenty accounts are made at once': async (trial) => {
+  'twenty accounts can be created concurrently': async (trial) => {
     const drawn = Array.from({ length: 20 }, () => trial.account('Right-password-1'));
     const accounts = await Promise.all(drawn.map((account) => trial.create(account)));
-    require((await Promise.all(accounts.map((account) => trial.canLogIn(account)))).every(Boolean), 'one is missing');
+    require((await Promise.all(accounts.map((account) => trial.canLogIn(account)))).every(Boolean), 'at least one account cannot log in');
     await Promise.all(accounts.map((account) => trial.drop(account)));
   },
 
-  'who has given up waits no longer': async ({ database }) => {
+  'an aborted call fails with unavailable': async ({ database }) => {
     const error = await errorOf(database.verify(AbortSignal.abort()));
     require(error.code === 'unavailable', `the code must be unavailable, not ${error.code}`);
   },

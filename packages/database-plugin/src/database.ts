@@ -1,86 +1,133 @@
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Secret } from '@lockstep/contract/secret';
 
-/** How an account proves who it is. Of a key pair the database gets the public half only. */
+/**
+ * The credential that an account logs in with. Private keys are never included: `publicKey` is a PEM public key, and
+ * `subject` is a distinguished name such as `CN=v-app`.
+ */
 export type Credential =
   | { readonly type: 'password'; readonly password: Secret }
   | { readonly type: 'rsa_private_key'; readonly publicKey: string }
   | { readonly type: 'client_certificate'; readonly subject: string };
 
+/** Value of a role's `credential_type` field. */
 export type CredentialType = Credential['type'];
 
+/** Parameters of {@link Database.createUser}. */
 export interface NewUser {
   readonly username: string;
   readonly credential: Credential;
-  /** Where the database can, the account is worth nothing from then on, whatever becomes of Lockstep. */
+  /**
+   * Account expiry, in milliseconds since the Unix epoch. A database that supports expiry enforces it even if Lockstep
+   * is down.
+   */
   readonly expiresMs: number;
-  /** What the role's author wants done; with `{{name}}`, `{{password}}`, `{{expiration}}` where their values belong. */
+  /** The role's `creation_statements`, with `{{name}}`, `{{password}}` and `{{expiration}}` placeholders. */
   readonly statements: readonly string[];
-  /** What undoes the statements where one of them fails; for databases that can't undo by themselves. */
+  /** Statements that undo a failed creation, for databases that cannot roll it back. */
   readonly rollbackStatements: readonly string[];
 }
 
+/** Parameters of {@link Database.changeUser}. */
 export interface ChangedUser {
   readonly username: string;
   readonly credential: Credential;
-  /** Empty: what this kind of database does by itself. */
+  /** Custom rotation statements. If empty, the implementation uses its default. */
   readonly statements: readonly string[];
 }
 
+/**
+ * Parameters of {@link Database.extendUser}. `expiresMs` is the new expiry in milliseconds since the Unix epoch, and
+ * `statements` are the role's `renew_statements`.
+ */
 export interface ExtendedUser {
   readonly username: string;
   readonly expiresMs: number;
   readonly statements: readonly string[];
 }
 
+/**
+ * Parameters of {@link Database.dropUser}. `statements` are the role's `revocation_statements`; if empty, the default
+ * behavior applies.
+ */
 export interface DroppedUser {
   readonly username: string;
   readonly statements: readonly string[];
 }
 
 /**
- * One database, as its administrator sees it. Every method ends when `signal` aborts, and rejects with a LockstepError that holds no
- * secret: `unavailable` where the database can't be reached, LoginRefused where it doesn't take the administrator's password,
- * `failed-precondition` where it refuses what is asked.
+ * An administrative connection that manages the accounts of one database.
+ *
+ * Every method must settle when `signal` aborts. Failures are `LockstepError`s that contain no secrets:
+ * - `unavailable` if the database is unreachable or the call is aborted.
+ * - `LoginRefused` if the database rejects the administrator's credentials.
+ * - `failed-precondition` if the database rejects the operation.
+ *
+ * @example
+ * ```ts
+ * const signal = AbortSignal.timeout(30_000);
+ * const database = kind.open(details);
+ * try {
+ *   await database.verify(signal);
+ *   await database.dropUser({ username: 'v-app-1', statements: [] }, signal);
+ * } finally {
+ *   await database.close();
+ * }
+ * ```
  */
 export interface Database {
-  /** Resolves when the administrator can log in. */
+  /** Checks that the administrator can log in. */
   readonly verify: (signal: AbortSignal) => Promise<void>;
-  /** All or nothing, where the database can. Resolves with the account's name where the database's plugin has given it another. */
+  /**
+   * Creates an account, atomically if the database allows it.
+   *
+   * @returns The actual username, if the plugin chose a different one.
+   */
   readonly createUser: (user: NewUser, signal: AbortSignal) => Promise<string | void>;
-  /** Gives an account another password or key. Repeating it does no harm. */
+  /** Sets an account's password or public key. Must be idempotent. */
   readonly changeUser: (user: ChangedUser, signal: AbortSignal) => Promise<void>;
   readonly extendUser: (user: ExtendedUser, signal: AbortSignal) => Promise<void>;
-  /** An account that is gone already is a success. */
+  /** Drops an account. Succeeds if it does not exist. */
   readonly dropUser: (user: DroppedUser, signal: AbortSignal) => Promise<void>;
-  /** The accounts whose names have 20 letters and digits in a row, at least. Without it, accounts that nobody leases can't be found. */
+  /**
+   * Lists at least all usernames that contain 20 consecutive letters or digits. Without this method, orphaned accounts
+   * (those without a lease) are not cleaned up.
+   */
   readonly listUsers?: (signal: AbortSignal) => Promise<readonly string[]>;
-  /** Whether an account can log in so; rejects where that can't be told. */
+  /** Returns whether the username and password can log in. Rejects if this cannot be determined. */
   readonly canLogIn: (
     account: { readonly username: string; readonly password: Secret },
     signal: AbortSignal,
   ) => Promise<boolean>;
-  /** Ends what is open. What is under way may finish. */
+  /** Closes the connections. Calls in flight may finish. */
   readonly close: () => Promise<void>;
 }
 
-/** What an operator says of a database, by the names of Vault's fields: `connection_url`, `username`, `max_open_connections`. */
+/**
+ * Connection configuration. `fields` uses Vault's names, such as `connection_url`, `username` and
+ * `max_open_connections`, and excludes the administrator's password.
+ */
 export interface ConnectionDetails {
   readonly fields: JsonObject;
   readonly password: Secret | undefined;
 }
 
-/** Hears each statement as the database gets it, with its secrets masked: for who finds out what a role does. */
+/** Receives each statement sent to the database, with secrets masked. Used by `lockstep database try`. */
 export type Told = (statement: string) => void;
 
-/** A kind of database: PostgreSQL, Redis. */
+/** A database type, such as PostgreSQL or Redis: its capabilities and a factory for connections. */
 export interface DatabaseKind {
-  /** What `plugin_name` says; the first is told in errors. */
+  /** Values of `plugin_name` that select this type. The first is used in error messages. */
   readonly names: readonly string[];
   readonly credentialTypes: readonly CredentialType[];
-  /** For accounts whose connection has no `username_template`; in the words of Go's templates, as in Vault. */
+  /** Default `username_template`, in Go template syntax as in Vault. */
   readonly usernameTemplate: string;
   readonly usernameLengthMax: number;
-  /** Makes no connection yet. Throws `invalid-input`, naming the field, where the details can't be right. */
+  /**
+   * Validates the details and returns a `Database` that connects on first use. The caller must close it.
+   *
+   * @param logStatement - Receives each statement sent to the database.
+   * @throws {LockstepError} `invalid-input`, naming the field, if the details are invalid.
+   */
   readonly open: (details: ConnectionDetails, told?: Told) => Database;
 }

@@ -1,39 +1,40 @@
-/** One call of a plugin, whoever waits for it. Requests end sooner by themselves; what the node does on its own must end too. */
+/** Timeout for one plugin call. Client requests have their own deadlines, but background work also needs one. */
 export const callDeadlineMs = 30_000;
-/** A plugin says at once that it has given up a call. One that doesn't is stuck, and is ended: no call of its could be answered. */
+/** Time for a plugin to acknowledge a cancellation, health check or shutdown before it is killed as hung. */
 export const giveUpMs = 5_000;
-/** Calls of one plugin under way; more are refused at once. */
+/** Maximum concurrent calls per plugin process. Further calls are rejected immediately. */
 export const callsAtOnceMax = 256;
-/** After a plugin has died: one that dies at each start must not keep a core busy. */
+/** Delay before restarting a crashed plugin, so that a crash loop does not saturate a CPU core. */
 export const restartAfterMs = 1_000;
-/** Characters of one message: a list of a hundred thousand accounts, and little enough to be parsed without holding up requests. */
+/** Maximum characters per plugin message. Fits 100,000 usernames, yet parses without stalling other requests. */
 export const messageLengthMax: number = 8 * 1024 * 1024;
-/** Bytes of a plugin's file, with the drivers that were bundled into it. */
+/** Maximum size of a script plugin, including bundled drivers. */
 export const pluginBytesMax: number = 4 * 1024 * 1024;
-/** Characters of what a plugin says went wrong. */
+/** Maximum characters in a plugin's error message. */
 export const errorLengthMax = 1_000;
-/** Heap of a plugin's process. */
+/** Heap limit of a script plugin's process. */
 export const heapMebibytesMax = 256;
-/** Bytes of a program in the plugin directory: those of Vault's have 30 to 200 MB. */
+/** Maximum size of a plugin executable. Vault's plugins are 30 to 200 MB. */
 export const programBytesMax: number = 512 * 1024 * 1024;
-/** From the start of a program to the line that says where it listens. */
+/** Time for a plugin executable to print its handshake line after starting. */
 export const startDeadlineMs = 20_000;
-/** Characters of that line, its certificate included. */
+/** Maximum characters in the handshake line, including the certificate. */
 export const handshakeLengthMax: number = 16 * 1024;
-/** The longest pause between two starts of a program that dies again and again: each is twice as long as the last. */
+/** Upper bound of the restart delay, which doubles after each consecutive crash. */
 export const restartAfterMsMax = 60_000;
-/** Who lived so long was sound: its death is the first again. */
+/** Uptime after which a plugin counts as stable and its restart backoff resets. */
 export const soundAfterMs = 60_000;
-/** Processes of one program, where each serves one connection only. */
+/** Maximum processes for a plugin that needs one per connection. */
 export const processesMax = 16;
-/** Bytes of an answer of Vault's protocol: the longest is an account's name. */
+/** Maximum size of a gRPC response from a Vault plugin. The largest field used is a username. */
 export const answerBytesMax: number = 1024 * 1024;
-/** What a program may print in `outputEveryMs`: more is a flood, and would keep the node busy with throwing it away. */
+/** Maximum plugin output per `outputWindowMs`. Discarding more would waste the node's CPU, so the plugin is killed. */
 export const outputBytesMax: number = 16 * 1024 * 1024;
+/** Length of the time window to which `outputBytesMax` applies. */
 export const outputEveryMs = 10_000;
-/** Lines of a program's errors that are remembered, to tell why it ended. */
+/** Maximum stderr lines retained to explain why a plugin exited. */
 export const lastLinesMax = 20;
-/** Characters of each. */
+/** Maximum characters retained per stderr line. */
 export const lastLineLengthMax = 500;
-/** A process that breaks its connection has most often ended; so long its end may take to be heard of. */
+/** Time to wait for a plugin's exit status after its connection breaks, which usually means that it exited. */
 export const endHeardMs = 1_000;

@@ -1,6 +1,14 @@
 import { LockstepError } from '@lockstep/contract/errors';
 
-/** The database doesn't take the administrator's user name and password. While they are being changed, the new one may work. */
+/**
+ * Thrown if the database rejects the administrator's credentials. Its code is `failed-precondition`. During a root
+ * rotation, this error makes Lockstep retry with the pending password.
+ *
+ * @example
+ * ```ts
+ * if (response.status === 401) throw new LoginRefused(`login failed for "${connection.username}"`);
+ * ```
+ */
 export class LoginRefused extends LockstepError {
   constructor(message: string, options: { readonly cause?: unknown } = {}) {
     super('failed-precondition', message, options);

@@ -5,17 +5,33 @@ import { openScript } from './process/script-kind.ts';
 import type { PluginOutput } from './process/plugin-process.ts';
 import { openProgram } from './vault/program-kind.ts';
 
-/** A kind of database that a plugin knows. Whoever makes it closes it, and the plugin's processes with it. */
+/** A database type implemented by a plugin. The owner must call `close` to stop the plugin's processes. */
 export interface PluginKind extends DatabaseKind {
   readonly close: () => Promise<void>;
 }
 
-/** A file that ends as scripts do is Lockstep's kind of plugin, any other a program of Vault's protocol. */
+/**
+ * Opens a database plugin. A JavaScript or TypeScript file runs as a script plugin (see `defineDatabasePlugin`), and
+ * any other file as a Vault plugin executable. The first call verifies the file's hash and starts the process.
+ *
+ * @param file - Name, path and expected SHA-256 (hex) of the plugin.
+ * @param output - Whether to show a script plugin's stdout and stderr, which may contain passwords.
+ * @throws {LockstepError} `failed-precondition` if the path is empty because the node has no `plugin_directory`.
+ * @example
+ * ```ts
+ * const kind = openPlugin({ name: 'ledger', path: '/etc/lockstep/ledger.ts', sha256 });
+ * try {
+ *   await kind.open(details).verify(AbortSignal.timeout(30_000));
+ * } finally {
+ *   await kind.close();
+ * }
+ * ```
+ */
 export function openPlugin(file: PluginFile, output: PluginOutput = 'ignore'): PluginKind {
   if (file.path === '')
     throw new LockstepError(
       'failed-precondition',
-      `the plugin "${file.name}" is in the catalog, and this node has no plugin_directory in its configuration`,
+      `the plugin "${file.name}" is in the catalog, but this node has no plugin_directory in its configuration`,
     );
   return /\.[cm]?[jt]s$/.test(file.path) ? openScript(file, output) : openProgram(file);
 }

@@ -9,14 +9,19 @@ const pieceBytes = 1024 * 1024;
 
 type Pinned = Pick<PluginFile, 'name' | 'path' | 'sha256'>;
 
-/** Throws `failed-precondition` where this node doesn't have the file that is pinned, or others than its owner may write it. */
+/**
+ * Verifies a plugin file against its pinned SHA-256.
+ *
+ * @throws {LockstepError} `failed-precondition` if the hash differs, or the file is unreadable, too large, not a
+ * regular file, or writable by group or others.
+ */
 export async function checkPinned(file: Pinned): Promise<void> {
   await readPinned(file, async () => undefined);
 }
 
 /**
- * As `checkPinned`, and writes what it reads to `copy`, which is what runs: whoever changes the file between the check and the start changes
- * nothing.
+ * Verifies a file like `verifyPluginFile` while copying it to `copy`. Running the copy prevents tampering between
+ * verification and execution.
  */
 export async function copyPinned(file: Pinned, copy: string): Promise<void> {
   await using to = await open(copy, 'wx', 0o500);
@@ -32,8 +37,8 @@ async function readPinned({ name, path, sha256 }: Pinned, hear: (piece: Uint8Arr
   try {
     await using from = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
     const { mode, size } = await from.stat();
-    if ((mode & constants.S_IFMT) !== constants.S_IFREG) throw refuse('is no file on this node');
-    if ((mode & 0o022) !== 0) throw refuse('may be written by others than its owner on this node: chmod go-w');
+    if ((mode & constants.S_IFMT) !== constants.S_IFREG) throw refuse('is not a regular file on this node');
+    if ((mode & 0o022) !== 0) throw refuse('is writable by group or others on this node: run chmod go-w');
     if (size > programBytesMax) throw refuse(`has more than ${programBytesMax} bytes`);
     found = await hashOf(from, hear);
   } catch (error) {
@@ -51,7 +56,7 @@ async function hashOf(from: FileHandle, hear: (piece: Uint8Array) => Promise<voi
     const { bytesRead } = await from.read(piece, 0, pieceBytes, at);
     if (bytesRead === 0) return hash.digest('hex');
     at += bytesRead;
-    if (at > programBytesMax) throw new Error('it grows while it is read');
+    if (at > programBytesMax) throw new Error('the file grew while being read');
     hash.update(piece.subarray(0, bytesRead));
     await hear(piece.subarray(0, bytesRead));
   }

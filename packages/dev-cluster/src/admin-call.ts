@@ -4,7 +4,7 @@ import { HttpClient, sendRequest } from '@lockstep/net/http-client';
 
 export { HttpClient };
 
-/** One call to a development node's HTTP door, for setting the cluster up. */
+/** An HTTP API request to a development node, used for cluster setup. */
 export interface AdminCall {
   readonly address: string;
   readonly caFile: string;
@@ -13,27 +13,29 @@ export interface AdminCall {
   readonly token?: string;
   readonly body?: { readonly [name: string]: unknown };
   readonly headers?: { readonly [name: string]: string };
-  /** Where it comes from, where this machine has several addresses. */
+  /** Source IP address of the connection. */
   readonly localAddress?: string;
-  /** Instead of `answerWithinMs`. */
+  /** Socket timeout in milliseconds. Defaults to 10 seconds. */
   readonly withinMs?: number;
-  /** Keeps connections for the next call; without one each call has its own. */
+  /** Agent for connection reuse. By default, each request opens a new connection. */
   readonly agent?: HttpClient;
 }
 
 export interface AdminAnswer {
   readonly status: number;
-  /** The body as it came. */
+  /** Raw response body. */
   readonly text: string;
-  /** Parsed, where it is a JSON object; otherwise empty. */
+  /** Parsed response body, or an empty object if the body is not a JSON object. */
   readonly body: { readonly [name: string]: unknown };
 }
 
-/** A node on this machine that has not answered by then is not there yet, or hangs. */
+/** Default request timeout. A local node that takes longer is still starting or has hung. */
 const answerWithinMs = 10_000;
 const responseBytesMax = 256 * 1024 * 1024;
 
-/** Rejects when the node can't be reached; any HTTP status is an answer. */
+/**
+ * Sends a request to a node and returns the response, whatever its status. Rejects on a connection error or timeout.
+ */
 export async function adminCall(call: AdminCall): Promise<AdminAnswer> {
   const { withinMs = answerWithinMs } = call;
   const url = new URL(`/v1/${call.path}`, call.address);
@@ -48,7 +50,7 @@ export async function adminCall(call: AdminCall): Promise<AdminAnswer> {
     responseBytesMax,
   };
   const response = await (call.agent?.request(url, request) ?? sendRequest(url, request)).catch((error: unknown) => {
-    throw request.signal.aborted ? new Error(`${call.address} did not answer in ${withinMs} ms`) : error;
+    throw request.signal.aborted ? new Error(`${call.address} did not respond within ${withinMs} ms`) : error;
   });
   const text = response.body.toString();
   const isJson = String(response.headers['content-type']).startsWith('application/json');

@@ -17,7 +17,7 @@ export interface DevNodeFiles {
   readonly auditFile: string;
 }
 
-/** A development cluster's files: one folder, from which it can be started again. */
+/** Paths and identifiers of a development cluster. One directory holds everything needed to restart it. */
 export interface ClusterFiles {
   readonly directory: string;
   readonly clusterId: string;
@@ -37,13 +37,13 @@ export interface ClusterChoice {
 const summaryFile = 'cluster.json';
 const host = '127.0.0.1';
 
-/** Opens the cluster in a folder, or makes one there: its certificate authority, keys, ports and a configuration for each node. */
+/** Loads the cluster in a directory, or creates one with a CA, keys, ports and a configuration for each node. */
 export async function openClusterFiles(choice: ClusterChoice): Promise<ClusterFiles> {
   const summary = join(choice.directory, summaryFile);
   if (existsSync(summary)) return readSummary(summary, choice);
   mkdirSync(choice.directory, { recursive: true, mode: 0o700 });
   const files = await makeFiles(choice);
-  // Last, by renaming: a folder with a summary is a whole cluster.
+  // Write the summary last and atomically, because its presence marks the directory as complete.
   writeFileSync(`${summary}.new`, JSON.stringify(files, null, 2), { mode: 0o600, flush: true });
   renameSync(`${summary}.new`, summary);
   return files;
@@ -54,7 +54,7 @@ function readSummary(file: string, choice: ClusterChoice): ClusterFiles {
   if (files.nodes.length !== choice.nodes) {
     throw new LockstepError(
       'failed-precondition',
-      `${choice.directory} holds a cluster of ${files.nodes.length} nodes, asked for ${choice.nodes}; choose another --dir, or --nodes ${files.nodes.length}`,
+      `${choice.directory} contains a cluster of ${files.nodes.length} nodes, but ${choice.nodes} were requested; choose another --dir, or --nodes ${files.nodes.length}`,
     );
   }
   return files;

@@ -5,28 +5,28 @@ import { type ClusterChoice, type ClusterFiles, type DevNodeFiles, openClusterFi
 import { lockFolder } from './folder-lock.ts';
 import { NodeProcess } from './node-process.ts';
 
-/** A cold start of three processes on two cores takes a few seconds, on a machine that does ten other things minutes. */
+/** Startup timeout. Three nodes start in seconds on two idle cores, but can take minutes under load. */
 const readyWithinMs = 180_000;
 const askEveryMs = 50;
-/** Characters of a log that tell why a node stopped: a stack fits. */
+/** Number of trailing log characters to report when a node exits. Enough for a stack trace. */
 const logTailMax = 2_000;
 
 export interface DevNode extends DevNodeFiles {
   readonly process: NodeProcess;
 }
 
-/** A whole cluster of real processes on this machine's loopback, for development, the demo and the benchmarks. */
+/** A cluster of node processes on loopback, for development, the demo and benchmarks. */
 export class DevCluster {
   readonly files: ClusterFiles;
   readonly nodes: readonly DevNode[];
-  /** What each node's process is started with besides its configuration. */
+  /** Extra Node.js arguments for each node process. */
   readonly nodeArguments: readonly string[];
   readonly #report: (line: string) => void;
-  /** Gives the folder back. */
+  /** Releases the lock on the cluster directory. */
   readonly #release: () => void;
   readonly #init: { readonly [name: string]: unknown };
   #rootToken = '';
-  /** What a new cluster's initialization answered. */
+  /** Response body of `sys/init`. Empty if the cluster was already initialized. */
   initialised: AdminAnswer['body'] = {};
 
   private constructor(
@@ -52,9 +52,9 @@ export class DevCluster {
     options: {
       readonly report: (line: string) => void;
       readonly nodeArguments?: readonly string[];
-      /** The `main.ts` of another build to run. */
+      /** Path of another build's `main.ts` to run instead of this build. */
       readonly program?: string;
-      /** What a new cluster is initialized with. */
+      /** Request body for `sys/init`. */
       readonly init?: { readonly [name: string]: unknown };
     },
   ): Promise<DevCluster> {
@@ -95,7 +95,7 @@ export class DevCluster {
     });
   }
 
-  /** The node that leads, as the nodes themselves say; undefined while none does. */
+  /** Returns the node that reports itself as leader, if any. */
   async leader(): Promise<DevNode | undefined> {
     for (const node of this.nodes) {
       if (!node.process.isRunning) continue;
@@ -109,7 +109,7 @@ export class DevCluster {
     return await until('a leader', async () => await this.leader());
   }
 
-  /** Resolves when the node answers, unsealed. */
+  /** Waits until the node is unsealed and serving requests. */
   async waitUntilReady(node: DevNode): Promise<void> {
     await until(`${node.name} to be ready`, async () => {
       if (!node.process.isRunning) throw stopped(node);
@@ -127,7 +127,7 @@ export class DevCluster {
     this.#report(`starting ${this.nodes.length} nodes in ${this.files.directory}`);
     for (const node of this.nodes) await this.waitUntilAnswers(node);
     const leader = await this.waitForLeader();
-    this.#report(`${leader.name} leads`);
+    this.#report(`${leader.name} is the leader`);
     if (existsSync(this.files.rootTokenFile)) this.#rootToken = readFileSync(this.files.rootTokenFile, 'utf8').trim();
     else await this.#initialise(leader);
     await Promise.all(this.nodes.map((node) => this.waitUntilReady(node)));
@@ -135,9 +135,9 @@ export class DevCluster {
     await this.#enableSecrets();
   }
 
-  /** Resolves when the node answers, sealed or not. */
+  /** Waits until the node responds to requests, even if it is sealed. */
   async waitUntilAnswers(node: DevNode): Promise<void> {
-    await until(`${node.name} to answer`, async () => {
+    await until(`${node.name} to respond`, async () => {
       if (!node.process.isRunning) throw stopped(node);
       const answer = await this.call(node, 'GET', 'sys/seal-status').catch(() => undefined);
       return answer?.status === 200 ? true : undefined;
@@ -157,7 +157,7 @@ export class DevCluster {
     this.initialised = answer.body;
   }
 
-  /** `secret/`, as Vault's dev server has it. */
+  /** Mounts KV version 2 at `secret/`, like Vault's dev server. */
   async #enableSecrets(): Promise<void> {
     const node = await this.waitForLeader();
     const mounts = await this.call(node, 'GET', 'sys/mounts');
@@ -171,13 +171,13 @@ export class DevCluster {
   }
 }
 
-/** Says why, since the folder with the log may be gone by the time that somebody reads this. */
+/** Builds an error that includes the end of the node's log, because cleanup may delete the file. */
 function stopped({ name, logFile }: DevNode): LockstepError {
   const lastLines = readFileSync(logFile, 'utf8').slice(-logTailMax).trim();
   return new LockstepError('unavailable', `${name} stopped; its log ends with:\n${lastLines}`);
 }
 
-/** Asks again and again until there is an answer, for as long as a start may take. */
+/** Polls until a value is returned. Throws `deadline-exceeded` after `startTimeoutMs`. */
 async function until<T>(what: string, ask: () => Promise<T | undefined>): Promise<T> {
   const deadline = performance.now() + readyWithinMs;
   while (performance.now() < deadline) {

@@ -9,21 +9,21 @@ import type { DevCluster, DevNode } from './dev-cluster.ts';
 import { pickPorts } from './free-ports.ts';
 import { runtimeArguments } from './runtime-options.ts';
 
-/** Only a checkout has it: what is installed for production brings no database. */
+/** Script that runs PostgreSQL. It exists only in a source checkout, not in production installs. */
 const program = join(fileURLToPath(new URL('../../../scripts/', import.meta.url)), 'postgresql.ts');
 const startWithinMs = 60_000;
 
 export interface DevPostgresql {
   readonly port: number;
-  /** A superuser's. */
+  /** Superuser credentials. */
   readonly login: { readonly username: string; readonly password: string };
   readonly pid: number | undefined;
   readonly stop: () => Promise<void>;
 }
 
-/** Starts a PostgreSQL that is gone with all its data when it stops, or says why there is none. */
+/** Starts a temporary PostgreSQL server whose data is deleted on stop. Returns the reason if it cannot start. */
 export async function startDevPostgresql(basePort: number): Promise<DevPostgresql | { readonly missing: string }> {
-  if (!existsSync(program)) return { missing: 'it comes with a checkout only' };
+  if (!existsSync(program)) return { missing: 'it requires a source checkout' };
   const [ports] = await pickPorts(1, basePort);
   const child = spawn(process.execPath, [...runtimeArguments, program, String(ports?.http)], {
     stdio: ['pipe', 'pipe', 'ignore'],
@@ -56,7 +56,7 @@ async function stop(child: ChildProcess): Promise<void> {
   await gone;
 }
 
-/** Mounts `database/` with the role `app`, whose accounts may read and write what is in the schema `public`. */
+/** Mounts `database/` with a role `app` whose users can read and write the tables in the `public` schema. */
 export async function enableDatabase(cluster: DevCluster, database: DevPostgresql): Promise<void> {
   const node = await cluster.waitForLeader();
   const mounts = await cluster.call(node, 'GET', 'sys/mounts');

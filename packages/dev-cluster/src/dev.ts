@@ -7,20 +7,20 @@ import { exitHurried, onStopSignals } from '@lockstep/server/node/stop-signals';
 
 export interface DevOptions {
   readonly nodes: number;
-  /** Kept and used again; without it a temporary folder that is removed at the end. */
+  /** Data directory, reused across runs. If undefined, a temporary directory is used and removed on exit. */
   readonly directory: string | undefined;
   readonly basePort: number;
   /** Plain HTTP on loopback instead of TLS. */
   readonly plainHttp: boolean;
   /** Start a PostgreSQL too, and configure `database/` for it. */
   readonly hasPostgresql: boolean;
-  /** Where to write the addresses for programs. */
+  /** File that receives the cluster's addresses and tokens as JSON. */
   readonly jsonFile: string | undefined;
-  /** Done when all nodes are unsealed, before the cluster is said to run. */
+  /** Hook that runs after all nodes are unsealed and before the startup banner is printed. */
   readonly setUp?: (cluster: DevAccess) => Promise<void>;
 }
 
-/** How a new cluster is reached. */
+/** Address and credentials for connecting to a development cluster. */
 export interface DevAccess {
   readonly address: string;
   readonly caFile: string;
@@ -32,7 +32,7 @@ export async function runDev(options: DevOptions): Promise<void> {
   const directory = resolve(options.directory ?? mkdtempSync(join(tmpdir(), 'lockstep-dev-')));
   let isStopping = false;
   const clear = (): void => {
-    // In a hurry, nodes may still write there.
+    // Retry, because nodes may still be writing during a forced shutdown.
     if (options.directory === undefined) rmSync(directory, { recursive: true, force: true, maxRetries: 5 });
   };
   const stopAsked = new Promise<void>((resolved) => {
@@ -41,7 +41,7 @@ export async function runDev(options: DevOptions): Promise<void> {
         isStopping = true;
         resolved();
       },
-      // The nodes end with this process, whose end of their input they see.
+      // The nodes exit with this process because their stdin closes.
       hurry: () => {
         clear();
         process.exit(exitHurried);
@@ -49,7 +49,7 @@ export async function runDev(options: DevOptions): Promise<void> {
     });
   });
   const report = (line: string): void => void process.stderr.write(`lockstep dev: ${line}\n`);
-  // Beside the nodes' start, which takes longer.
+  // Start PostgreSQL in parallel with the nodes, which take longer.
   const starting = options.hasPostgresql ? startDevPostgresql(options.basePort + 200) : undefined;
   try {
     const cluster = await DevCluster.start(
@@ -61,7 +61,7 @@ export async function runDev(options: DevOptions): Promise<void> {
       node.process.onUnexpectedExit(
         (code, signal) =>
           isStopping ||
-          process.stderr.write(`lockstep dev: ${node.name} ended (${signal ?? code}); its log is ${node.logFile}\n`),
+          process.stderr.write(`lockstep dev: ${node.name} exited (${signal ?? code}); its log is ${node.logFile}\n`),
       );
     }
     const [{ http: address }] = cluster.nodes as readonly [DevNode];
@@ -79,7 +79,9 @@ export async function runDev(options: DevOptions): Promise<void> {
   }
 }
 
-/** Nobody needs a database to try the rest: where there is none, one line says why. */
+/**
+ * Configures `database/` if PostgreSQL started. Otherwise only reports the reason, because the database is optional.
+ */
 async function configured(
   cluster: DevCluster,
   of: { readonly starting: ReturnType<typeof startDevPostgresql> | undefined; readonly report: (line: string) => void },
@@ -94,7 +96,7 @@ async function configured(
   return undefined;
 }
 
-/** What `--json` writes. */
+/** Builds the contents of the `--json` file. */
 function summary(cluster: DevCluster): object {
   const nodes = cluster.nodes.map((node) => ({
     id: node.name,
@@ -116,11 +118,11 @@ function greeting(cluster: DevCluster, postgresql: DevPostgresql | undefined): s
     (node) => `  ${node.name}  HTTP ${node.http}  gRPC ${node.grpc}  pid ${node.process.pid ?? '-'}`,
   );
   return `
-Lockstep is running: ${cluster.nodes.length} nodes on loopback, for development only (the seal's key lies beside the data).
+Lockstep is running: ${cluster.nodes.length} nodes on loopback, for development only (the seal key is stored with the data).
 
 ${rows.join('\n')}
 
-  Console     ${cluster.nodes[0]?.http}/ui/, where the root token logs in
+  Console     ${cluster.nodes[0]?.http}/ui/ (log in with the root token)
   CA file     ${cluster.files.caFile}
   Root token  ${cluster.rootToken}
   Data        ${cluster.files.directory}${postgresql === undefined ? '' : `\n  PostgreSQL  127.0.0.1:${postgresql.port}, behind database/`}
@@ -138,7 +140,7 @@ Ctrl-C stops it all.
 `;
 }
 
-/** What clients read from their environment, for a POSIX shell, whatever is in the paths. */
+/** Formats the client environment variables as POSIX shell assignments. */
 function settingsFor({ nodes: [first], files, rootToken }: DevCluster, address = first?.http ?? ''): string {
   const authority = first?.http.startsWith('http:') === true ? '' : `VAULT_CACERT=${shellWord(files.caFile)} `;
   return `VAULT_ADDR=${address} ${authority}VAULT_TOKEN=${rootToken}`;
@@ -159,7 +161,7 @@ function commandsToCopy(cluster: DevCluster, hasDatabase: boolean): readonly str
   ];
 }
 
-/** As one word, whatever is in it (POSIX.1-2017, Shell Command Language 2.2.2). */
+/** Quotes text as a single shell word (POSIX.1-2017, Shell Command Language, section 2.2.2). */
 function shellWord(text: string): string {
   return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }

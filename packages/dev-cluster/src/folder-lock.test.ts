@@ -13,7 +13,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(parent, { recursive: true }));
 
-test('a folder that is in use is refused, naming who has it, until it is released', () => {
+test('rejects a locked directory and reports the owner until the lock is released', () => {
   const release = lockFolder(directory);
   const refusal = { code: 'failed-precondition', message: expect.stringContaining(`in use by process ${process.pid}`) };
   expect(() => lockFolder(directory)).toThrow(expect.objectContaining(refusal));
@@ -23,10 +23,10 @@ test('a folder that is in use is refused, naming who has it, until it is release
 });
 
 test.each([
-  ['a process that is gone', () => String(spawnSync(process.execPath, ['--version']).pid)],
+  ['an exited process', () => String(spawnSync(process.execPath, ['--version']).pid)],
   ['nobody', () => ''],
-  ['a group of processes', () => '0'],
-])('what %s has left behind counts for nothing', (_who, pid) => {
+  ['a process group', () => '0'],
+])('ignores a stale lock held by %s', (_who, pid) => {
   lockFolder(directory)();
   writeFileSync(join(directory, 'dev.lock'), pid());
   lockFolder(directory)();

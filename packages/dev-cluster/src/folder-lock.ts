@@ -3,9 +3,11 @@ import { join } from 'node:path';
 import { LockstepError } from '@lockstep/contract/errors';
 
 /**
- * Takes a development cluster's folder for this process, until the returned function is called. Refuses with `failed-precondition`
- * while another process that runs has it: its nodes would answer in the place of ours, which can't open their files. What a process
- * that is gone has left behind counts for nothing.
+ * Locks a development cluster's directory, replacing any stale lock. Without the lock, the nodes of another process
+ * would respond in place of ours, which could not open their files.
+ *
+ * @returns A function that releases the lock.
+ * @throws {LockstepError} `failed-precondition` if a running process holds the lock.
  */
 export function lockFolder(directory: string): () => void {
   mkdirSync(directory, { recursive: true, mode: 0o700 });
@@ -28,13 +30,13 @@ export function lockFolder(directory: string): () => void {
 }
 
 function isRunning(pid: number): boolean {
-  // Zero would ask for this process's group.
+  // PID 0 would address this process's group.
   if (!Number.isSafeInteger(pid) || pid < 1) return false;
   try {
     process.kill(pid, 0);
     return true;
   } catch (error) {
-    // It runs, as another user.
+    // EPERM means that the process exists but belongs to another user.
     return isErrno(error, 'EPERM');
   }
 }

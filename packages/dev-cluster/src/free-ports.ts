@@ -3,12 +3,15 @@ import { createServer } from 'node:net';
 
 const host = '127.0.0.1';
 
-/** Below the ports that a system gives out by itself, so that a node which starts again finds its own free. */
+/** Port ranges below the ephemeral range, so that a node's ports stay free while it restarts. */
 const basePorts = { least: 10_000, ranges: 10, width: 2_000, ofOneCluster: 100 } as const;
 
 let offset = randomInt(basePorts.width - basePorts.ofOneCluster);
 
-/** The next base port. Each test worker has its own range, because a port looks free while its node starts or restarts. */
+/**
+ * Returns the next base port. Each test worker has its own range, because a port looks free while its node starts or
+ * restarts.
+ */
 export function anyBasePort(): number {
   const { least, ranges, width, ofOneCluster } = basePorts;
   const range = Number(process.env['VITEST_POOL_ID'] ?? randomInt(ranges)) % ranges;
@@ -16,7 +19,10 @@ export function anyBasePort(): number {
   return least + range * width + offset;
 }
 
-/** Ports for `count` nodes: base, base+1, base+2 for HTTP, peers and gRPC, ten apart; where one is taken, free ones instead. */
+/**
+ * Picks consecutive HTTP, peer and gRPC ports for each node, with nodes ten ports apart. Replaces a port that is in use
+ * with a free one.
+ */
 export async function pickPorts(
   count: number,
   basePort: number,

@@ -9,17 +9,19 @@ export interface NodeCertificate {
   readonly privateKeyPem: string;
 }
 
-/** The development cluster's own certificate authority. Its key is forgotten with this object: no node can be added later. */
+/**
+ * The CA of a development cluster. Its key is never persisted, so it cannot issue certificates for nodes added later.
+ */
 export interface Authority {
   readonly certificatePem: string;
   readonly issue: (node: { readonly name: string; readonly host: string }) => Promise<NodeCertificate>;
 }
 
-/** Long enough that a cluster which was off for a year still opens. */
+/** CA lifetime, long enough for a cluster to start after a year offline. */
 const authorityTtl = '87600h';
 const nodeTtl = '43800h';
 
-/** Makes an authority with the PKI engine itself, on a state in memory. */
+/** Creates a CA by running the PKI engine on an in-memory state. */
 export async function createAuthority(options: { readonly nowMs: number }): Promise<Authority> {
   const engine = tryEngine(pki, { random: randomBytes, startMs: options.nowMs, maxLeaseTtlSeconds: 10 * 366 * 86_400 });
   const ask = async (
@@ -30,7 +32,7 @@ export async function createAuthority(options: { readonly nowMs: number }): Prom
     const { data } = await engine.request(operation, path, fields);
     return (name) => {
       const value = data?.[name];
-      assert(typeof value === 'string', `${path} answers with ${name}`);
+      assert(typeof value === 'string', `response from ${path} must contain ${name}`);
       return value.endsWith('\n') ? value : `${value}\n`;
     };
   };

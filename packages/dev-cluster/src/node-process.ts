@@ -5,10 +5,10 @@ import { stopMsMax } from '@lockstep/server/limits';
 import { runtimeArguments, runtimeEnvironment } from './runtime-options.ts';
 
 const program = fileURLToPath(import.meta.resolve('@lockstep/server/main'));
-/** A node that is asked to stop gets this long before it is killed. */
+/** Grace period between SIGTERM and SIGKILL. */
 const stopWithinMs = stopMsMax + 2_000;
 
-/** One node as a process of its own, with its log in a file. */
+/** Runs one node as a child process and writes its output to a log file. */
 export class NodeProcess {
   readonly #configFile: string;
   readonly #logFile: string;
@@ -28,12 +28,12 @@ export class NodeProcess {
     return this.#child !== undefined;
   }
 
-  /** Called when the process ends without having been asked to. */
+  /** Sets the listener for exits not caused by `stop` or `kill`. */
   onUnexpectedExit(listener: (code: number | null, signal: NodeJS.Signals | null) => void): void {
     this.#onExit = listener;
   }
 
-  /** `program` is the `main.ts` of another build to run. */
+  /** Spawns the node. Set `program` to run the `main.ts` of another build. */
   start(options: { readonly nodeArguments?: readonly string[]; readonly program?: string | undefined } = {}): void {
     const log = openSync(this.#logFile, 'a', 0o600);
     const child = spawn(
@@ -60,12 +60,12 @@ export class NodeProcess {
     });
   }
 
-  /** Ends the process at once, as a power cut would, and waits until it is gone. */
+  /** Sends SIGKILL and waits for the process to exit. */
   async kill(): Promise<void> {
     await this.#end('SIGKILL');
   }
 
-  /** Asks the process to stop, and kills it when it does not. */
+  /** Sends SIGTERM and waits for the process to exit. Sends SIGKILL after the grace period. */
   async stop(): Promise<void> {
     await this.#end('SIGTERM');
   }

@@ -1,8 +1,9 @@
 /**
- * What Node is started with for a node. A busy leader leaves garbage outside of the heap at the rate of its log; V8, which sees a
- * small heap, would collect it in full many times a second, for a quarter of the node's processor time. It may wait for 128 MiB.
+ * Node.js arguments for a node process. A busy leader allocates off-heap buffers as fast as it writes its log. With a
+ * small heap, V8 would run many full collections per second and use a quarter of the CPU time. A 128 MiB initial old
+ * space prevents that.
  */
 export const runtimeArguments: readonly string[] = ['--initial-old-space-size=128'];
 
-/** LevelDB's work and Node's own share this pool, whose size is fixed at start. */
+/** Sets the size of the libuv thread pool, which LevelDB shares with Node.js and which is fixed at startup. */
 export const runtimeEnvironment: { readonly [name: string]: string } = { UV_THREADPOOL_SIZE: '16' };

@@ -44,7 +44,7 @@ export function apply(state: WritableState, fact: DatabaseFact, at: AppliedAt): 
     case 'staticRotationPostponed':
       return changeStaticRole(state, at, fact.role, (before) => ({ ...before, rotateAtMs: fact.rotateAtMs }));
     case 'markerKeyGenerated':
-      // The first one stays: with another, no account would be known again.
+      // Never replace the key: usernames marked with the old one would no longer be recognized.
       if (state.get(markKey) === undefined) state.put(markKey, fact.key);
       return undefined;
     case 'userLeased':
@@ -53,7 +53,7 @@ export function apply(state: WritableState, fact: DatabaseFact, at: AppliedAt): 
     case 'userRenamed':
       if (state.get(userKey(fact.username)) === undefined) return undefined;
       state.put(userKey(fact.username), Buffer.from(fact.actualUsername));
-      // Or the search for accounts without a lease would take it for one.
+      // Index the plugin-assigned name too, so that the orphan sweep does not drop the account.
       state.put(userKey(fact.actualUsername), emptyValue);
       return undefined;
     case 'userDropped':
@@ -66,7 +66,7 @@ export function apply(state: WritableState, fact: DatabaseFact, at: AppliedAt): 
         state.wake(sweepPrefix + fact.connection, at.timeMs + sweepEveryMs);
       return undefined;
     case 'orphansFound':
-      // For the record alone: what is done about them is done on the database.
+      // This fact changes no state. An effect drops the orphaned accounts.
       return undefined;
     default:
       return fact satisfies never;
@@ -95,7 +95,7 @@ function putStaticRole(state: WritableState, changed: StaticRole, at: AppliedAt)
   wakeFor(state, key, { isUnfinished: changed.next !== undefined, rotateAtMs: changed.rotateAtMs, at });
 }
 
-/** What is unfinished is gone on with soon, in case that nobody is at it any more. */
+/** Schedules the next rotation, or an early retry of an unfinished one in case its request has failed. */
 function wakeFor(
   state: WritableState,
   key: string,
@@ -105,7 +105,7 @@ function wakeFor(
   state.wake(key, dueMs === 0 ? undefined : dueMs);
 }
 
-// A rotation may end after its connection or role was deleted: then there is nothing to change.
+// A rotation can finish after its connection or role was deleted, so these updates ignore missing records.
 
 function changeConnection(
   state: WritableState,
@@ -127,7 +127,10 @@ function changeStaticRole(
   if (stored !== undefined) putStaticRole(state, change(staticRoleCodec.decode(stored)), at);
 }
 
-/** Who finished later, or was overtaken by a new configuration, changes nothing. */
+/**
+ * Makes the pending root password current. Ignores a rotation that was already completed or superseded by a new
+ * configuration.
+ */
 function rootChanged(before: Connection, fact: DatabaseFact & { readonly type: 'rootPasswordChanged' }): Connection {
   const { nextPassword } = before;
   if (nextPassword === undefined || !isSame(nextPassword, fact.password)) return before;
@@ -138,7 +141,7 @@ function isSame(one: Uint8Array, other: Uint8Array): boolean {
   return one.length === other.length && one.every((byte, index) => byte === other[index]);
 }
 
-/** Two nodes may have finished the same rotation: the second changes nothing. */
+/** Makes the pending credential current. Ignores a duplicate, because two nodes may finish the same rotation. */
 function credentialChanged(
   before: StaticRole,
   fact: DatabaseFact & { readonly type: 'staticCredentialChanged' },

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { database } from './engine.ts';
 import { type RealPostgresql, startPostgresql } from './test-servers/postgresql.fixture.ts';
 
-// The request, the node or the way to the database ends at each step. Afterwards the accounts are exactly those of the live leases.
+// Simulates a request, node or connection failure at each step. Afterwards, only accounts with active leases may exist.
 
 let server: RealPostgresql;
 let engine: TriedEngine;
@@ -35,12 +35,15 @@ const accounts = async (): Promise<readonly unknown[]> =>
 const aborted = { signal: AbortSignal.abort() };
 const lease = { id: 'trial/x', expiresMs: 4_102_444_800_000 as never };
 
-/** What happened to a request for an account before its node was gone; answers whether it was heard of at all. */
+/**
+ * The points at which a node can crash during a credential request, each with a function that runs the request that
+ * far.
+ */
 const steps: readonly (readonly [string, () => Promise<unknown>])[] = [
   ['before the lease was recorded', () => engine.decide('read', 'creds/app')],
   ['after the lease was recorded', async () => engine.record(await engine.decide('read', 'creds/app'))],
   [
-    'while the database was called',
+    'during the database call',
     async () => {
       const decision = await engine.decide('read', 'creds/app');
       engine.record(decision);
@@ -48,7 +51,7 @@ const steps: readonly (readonly [string, () => Promise<unknown>])[] = [
     },
   ],
   [
-    'after the account was made',
+    'after the account was created',
     async () => {
       const decision = await engine.decide('read', 'creds/app');
       engine.record(decision);
@@ -57,7 +60,7 @@ const steps: readonly (readonly [string, () => Promise<unknown>])[] = [
   ],
 ];
 
-test.each(steps)('a request that ends %s leaves no account once its lease is over', async (_, run) => {
+test.each(steps)('a request interrupted %s leaves no account after lease revocation', async (_, run) => {
   const granted: Uint8Array[] = [];
   const decide = engine.decide;
   engine = {
@@ -71,13 +74,13 @@ test.each(steps)('a request that ends %s leaves no account once its lease is ove
   await run();
   const [payload = expect.unreachable()] = granted;
   const held = { id: 'trial/x', payload, isRenewable: true, issuedMs: engine.call().now, expiresMs: engine.nowMs() };
-  // The leader ends the lease, and does it again, since it dies before that is recorded.
+  // Revoke twice, as if the leader crashed before recording the first revocation.
   await database.revoke?.(engine.call(), held);
   await engine.revoke(held);
   expect(await accounts()).toEqual([]);
 });
 
-test('a revocation that the database does not hear is repeated until it does', async () => {
+test('a revocation that does not reach the database can be retried', async () => {
   await engine.request('read', 'creds/app');
   const [held = expect.unreachable()] = engine.leases();
   await expect(database.revoke?.(engine.call(aborted), held)).rejects.toMatchObject({ code: 'unavailable' });
@@ -86,7 +89,7 @@ test('a revocation that the database does not hear is repeated until it does', a
   expect(await accounts()).toEqual([]);
 });
 
-test('a renewal that breaks off ends nothing', async () => {
+test('an interrupted renewal leaves the account intact', async () => {
   await engine.request('read', 'creds/app');
   const [held = expect.unreachable()] = engine.leases();
   const asked = { ...held, incrementSeconds: 60 };
@@ -96,10 +99,10 @@ test('a renewal that breaks off ends nothing', async () => {
 });
 
 test.each([
-  ['before the database is told', false],
-  ['after the database was told', true],
-])('a rotation that breaks off %s is finished with the same password', async (_, isTold) => {
-  const name = isTold ? 'told' : 'untold';
+  ['before the database is updated', false],
+  ['after the database was updated', true],
+])('a rotation interrupted %s completes with the same password', async (_, isTold) => {
+  const name = isTold ? 'applied' : 'unapplied';
   await server.query(`CREATE ROLE ${name} LOGIN PASSWORD 'old'`);
   await server.query(`GRANT ${name} TO lockstep WITH ADMIN OPTION`);
   await engine.request('write', 'static-roles/fixed', { db_name: 'pg', username: name, rotation_period: 3600 });
@@ -111,6 +114,6 @@ test.each([
   expect(await engine.runDue()).toContain('static-role/fixed');
   const { data } = await engine.request('read', 'static-creds/fixed');
   expect(data?.['password']).not.toBe(before?.['password']);
-  // The trial role's own check has logged in with it.
+  // The rotation has already verified the new password by logging in.
   expect(data).toMatchObject({ username: name, ttl: 3600 });
 });

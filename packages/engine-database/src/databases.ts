@@ -9,18 +9,18 @@ import { legacyMysql, mysql } from './mysql/mysql.ts';
 import { postgresql } from './postgresql/postgresql.ts';
 import { redis } from './redis/redis.ts';
 
-/** The kinds of database that are built in: adding one is one folder and one word here. */
+/** Built-in database types. To add one, create a folder for it and list it here. */
 const databaseKinds: readonly DatabaseKind[] = [postgresql, mysql, legacyMysql, redis];
 
-/** What `plugin_name` may say without any plugin. */
+/** Values of `plugin_name` that select a built-in database type. */
 export const builtInNames: readonly string[] = databaseKinds.flatMap(({ names }) => names).toSorted();
 
-/** Throws `failed-precondition` where this node doesn't have the file that is pinned. */
+/** Throws `failed-precondition` unless this node has a plugin file that matches the pinned hash. */
 export async function checkPlugin(file: PluginFile): Promise<void> {
   await checkPinned(file);
 }
 
-/** What a kind of database is found by. */
+/** The part of a `Call` needed to look up database plugins. */
 export type Catalog = Pick<Call, 'keep' | 'databasePlugins'>;
 
 export interface KindName {
@@ -28,7 +28,10 @@ export interface KindName {
   readonly pluginVersion: string;
 }
 
-/** By what `plugin_name` and `plugin_version` say. A plugin of a built-in kind's name goes before it. Its process is started when it is first asked. */
+/**
+ * Returns the database type for a plugin name and version, or throws `invalid-input`. A registered plugin overrides a
+ * built-in type of the same name. Its process starts on first use.
+ */
 export function requireKind(call: Catalog, { pluginName, pluginVersion }: KindName): DatabaseKind {
   const plugins = call.databasePlugins();
   const plugin = call.keep('plugins', () => new OpenPlugins()).find(plugins, { pluginName, pluginVersion });
@@ -39,11 +42,14 @@ export function requireKind(call: Catalog, { pluginName, pluginVersion }: KindNa
   const version = pluginVersion === '' ? '' : ` ${pluginVersion}`;
   throw new LockstepError(
     'invalid-input',
-    `plugin not found in the catalog: ${pluginName}${version}; there are ${known}`,
+    `plugin not found in the catalog: ${pluginName}${version}; available: ${known}`,
   );
 }
 
-/** The version for a connection that names none: the plugin without one, or else the newest. */
+/**
+ * Returns the version for a connection that specifies none: the unversioned plugin if there is one, otherwise the
+ * newest.
+ */
 export function versionFor(call: Catalog, pluginName: string): string {
   const versions = call
     .databasePlugins()
@@ -53,7 +59,7 @@ export function versionFor(call: Catalog, pluginName: string): string {
   return versions.toSorted(compareVersions).at(-1) ?? '';
 }
 
-/** By their numbers; `v1.2.3-beta` comes before `v1.2.3`. */
+/** Compares versions numerically. `v1.2.3-beta` sorts before `v1.2.3`. */
 function compareVersions(one: string, other: string): number {
   const [[numbers = '', ...early], [others = '', ...otherEarly]] = [one.split('-'), other.split('-')];
   const isEarly = Number(otherEarly.length > 0) - Number(early.length > 0);
@@ -64,13 +70,16 @@ function compareVersions(one: string, other: string): number {
   );
 }
 
-/** What this node has started for a mount. A plugin that is registered anew, or told to reload, is another one. */
+/** The plugins that this node has opened for a mount. Re-registering or reloading a plugin replaces its instance. */
 class OpenPlugins implements Kept {
   readonly #open = new Map<string, { readonly of: PluginFile; readonly kind: PluginKind }>();
   #list: readonly PluginFile[] = [];
   #closing: Promise<unknown> = Promise.resolve();
 
-  /** `plugins` are all that there are: those that aren't among them any more are ended. */
+  /**
+   * Returns the requested plugin, opening it if needed. Closes cached plugins that are no longer in `plugins`, the full
+   * catalog.
+   */
   find(plugins: readonly PluginFile[], { pluginName, pluginVersion }: KindName): PluginKind | undefined {
     if (plugins !== this.#list) this.#endOthers(plugins);
     this.#list = plugins;

@@ -20,7 +20,7 @@ afterAll(async () => {
 
 const createStatement = `CREATE ROLE "{{name}}" WITH LOGIN PASSWORD '{{password}}' VALID UNTIL '{{expiration}}'`;
 
-/** An engine with the connection `pg`, and the role `app` on it. */
+/** Creates an engine with the connection `pg` and the role `app`. */
 async function configured(options: Partial<TryEngineOptions> = {}): Promise<TriedEngine> {
   const engine = tryEngine(database, { random: randomBytes, mountPath: 'database/', startMs: Date.now(), ...options });
   engines.push(engine);
@@ -65,7 +65,7 @@ async function logIn({ username, password }: Login): Promise<string> {
 
 function loginOf({ data }: Reply): Login {
   const { username, password } = data ?? {};
-  if (typeof username !== 'string' || typeof password !== 'string') throw new Error('no login was answered');
+  if (typeof username !== 'string' || typeof password !== 'string') throw new Error('the response contains no credentials');
   return { username, password };
 }
 const issue = async (engine: TriedEngine): Promise<Login> => loginOf(await engine.request('read', 'creds/app'));
@@ -74,7 +74,7 @@ const expiryOf = async (username: string): Promise<number> => {
   return row?.['at'] instanceof Date ? row['at'].getTime() : Number.NaN;
 };
 
-test('an account is made, logs in, lives longer when renewed, and is gone when revoked', async () => {
+test('creates a working account, extends it on renewal and drops it on revocation', async () => {
   const engine = await configured();
   const login = await issue(engine);
   expect(login.username).toMatch(/^v-trial-app-[A-Za-z0-9]{20}-\d{10}$/);
@@ -90,11 +90,11 @@ test('an account is made, logs in, lives longer when renewed, and is gone when r
   await engine.revoke(renewed!);
   expect(await logIn(login)).toMatch(/password authentication failed/);
   expect(await server.query('SELECT 1 FROM pg_roles WHERE rolname = $1', [login.username])).toEqual([]);
-  // Whoever revokes it again, since he doesn't know, has no trouble.
+  // Revocation is idempotent.
   await engine.revoke(renewed!);
 });
 
-test('an account with privileges and open sessions is dropped, and its sessions end', async () => {
+test('drops an account that has privileges and terminates its sessions', async () => {
   const engine = await configured();
   await server.query('CREATE TABLE IF NOT EXISTS books (title text)');
   await server.query('GRANT ALL ON books TO lockstep WITH GRANT OPTION');
@@ -119,7 +119,7 @@ test('an account with privileges and open sessions is dropped, and its sessions 
   expect(await server.query('SELECT 1 FROM pg_roles WHERE rolname = $1', [username])).toEqual([]);
 });
 
-test('what an account owns is never dropped with it: it is locked out, and the error says what to do', async () => {
+test('disables an account that owns objects instead of dropping them, and explains the fix', async () => {
   const engine = await configured();
   await server.query('GRANT CREATE ON SCHEMA public TO PUBLIC');
   const { username, password } = await issue(engine);
@@ -141,7 +141,7 @@ test('what an account owns is never dropped with it: it is locked out, and the e
   await engine.revoke(engine.leases()[0]!);
 });
 
-test("the administrator's password is changed to one that nobody is told", async () => {
+test('rotates the root password without revealing it', async () => {
   await server.query(`CREATE ROLE second_admin LOGIN CREATEROLE PASSWORD 'first'`);
   const engine = await configured();
   await engine.request('write', 'config/pg', { username: 'second_admin', password: 'first' });
@@ -153,7 +153,7 @@ test("the administrator's password is changed to one that nobody is told", async
   await engine.revoke(engine.leases()[0]!);
 });
 
-test('a static role has a password that works, and another one each period', async () => {
+test('rotates a static role\'s password every period', async () => {
   await server.query(`CREATE ROLE legacy LOGIN PASSWORD 'old'`);
   await server.query('GRANT legacy TO lockstep WITH ADMIN OPTION');
   const engine = await configured();
@@ -176,7 +176,7 @@ test('a static role has a password that works, and another one each period', asy
   expect((await read()).password).not.toBe(second.password);
 });
 
-test('two accounts take turns: a password works until the next but one rotation', async () => {
+test('alternates between two accounts, so that a password survives one rotation', async () => {
   for (const name of ['app_a', 'app_b']) {
     await server.query(`CREATE ROLE ${name} LOGIN PASSWORD 'old'`);
     await server.query(`GRANT ${name} TO lockstep WITH ADMIN OPTION`);
@@ -198,13 +198,13 @@ test('two accounts take turns: a password works until the next but one rotation'
   expect(await logIn(second)).toBe('app_b');
 });
 
-test("the administrator's password changes by itself when its period is over", async () => {
+test('rotates the root password automatically after its period', async () => {
   await server.query(`CREATE ROLE third_admin LOGIN CREATEROLE PASSWORD 'first'`);
   const engine = await configured();
   const connection = { username: 'third_admin', password: 'first', rotation_period: '1h' };
   await engine.request('write', 'config/pg', connection);
   engine.advance(1_800_000);
-  // Written again, it puts nothing off.
+  // Rewriting the same period does not postpone the rotation.
   await engine.request('write', 'config/pg', { rotation_period: '1h' });
   expect(await engine.runDue()).not.toContain('connection/pg');
   engine.advance(1_800_000);
@@ -214,13 +214,13 @@ test("the administrator's password changes by itself when its period is over", a
   await engine.revoke(engine.leases()[0]!);
 });
 
-test('a change that broke off on its way is gone on with: either password may be the right one', async () => {
+test('keeps issuing credentials during an interrupted root rotation, then completes it', async () => {
   await server.query(`CREATE ROLE fourth_admin LOGIN CREATEROLE PASSWORD 'first'`);
   const engine = await configured();
   await engine.request('write', 'config/pg', { username: 'fourth_admin', password: 'first' });
   const begun = await engine.decide('write', 'rotate-root/pg');
   engine.record(begun);
-  // The node dies after the database was told, and before that is recorded.
+  // Simulate a crash after the database is updated but before the result is recorded.
   await begun.effect?.(engine.call());
   expect(await logIn({ username: 'fourth_admin', password: 'first' })).toMatch(/password authentication failed/);
   expect(await logIn(await issue(engine))).toMatch(/^v-trial-app/);
@@ -230,15 +230,15 @@ test('a change that broke off on its way is gone on with: either password may be
   for (const lease of engine.leases()) await engine.revoke(lease);
 });
 
-test('accounts that nobody leases are found and dropped, and no others', async () => {
+test('drops orphaned accounts and no others', async () => {
   const engine = await configured();
   const kept = await issue(engine);
-  // The database is told so late that the lease has ended before.
+  // Simulate a create call that reaches the database after its lease has ended.
   const late = await engine.decide('read', 'creds/app');
   const made = late.effect?.(engine.call({ lease: { id: 'gone', expiresMs: engine.call().now } }));
   const orphan = loginOf(((await made) ?? expect.unreachable()).reply as Reply);
   await server.query(`CREATE ROLE "v-token-app-aaaaaaaaaaaaaaaaaaaa-1797523900"`);
-  // Another way to the same server must not take the accounts for nobody's.
+  // A second connection to the same server must not treat leased accounts as orphans.
   const other = { plugin_name: 'postgresql-database-plugin', connection_url: server.connectionUrl, ...server.admin };
   await engine.request('write', 'config/other', other);
   engine.advance(600_000);
@@ -249,7 +249,7 @@ test('accounts that nobody leases are found and dropped, and no others', async (
   await engine.revoke(engine.leases()[0]!);
 });
 
-test('a static role for an account that is not there is refused, and leaves nothing', async () => {
+test('rejects a static role for a nonexistent account and does not store it', async () => {
   const engine = await configured();
   const asked = engine.request('write', 'static-roles/static2', {
     db_name: 'pg',
@@ -260,7 +260,7 @@ test('a static role for an account that is not there is refused, and leaves noth
   await expect(engine.request('read', 'static-roles/static2')).rejects.toMatchObject({ code: 'not-found' });
 });
 
-test('a role is tried: each step is told with its statements, and nothing stays', async () => {
+test('testing a role reports each step\'s statements and leaves no account', async () => {
   const engine = await configured();
   const tried = await engine.request('write', 'try/pg/app');
   expect(tried.data).toMatchObject({
@@ -281,7 +281,7 @@ test('a role is tried: each step is told with its statements, and nothing stays'
   });
 });
 
-test("what one role's statements set in the session is gone for the next", async () => {
+test('resets session settings changed by a role\'s statements', async () => {
   const engine = await configured();
   const readOnly = 'SET default_transaction_read_only = on';
   await engine.request('write', 'roles/app', { creation_statements: [createStatement, readOnly] });
@@ -289,14 +289,14 @@ test("what one role's statements set in the session is gone for the next", async
   await issue(engine);
 });
 
-test("the administrator's own account is no static role", async () => {
+test('rejects a static role for the administrator account', async () => {
   const engine = await configured();
   const { username } = server.admin;
   const taken = engine.request('write', 'static-roles/static', { db_name: 'pg', username, rotation_period: 3600 });
   await expect(taken).rejects.toThrow('"lockstep" is the administrator of "pg"');
 });
 
-test('no password is in what the server logs, nor in an error', async () => {
+test('keeps passwords out of server logs and errors', async () => {
   const engine = await configured();
   const login = await issue(engine);
   await engine.request('write', 'roles/app', { creation_statements: [createStatement, `NONSENSE '{{password}}'`] });

@@ -1,5 +1,5 @@
-// START HERE: one row for each route; those of connections, roles and static roles lie in their folders. Accounts of databases are made for
-// whoever asks, and dropped when their leases end.
+// START HERE: the database secrets engine. It creates accounts on demand and drops them when their leases end. The
+// routes for connections, roles and static roles are in their own folders.
 import { type Call, type Decision, defineEngine, type Engine, type Route, routesOf } from '@lockstep/contract/engine';
 import type { ScheduledJob } from '@lockstep/contract/scheduled-job';
 import type { ReadableState } from '@lockstep/contract/state';
@@ -23,21 +23,21 @@ const route = routesOf<DatabaseFact>();
 const issue: Route<DatabaseFact> = route({
   operation: 'read',
   path: 'creds/:name',
-  summary: 'an account of your own, until its lease ends',
+  summary: 'Generate leased database credentials',
   fields: { name: nameField },
   handle: issueCredential,
 });
 
-/** Of Lockstep's own: Vault has nothing like it. */
+/** Route for testing a role. A Lockstep extension with no Vault equivalent. */
 const trial: Route<DatabaseFact> = route({
   operation: 'write',
   path: 'try/:name/:role',
-  summary: 'make an account by a role, log in, renew and drop it, and tell each statement and what came of it',
+  summary: 'Test a role: create, log in, renew and drop an account, reporting each step',
   fields: { name: nameField, role: nameField },
   handle: tryRole,
 });
 
-/** Passwords whose time has come, changes that somebody began and didn't finish, accounts that nobody leases. */
+/** Runs scheduled work: due rotations, unfinished rotations and orphan sweeps. */
 async function whenDue(call: Call, key: string): Promise<Decision<DatabaseFact>> {
   if (key.startsWith(staticRolePrefix)) return rotateDue(call, key.slice(staticRolePrefix.length));
   if (key.startsWith(sweepPrefix)) return sweepOrphans(call, connectionOfSweep(key));
@@ -54,7 +54,7 @@ function findConnectionName(job: ScheduledJob, state: ReadableState): string | u
 
 export const database: Engine = defineEngine<DatabaseFact>({
   kind: 'database',
-  description: 'logins to databases that end by themselves',
+  description: 'dynamic database credentials',
   facts: databaseFacts,
   routes: [...connectionRoutes, ...roleRoutes, issue, trial, ...staticRoleRoutes],
   apply,

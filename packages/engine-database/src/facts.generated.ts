@@ -6,18 +6,18 @@ export interface Connection {
   readonly name: string;
   readonly pluginName: string;
   readonly pluginVersion: string;
-  /** What the kind of database reads, as JSON, but for the password. */
+  /** Plugin-specific connection settings as JSON, excluding the password. */
   readonly details: string;
   /** The root password. */
   readonly password: Uint8Array | undefined;
   readonly allowedRoles: readonly string[];
   readonly rootRotationStatements: readonly string[];
   readonly passwordPolicy: string;
-  /** Counts the orders to connect anew. */
+  /** Number of times that a connection reset was requested. */
   readonly resets: number;
-  /** That the password is being changed to; either may be the right one. */
+  /** New root password during a rotation, when either password may be the valid one. */
   readonly nextPassword: Uint8Array | undefined;
-  /** When the password changes by itself: after a period, or by a schedule as cron has it. */
+  /** Period of automatic root password rotation. A cron schedule can be used instead. */
   readonly rotationPeriodSeconds: number;
   readonly rotationSchedule: string;
   readonly rotationWindowSeconds: number;
@@ -58,7 +58,7 @@ export const connectionResetCodec: wire.MessageCodec<ConnectionReset> = wire.mes
   name: wire.text(1),
 });
 
-/** Before the database is told of it. */
+/** Records a new root password before it is set in the database. */
 export interface RootPasswordGenerated {
   readonly connection: string;
   readonly password: Uint8Array;
@@ -97,7 +97,7 @@ export interface Role {
   readonly revocationStatements: readonly string[];
   readonly rollbackStatements: readonly string[];
   readonly renewStatements: readonly string[];
-  /** 0 is the mount's. */
+  /** Default lease TTL, or 0 to use the mount's default. */
   readonly defaultTtlSeconds: number;
   readonly maxTtlSeconds: number;
   readonly credentialType: string;
@@ -124,7 +124,7 @@ export const roleDeletedCodec: wire.MessageCodec<RoleDeleted> = wire.message({
 });
 
 export interface StaticCredential {
-  /** Counts the role's rotations. */
+  /** Sequence number of the rotation that created this credential. */
   readonly rotation: number;
   readonly username: string;
   /** The password, or the private key as PEM. */
@@ -151,7 +151,7 @@ export interface StaticRole {
   readonly credentialConfig: readonly Setting[];
   /** The credential last known to work. Absent until the first rotation completes. */
   readonly current: StaticCredential | undefined;
-  /** Is being set on the database. */
+  /** Pending credential of a rotation in progress. */
   readonly next: StaticCredential | undefined;
   /** The time of the next rotation. */
   readonly rotateAtMs: number;
@@ -185,7 +185,7 @@ export const staticRoleDeletedCodec: wire.MessageCodec<StaticRoleDeleted> = wire
   name: wire.text(1),
 });
 
-/** Before the database is told of it. */
+/** Records a new static credential before it is set in the database. */
 export interface StaticCredentialGenerated {
   readonly role: string;
   readonly credential: StaticCredential | undefined;
@@ -207,7 +207,7 @@ export const staticCredentialChangedCodec: wire.MessageCodec<StaticCredentialCha
   rotateAtMs: wire.uint(3),
 });
 
-/** The window for a change has passed. */
+/** Reschedules a root password rotation that missed its window. */
 export interface RootRotationPostponed {
   readonly connection: string;
   readonly rotateAtMs: number;
@@ -234,7 +234,7 @@ export const markerKeyGeneratedCodec: wire.MessageCodec<MarkerKeyGenerated> = wi
   key: wire.bytes(1),
 });
 
-/** Together with its lease, before the database is told of it. */
+/** Records a dynamic user with its lease, before the user is created in the database. */
 export interface UserLeased {
   readonly username: string;
 }
@@ -246,7 +246,7 @@ export const userLeasedCodec: wire.MessageCodec<UserLeased> = wire.message({
 export interface UserDropped {
   readonly username: string;
   readonly connection: string;
-  /** When the connection's accounts are held against the leases besides, since this one may still appear; 0 where it can't. */
+  /** Time of an extra scan for orphaned users, in case a delayed statement still creates this user. 0 if none is needed. */
   readonly sweepAtMs: number;
 }
 export const userDroppedCodec: wire.MessageCodec<UserDropped> = wire.message({
@@ -255,7 +255,7 @@ export const userDroppedCodec: wire.MessageCodec<UserDropped> = wire.message({
   sweepAtMs: wire.uint(3),
 });
 
-/** A connection's accounts are about to be held against the leases. */
+/** Starts a scan of a connection for generated users that have no lease. */
 export interface SweepStarted {
   readonly connection: string;
 }
@@ -273,7 +273,7 @@ export const orphansFoundCodec: wire.MessageCodec<OrphansFound> = wire.message({
   usernames: wire.repeatedText(2),
 });
 
-/** A plugin has given the account another name than the one it is leased by. */
+/** Records that a plugin created a user under a different name than the one in its lease. */
 export interface UserRenamed {
   readonly username: string;
   readonly actualUsername: string;

@@ -1,4 +1,4 @@
 import type { StaticRole } from './facts.generated.ts';
 
-/** When a password changes by itself: after a period, or by a schedule. */
+/** Automatic rotation settings: either a period or a cron schedule. */
 export type RotationPlan = Pick<StaticRole, 'rotationPeriodSeconds' | 'rotationSchedule' | 'rotationWindowSeconds'>;

@@ -3,24 +3,24 @@ import { type Change, DisturbedEngine } from './test-servers/disturbed-engine.fi
 import { disturbances } from './test-servers/disturbances.fixture.ts';
 import { type RealDatabase, realDatabases } from './test-servers/real-databases.fixture.ts';
 
-// At each step of everything that changes accounts, the way to the database breaks, or the database or the request ends. Afterwards the accounts
-// are exactly those of the live leases, and every password on record logs in. Connecting is the same for all changes: its steps are gone through
-// with the first one, and only the last of them with the others.
+// Injects a connection failure, database failure or request abort at each step of every operation. Afterwards, the
+// accounts must match the active leases and every stored password must work. All operations connect the same way, so
+// only the first is tested at every connection step.
 
 let disturbed: DisturbedEngine;
 
 const changes: { readonly [what: string]: Change } = {
-  'an account is made': (engine) => engine.request('read', 'creds/app'),
+  'an account is created': (engine) => engine.request('read', 'creds/app'),
   'an account is renewed': async (engine, lease) => void (await engine.renew(lease, 60)),
   'an account is revoked': async (engine, lease) => {
     disturbed.returned(lease);
     await engine.revoke(lease);
   },
-  "the administrator's password is changed": (engine) => engine.request('write', 'rotate-root/db'),
-  "a static role's password is changed": (engine) => engine.request('write', 'rotate-role/fixed'),
+  'the root password is rotated': (engine) => engine.request('write', 'rotate-root/db'),
+  'a static role\'s password is rotated': (engine) => engine.request('write', 'rotate-role/fixed'),
 };
 
-/** More than any change has. */
+/** Upper bound on the protocol steps of any operation. */
 const stepsMax = 60;
 
 describe.each(Object.entries(realDatabases))('%s', (name, start) => {

@@ -1,11 +1,11 @@
-/** Layout of a database mount. Roles and static roles share their names. */
+/** State key prefixes of a database mount. Dynamic and static roles share one set of names. */
 export const connectionPrefix = 'connection/';
 export const rolePrefix = 'role/';
 export const staticRolePrefix = 'static-role/';
-/** Falls due when a connection's accounts are to be held against the leases. Nothing stands there. */
+/** Prefix of the timer keys for orphan sweeps. No values are stored under it. */
 export const sweepPrefix = 'sweep/';
 
-/** Falls due besides. Many accounts that were dropped early have one such sweep together. */
+/** Returns the timer key of an additional orphan sweep. Early revocations with the same `atMs` share one sweep. */
 export function extraSweepKey(connection: string, atMs: number): string {
   return `${sweepPrefix}${connection}/${atMs}`;
 }
@@ -14,15 +14,17 @@ export function connectionOfSweep(key: string): string {
   return key.split('/')[1] ?? '';
 }
 
-/** The secret key of the marks in accounts' names. */
+/** State key of the HMAC secret for ownership marks in usernames. */
 export const markKey = 'mark';
 
-/** An account that a lease stands for. Whatever its connection: several may lead to one server. */
+/**
+ * Returns the state key of a leased username. It omits the connection, because several connections may share a server.
+ */
 export function userKey(username: string): string {
   return `user/${username}`;
 }
 
-/** Falls due by the same key while the administrator's password is being changed. */
+/** Returns a connection's state key, which is also the timer key for its root rotation. */
 export function connectionKey(name: string): string {
   return `${connectionPrefix}${name}`;
 }
@@ -31,7 +33,7 @@ export function roleKey(name: string): string {
   return `${rolePrefix}${name}`;
 }
 
-/** Falls due by the same key when its password is to be changed. */
+/** Returns a static role's state key, which is also the timer key for its rotation. */
 export function staticRoleKey(name: string): string {
   return `${staticRolePrefix}${name}`;
 }

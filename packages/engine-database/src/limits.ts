@@ -1,73 +1,84 @@
-/** Characters of a name of a connection or a role: it stands in keys, paths and the audit. */
+/** Maximum length of a connection or role name, which appears in state keys, paths and the audit log. */
 export const nameLengthMax = 128;
-/** Names in one list. More are refused with a word on paging, since a cut list would look like a whole one. */
+/**
+ * Maximum names per list response. Longer lists fail with a pagination hint, because a truncated list would look
+ * complete.
+ */
 export const listedNamesMax = 100_000;
-/** Statements of one kind that a role may have. */
+/** Maximum statements in each of a role's statement lists. */
 export const statementsMax = 100;
-/** Characters of one statement: a long block of PL/pgSQL, and still a small part of a log's entry. */
+/** Maximum characters per statement. Fits a long PL/pgSQL block, yet is small relative to a log entry. */
 export const statementLengthMax: number = 64 * 1024;
-/** Characters of a `connection_url`: several hosts fit, and its forms are told apart by patterns, which take longer for longer ones. */
+/** Maximum length of `connection_url`. Fits several hosts and bounds the cost of pattern matching. */
 export const urlLengthMax = 4096;
-/** Characters of a connection's fields as JSON, certificates included. */
+/** Maximum characters in a connection's settings as JSON, including certificates. */
 export const detailsLengthMax: number = 128 * 1024;
-/** Characters of the words that a user name is made of, before the template cuts them. */
+/** Maximum length of a username template. */
 export const templateLengthMax = 1024;
-/** Characters of what each function of a template comes to: each can make a text many times as long, and the next one goes on from there. */
+/** Maximum output length of each template function, because chained functions can grow a string exponentially. */
 export const templateTextMax = 1024;
-/** Random characters that a user name template may draw at once. */
+/** Maximum length argument of the `random` template function. */
 export const templateRandomMax = 256;
 /**
- * An account is good for so much longer than its lease, which ends it anyway: a database's clock that is a little ahead must not refuse
- * who still holds a lease.
+ * Margin by which an account's expiry exceeds its lease, so that a database with a fast clock does not reject a valid
+ * lease holder.
  */
 export const expiryLeewayMs = 60_000;
-/** What a database doesn't do in this time it gives up by itself, so that nothing happens there long after its request has ended. */
+/** Server-side statement timeout, so that a statement cannot take effect long after its request has ended. */
 export const statementTimeoutMs = 30_000;
-/** A database that is up answers a new connection far sooner. */
+/** Timeout for connecting to a database. A healthy server needs far less. */
 export const connectTimeoutMs = 10_000;
-/** Of one answer: the names of a hundred thousand accounts, and little enough for a node to hold some at once. */
+/** Maximum size of a database response. Fits 100,000 usernames, yet a node can buffer several at once. */
 export const answerBytesMax: number = 8 * 1024 * 1024;
-/** Connections to one database from one node, unless its configuration says otherwise; as in Vault. */
+/** Default for `max_open_connections`, per node and database, as in Vault. */
 export const openConnectionsDefault = 4;
+/** Upper bound of `max_open_connections`. */
 export const openConnectionsMax = 1_000;
-/** A connection that nobody uses is closed after this time. */
+/** Time after which an idle connection is closed. */
 export const idleConnectionMs = 60_000;
-/** Requests of one node that wait for a connection to one database; more are refused at once. */
+/** Maximum requests waiting for a connection, per node and database. Further requests are rejected immediately. */
 export const waitingForConnectionMax = 1_000;
-/** A change of a password that was begun and not finished is gone on with after this time, by whoever leads. Doing it twice does no harm. */
+/** Delay before the leader resumes an unfinished rotation. Repeating a rotation is harmless. */
 export const unfinishedRetryMs = 10_000;
-/** As in Vault: below it a password is changed faster than it can be fetched. */
+/** Minimum rotation period, as in Vault. With less, passwords would change faster than clients can fetch them. */
 export const rotationPeriodSecondsMin = 5;
-/** Parentheses of a template within each other. */
+/** Maximum nesting depth of parentheses in a template. */
 export const templateDepthMax = 16;
-/** As in Vault: a database that is down for a while must not cost a whole turn of the schedule. */
+/** Minimum rotation window, as in Vault, so that a brief outage does not skip a scheduled rotation. */
 export const rotationWindowSecondsMin = 3_600;
-/** Bytes of the key of the marks in names: as long as the output of HMAC-SHA256. */
+/** Size of the HMAC key for ownership marks in usernames. Equals the HMAC-SHA256 output size. */
 export const markKeyBytes = 32;
-/** How often each database's accounts are held against the leases. Listing them costs a database next to nothing. */
+/** Interval between sweeps for orphaned accounts. Listing accounts is cheap for the database. */
 export const sweepEveryMs: number = 10 * 60_000;
 /**
- * So long after an account was leased, nobody makes it any more: a request's time, and a statement's after that. If it was dropped before, its
- * database is looked at once more then. The few requests that have more time are left to the sweep that comes anyway.
+ * Maximum time from recording a lease to creating its account: the request timeout plus the statement timeout. An
+ * earlier revocation schedules an extra orphan sweep for that time. The regular sweep covers requests with longer
+ * timeouts.
  */
 export const settledAfterMs: number = 30_000 + statementTimeoutMs;
-/** Extra sweeps of one database are at least so far apart. */
+/** Minimum interval between extra orphan sweeps of one database. */
 export const extraSweepEveryMs = 10_000;
-/** Accounts without a lease that one sweep drops: what is more waits for the next. */
+/** Maximum orphaned accounts dropped per sweep. The rest are left for the next one. */
 export const orphansAtOnceMax = 1_000;
-/** Of the lease of an account that is made on trial: longer than any request, in case that it breaks off. */
+/** Lease TTL of the account used to test a role. It outlasts the request and cleans up after an interruption. */
 export const trialTtlSeconds = 120;
-/** Of a transaction that met others in PostgreSQL's catalog. Each time one of them gets through, and few nodes have few connections. */
+/**
+ * Maximum attempts for a transaction that conflicts in PostgreSQL's catalog. One contender wins each round, and there
+ * are few contenders.
+ */
 export const conflictTriesMax = 50;
-/** Of an authority's certificate that signs accounts' own, in DER. */
+/** Maximum DER size of the CA certificate that issues client certificates. */
 export const authorityBytesMax: number = 16 * 1_024;
-/** A new certificate is good at once, also for a server whose clock is behind. */
+/** Amount by which client certificates are backdated, to tolerate a server with a slow clock. */
 export const certificateBackdatedMs = 30_000;
-/** Bytes of a line of Redis's: an error, or a length. */
+/** Maximum size of a Redis protocol line, such as an error or a length header. */
 export const redisLineBytesMax: number = 64 * 1024;
-/** Lists of Redis's within each other: an account's rules have two. */
+/** Maximum nesting depth of Redis arrays. An account's ACL rules need two levels. */
 export const redisDepthMax = 8;
-/** Characters of an account's name that can be ours; no kind of database takes longer ones from us. A longer one is a liar's, and takes long to look through. */
+/**
+ * Maximum username length checked for an ownership mark. Lockstep never generates longer names, and a malicious server
+ * could use them to waste CPU.
+ */
 export const markedNameLengthMax = 255;
-/** Accounts that are looked through for marks before others get their turn: some milliseconds. */
+/** Usernames checked for ownership marks between yields to the event loop: a few milliseconds of work. */
 export const namesAtOnceMax = 50;

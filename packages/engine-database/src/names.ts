@@ -5,9 +5,9 @@ import { listPage, type PageRequest } from '@lockstep/contract/list-page';
 import { listedNamesMax, nameLengthMax } from './limits.ts';
 
 const namePattern = /^\w(?:[\w.-]*\w)?$/;
-const text = textField({ description: 'The name', required: true, max: nameLengthMax });
+const text = textField({ description: 'Name of the connection or role', required: true, max: nameLengthMax });
 
-/** Of a connection or a role, in a path: ASCII letters, digits, `_`, and `-` or `.` inside. */
+/** Path field for a connection or role name: ASCII letters, digits and `_`, plus `-` and `.` except at either end. */
 export const nameField: FieldSpec<string> = {
   ...text,
   parse: (field, raw) => {
@@ -15,12 +15,12 @@ export const nameField: FieldSpec<string> = {
     if (namePattern.test(name)) return name;
     throw fieldError(
       field,
-      'must be ascii letters, digits, "_", "-" and ".", beginning and ending with none of the last two',
+      'must contain only ASCII letters, digits, "_", "-" and ".", and must not start or end with "-" or "."',
     );
   },
 };
 
-/** What follows `prefix` in the mount's keys, in byte order. As in Vault, an empty list is `not-found`. */
+/** Lists the names under `prefix` in byte order. Throws `not-found` if there are none, as Vault does. */
 export async function listNames(call: Call, prefix: string, page: PageRequest): Promise<readonly string[]> {
   const names = await listPage(call.state, prefix, page, listedNamesMax);
   if (names.length === 0) throw new LockstepError('not-found', '');

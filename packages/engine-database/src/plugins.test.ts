@@ -14,14 +14,14 @@ import { trialAuthority } from './test-servers/trial-authority.fixture.ts';
 const path = createRequire(import.meta.url).resolve('@lockstep/database-plugin/example/ledger');
 const sha256 = createHash('sha256').update(readFileSync(path)).digest('hex');
 
-test('accounts of a system that a plugin knows are leased, renewed and dropped as any others', async () => {
+test('leases, renews and drops accounts through a script plugin', async () => {
   const ledger = await startLedger({ username: 'admin', password: 'change-me' });
   const databasePlugins = [{ name: 'ledger', path, sha256 }];
   const engine = tryEngine(database, { random: randomBytes, databasePlugins });
   try {
     const settings = { address: ledger.address, username: 'admin', password: 'change-me' };
     const missing = engine.request('write', 'config/books', { plugin_name: 'other', ...settings });
-    await expect(missing).rejects.toThrow(/plugin not found in the catalog: other; there are .*, ledger$/);
+    await expect(missing).rejects.toThrow(/plugin not found in the catalog: other; available: .*, ledger$/);
     const wrong = { plugin_name: 'ledger', ...settings, password: 'wrong' };
     await expect(engine.request('write', 'config/books', wrong)).rejects.toThrow(/refused the login of "admin"/);
     await engine.request('write', 'config/books', { plugin_name: 'ledger', ...settings, allowed_roles: 'clerk' });
@@ -44,7 +44,7 @@ test('accounts of a system that a plugin knows are leased, renewed and dropped a
   }
 }, 30_000);
 
-test("accounts log in by RSA keys and by certificates where a plugin of Vault's protocol makes such", async () => {
+test('issues RSA key and client certificate credentials through a Vault plugin', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'lockstep-keyed-'));
   const authority = await trialAuthority();
   const system = await startKeyedSystem(authority);

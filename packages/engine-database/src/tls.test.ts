@@ -14,13 +14,13 @@ import {
   trialAuthority,
 } from './test-servers/trial-authority.fixture.ts';
 
-// Each real server shows a certificate of an authority, and takes clients' certificates of the same one.
+// Each server presents a certificate from a test CA and accepts client certificates from the same CA.
 
 interface Secured {
-  /** Of its configuration, at `host`. */
+  /** Returns the `config/:name` fields for connecting to `host`. */
   readonly connection: (host: string, client: KeyWithCertificate) => { readonly [field: string]: unknown };
   readonly creationStatements: readonly string[];
-  /** For accounts that log in by certificates; the server says who came in. */
+  /** Certificate login support, if any. `logIn` returns the username that the server authenticated. */
   readonly byCertificate?: {
     readonly creationStatements: readonly string[];
     readonly logIn: (login: Login) => Promise<string>;
@@ -122,11 +122,11 @@ describe.each(Object.entries(servers))('%s', (name, start) => {
     await server?.stop();
   });
 
-  test('gives out accounts over TLS, to a server with the right certificate only', async (context) => {
+  test('issues accounts over TLS only if the server certificate is valid', async (context) => {
     if (server === undefined) return context.skip(`${name} is not installed`);
     const configure = (host: string, changed: object = {}): Promise<unknown> =>
       engine.request('write', 'config/db', { ...server?.connection(host, client), ...changed, allowed_roles: '*' });
-    // Its certificate is for `localhost`.
+    // The server certificate is valid only for `localhost`.
     await expect(configure('127.0.0.1')).rejects.toThrow(/altnames|does not match|certificate/i);
     const other = stranger?.certificate;
     const caField = name === 'Redis' ? 'ca_cert' : 'tls_ca';
@@ -138,9 +138,9 @@ describe.each(Object.entries(servers))('%s', (name, start) => {
     expect(tried.data).toMatchObject({ fits: true });
   });
 
-  test("an account logs in by a certificate of the role's authority, and by nothing else", async (context) => {
+  test('an account can log in only with the certificate issued for it', async (context) => {
     if (server === undefined) return context.skip(`${name} is not installed`);
-    if (server.byCertificate === undefined) return context.skip(`accounts of ${name} have passwords only`);
+    if (server.byCertificate === undefined) return context.skip(`${name} supports only password credentials`);
     const { creationStatements, logIn } = server.byCertificate;
     const ca = authority?.certificate ?? '';
     await engine.request('write', 'roles/certified', {

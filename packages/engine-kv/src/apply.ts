@@ -16,7 +16,7 @@ import {
 } from './facts.generated.ts';
 import { versionReply } from './replies.ts';
 
-/** Returns, for a written secret, what the caller is told about the new version. */
+/** Applies a KV fact. For `secretWritten`, returns the new version's metadata for the response. */
 export function apply(state: WritableState, fact: KvFact, at: AppliedAt): JsonObject | undefined {
   switch (fact.type) {
     case 'secretWritten':
@@ -64,7 +64,7 @@ function writeSecret(
     deletionMs: lives.length === 0 ? 0 : timeMs + Math.min(...lives) * 1000,
     isDestroyed: false,
   };
-  // As in Vault, the larger of both: a secret can't keep fewer than its mount says.
+  // As in Vault, the larger limit wins: a secret cannot retain fewer versions than its mount specifies.
   const kept = Math.max(config.maxVersions, settings.maxVersions) || versionsKeptDefault;
   const versions = [...before.versions, version];
   const pruned = versions.splice(0, Math.max(0, versions.length - kept));
@@ -80,7 +80,7 @@ function writeSecret(
   return versionReply(version, settings);
 }
 
-// Kept as version 2 keeps it, so that a mount is upgraded by its options alone, whatever it holds.
+// Uses the KV v2 storage layout, so that upgrading a mount only changes its options.
 function writeOnlyVersion(
   state: WritableState,
   written: { readonly path: string; readonly data: Uint8Array },
@@ -97,7 +97,7 @@ function writeOnlyVersion(
   });
 }
 
-// None is pruned here: the next write does that, as its own settings say by then.
+// Imports do not prune old versions. The next write does, using the settings in effect at that time.
 function importVersions(state: WritableState, fact: Extract<KvFact, { type: 'versionsImported' }>): undefined {
   const { path, createdMs, updatedMs, versions, oldestVersion } = fact;
   const before = metadataOf(state, path, createdMs);

@@ -9,17 +9,17 @@ import { isGone, readMetadata } from './records.ts';
 import { requireSecretPath } from './secret-path.ts';
 
 const versionList = listField({
-  description: 'Numbers of versions',
+  description: 'Version numbers',
   default: [],
   max: versionsPerRequestMax,
 });
-/** A list, or one number. */
+/** The `versions` field, which accepts a list or a single number. */
 export const versionsField: FieldSpec<readonly string[]> = {
   ...withCanonicalForm(versionList, (text) => text.replace(/^0+(?=\d)/, '')),
   parse: (name, raw) => versionList.parse(name, typeof raw === 'number' ? [raw] : raw),
 };
 
-/** Deletes the newest version; it can be brought back. Nothing to delete is no error, as in Vault. */
+/** Soft-deletes the latest version. Succeeds if there is nothing to delete, as in Vault. */
 export function deleteNewest(call: Call, request: { readonly path: string }): Decision<KvFact> {
   const path = requireSecretPath(request.path);
   const metadata = readMetadata(call.state, path);
@@ -32,7 +32,7 @@ export function deleteNewest(call: Call, request: { readonly path: string }): De
   };
 }
 
-/** Deletes, brings back or destroys versions. Those that aren't there are passed over, as in Vault. */
+/** Soft-deletes, undeletes or destroys versions. Missing versions are ignored, as in Vault. */
 export function changeVersions(
   call: Call,
   request: { readonly path: string; readonly versions: readonly string[] },
@@ -44,7 +44,7 @@ export function changeVersions(
   return { facts: [{ type, path, versions }], reply: {} };
 }
 
-const versionNumber = integerField({ description: 'Number of a version', required: true, min: 1 });
+const versionNumber = integerField({ description: 'Version number', required: true, min: 1 });
 
 function requireVersions(given: readonly string[]): readonly number[] {
   if (given.length === 0) throw new LockstepError('invalid-input', 'No version number provided');

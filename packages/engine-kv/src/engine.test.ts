@@ -9,45 +9,45 @@ const put = (engine: ReturnType<typeof mount>, value: unknown, options = {}) =>
   engine.request('write', 'data/a/b', { data: { value }, options });
 
 test.each([
-  { name: 'a write without data', path: 'data/a', fields: {}, says: /no data provided/ },
-  { name: 'data that is no object', path: 'data/a', fields: { data: 'x' }, says: /data must be an object/ },
+  { name: 'a write without data', path: 'data/a', fields: {}, pattern: /no data provided/ },
+  { name: 'non-object data', path: 'data/a', fields: { data: 'x' }, pattern: /data must be an object/ },
   {
     name: 'an unknown option',
     path: 'data/a',
     fields: { data: {}, options: { x: 1 } },
-    says: /options may hold cas only/,
+    pattern: /options may contain only cas/,
   },
   {
-    name: 'a path one too long',
+    name: 'a path over the length limit',
     path: `data/${'p'.repeat(pathLengthMax + 1)}`,
     fields: { data: {} },
-    says: /path must be at most/,
+    pattern: /path must be at most/,
   },
-  { name: 'no versions', path: 'delete/a', fields: {}, says: /No version number provided/ },
-  { name: 'a version that is no number', path: 'destroy/a', fields: { versions: ['x'] }, says: /whole number/ },
+  { name: 'no versions', path: 'delete/a', fields: {}, pattern: /No version number provided/ },
+  { name: 'a non-numeric version', path: 'destroy/a', fields: { versions: ['x'] }, pattern: /whole number/ },
   {
-    name: 'too many versions kept',
+    name: 'max_versions over the limit',
     path: 'config',
     fields: { max_versions: versionsKeptMax + 1 },
-    says: /max_versions must be from 0 to 100/,
+    pattern: /max_versions must be from 0 to 100/,
   },
-])('$name is refused and changes nothing', async ({ path, fields, says }) => {
+])('rejects $name without changing state', async ({ path, fields, pattern }) => {
   const engine = mount();
   await expect(engine.request('write', path, fields)).rejects.toMatchObject({
     code: 'invalid-input',
-    message: expect.stringMatching(says),
+    message: expect.stringMatching(pattern),
   });
   expect(engine.state.size).toBe(0);
 });
 
-test('a secret may be as large as the limit and no larger', async () => {
+test('enforces the secret size limit', async () => {
   const engine = mount();
   const room = secretBytesMax - JSON.stringify({ value: '' }).length;
   await put(engine, 'x'.repeat(room));
   await expect(put(engine, 'x'.repeat(room + 1))).rejects.toMatchObject({ code: 'too-large' });
 });
 
-test('each write is the next version, and each can be read', async () => {
+test('each write creates a new readable version', async () => {
   const engine = mount();
   expect((await put(engine, 1)).data).toMatchObject({ version: 1, destroyed: false, deletion_time: '' });
   expect((await put(engine, 2)).data).toMatchObject({ version: 2 });
@@ -58,7 +58,7 @@ test('each write is the next version, and each can be read', async () => {
   expect((await engine.request('read', 'data/a/b', { version: '1' })).data).toMatchObject({ data: { value: 1 } });
 });
 
-test('check-and-set writes only over the version that it names', async () => {
+test('check-and-set succeeds only for the current version', async () => {
   const engine = mount();
   await put(engine, 1, { cas: 0 });
   await expect(put(engine, 2, { cas: 0 })).rejects.toMatchObject({
@@ -69,7 +69,7 @@ test('check-and-set writes only over the version that it names', async () => {
   await expect(put(engine, 3)).rejects.toMatchObject({ message: 'check-and-set parameter required for this call' });
 });
 
-test('of two writers with the same check-and-set one meets a conflict; without it neither does', async () => {
+test('concurrent writes conflict only if they use check-and-set', async () => {
   const engine = mount();
   const decide = (options: object) => engine.decide('write', 'data/a', { data: {}, options });
   const [one, two] = [await decide({ cas: 0 }), await decide({ cas: 0 })];
@@ -81,7 +81,7 @@ test('of two writers with the same check-and-set one meets a conflict; without i
   ]);
 });
 
-test('a deleted version is 404 with its metadata, and comes back', async () => {
+test('a deleted version returns 404 with its metadata and can be undeleted', async () => {
   const engine = mount();
   await put(engine, 1);
   await engine.request('delete', 'data/a/b');
@@ -94,7 +94,7 @@ test('a deleted version is 404 with its metadata, and comes back', async () => {
   expect((await engine.request('read', 'data/a/b')).data).toMatchObject({ data: { value: 1 } });
 });
 
-test('a destroyed version is gone for ever', async () => {
+test('a destroyed version cannot be undeleted', async () => {
   const engine = mount();
   await put(engine, 1);
   await engine.request('write', 'destroy/a/b', { versions: '1' });
@@ -106,7 +106,7 @@ test('a destroyed version is gone for ever', async () => {
   expect(engine.state.entries().some(([key]) => key.startsWith('data/'))).toBe(false);
 });
 
-test('only the kept number of versions stays', async () => {
+test('prunes versions beyond the retention limit', async () => {
   const engine = mount();
   for (let n = 1; n <= versionsKeptDefault + 2; n++) await put(engine, n);
   expect((await engine.request('read', 'metadata/a/b')).data).toMatchObject({
@@ -117,7 +117,7 @@ test('only the kept number of versions stays', async () => {
   expect(engine.state.entries().filter(([key]) => key.startsWith('data/'))).toHaveLength(versionsKeptDefault);
 });
 
-test('removing a secret leaves nothing of it', async () => {
+test('deleting the metadata removes all state of a secret', async () => {
   const engine = mount();
   await put(engine, 1);
   await put(engine, 2);
@@ -125,7 +125,7 @@ test('removing a secret leaves nothing of it', async () => {
   expect(engine.state.size).toBe(0);
 });
 
-test('a patch merges by RFC 7396, and needs a secret', async () => {
+test('patch follows RFC 7396 and requires an existing secret', async () => {
   const engine = mount();
   await expect(engine.request('patch', 'data/a/b', { data: {} })).rejects.toMatchObject({ code: 'not-found' });
   await engine.request('write', 'data/a/b', { data: { keep: 1, drop: 2, deep: { x: 1, y: 2 } } });
@@ -137,7 +137,7 @@ test('a patch merges by RFC 7396, and needs a secret', async () => {
   });
 });
 
-test('a list shows secrets and folders once each, however many lie below', async () => {
+test('lists each secret and folder once', async () => {
   const engine = mount();
   for (const path of ['a', 'a/b/c', 'a/b/d', 'a/e', 'a0', 'z/1'])
     await engine.request('write', `data/${path}`, { data: {} });

@@ -1,4 +1,4 @@
-// START HERE: one row for each route of versioned secrets (Vault's kv, version 2).
+// Routes of the versioned key-value engine (Vault's KV v2). This file is the entry point of the package.
 import { type Call, type Decision, defineEngine, type Engine, type Route, routesOf } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, integerField, objectField } from '@lockstep/contract/fields';
@@ -19,19 +19,19 @@ import { readMountSettings, settingFields, writeMountSettings } from './settings
 import { patchSecret, writeSecret } from './write-secret.ts';
 
 const route = routesOf<KvFact>();
-const version = integerField({ description: 'Which version; 0 is the newest', default: 0 });
+const version = integerField({ description: 'Version to read; 0 is the latest', default: 0 });
 const writeFields = {
   path: pathField,
-  data: objectField({ description: 'What the secret holds' }),
+  data: objectField({ description: 'Secret data' }),
   options: objectField({
-    description: 'cas: write only if the newest version is this one (0: only if there is none)',
+    description: 'Set cas to write only if it matches the current version; 0 writes only if no version exists',
     default: {},
   }),
 };
 const metadataFields = {
   path: pathField,
   ...settingFields,
-  custom_metadata: objectField({ description: 'Texts by name, for people and programs' }),
+  custom_metadata: objectField({ description: 'User-defined string key-value pairs' }),
   metadata_cas: integerField({ description: 'Not supported yet' }),
   metadata_cas_required: booleanField({ description: 'Not supported yet' }),
 };
@@ -51,7 +51,7 @@ const secrets: readonly Route<KvFact>[] = [
   route({
     operation: 'write',
     path: 'data/:path*',
-    summary: 'Write the next version of a secret',
+    summary: 'Write a new version of a secret',
     fields: writeFields,
     exists,
     handle: telling(written('data-write'), writeSecret),
@@ -59,14 +59,14 @@ const secrets: readonly Route<KvFact>[] = [
   route({
     operation: 'patch',
     path: 'data/:path*',
-    summary: 'Change a secret by a merge patch (RFC 7396)',
+    summary: 'Update a secret with a JSON merge patch (RFC 7396)',
     fields: writeFields,
     handle: telling(written('data-patch'), patchSecret),
   }),
   route({
     operation: 'delete',
     path: 'data/:path*',
-    summary: 'Delete the newest version; it can be brought back',
+    summary: 'Soft-delete the latest version of a secret',
     fields: { path: pathField },
     handle: telling(about('data-delete', 'data'), deleteNewest),
   }),
@@ -77,7 +77,7 @@ const secrets: readonly Route<KvFact>[] = [
     fields: {
       path: pathField,
       version,
-      depth: integerField({ description: 'Levels to show; 0 is all', default: 0, max: secretDepthMax }),
+      depth: integerField({ description: 'Maximum nesting depth to return; 0 is unlimited', default: 0, max: secretDepthMax }),
     },
     handle: readSubkeys,
   }),
@@ -85,9 +85,9 @@ const secrets: readonly Route<KvFact>[] = [
 
 const versions: readonly Route<KvFact>[] = (
   [
-    ['delete', 'versionsDeleted', 'Delete versions; they can be brought back'],
-    ['undelete', 'versionsUndeleted', 'Bring deleted versions back'],
-    ['destroy', 'versionsDestroyed', 'Remove what versions hold, for good'],
+    ['delete', 'versionsDeleted', 'Soft-delete versions of a secret'],
+    ['undelete', 'versionsUndeleted', 'Restore soft-deleted versions'],
+    ['destroy', 'versionsDestroyed', 'Permanently destroy the data of the specified versions'],
   ] as const
 ).map(([name, type, summary]) =>
   route({
@@ -103,7 +103,7 @@ const versions: readonly Route<KvFact>[] = (
 const imported: Route<KvFact> = route({
   operation: 'write',
   path: 'import/:path*',
-  summary: 'Take over versions of a secret from another server, with their numbers and times',
+  summary: 'Import versions of a secret from another server, preserving their numbers and timestamps',
   needsSudo: true,
   fields: importFields,
   exists,
@@ -121,21 +121,21 @@ const metadata: readonly Route<KvFact>[] = [
   route({
     operation: 'list',
     path: 'detailed-metadata/:path*',
-    summary: 'List secrets and folders, with what is known of each secret',
+    summary: 'List secrets and folders, including secret metadata',
     fields: listFields,
     handle: async (call, fields) => ({ reply: { data: await detailed(call, fields, listSecrets) } }),
   }),
   route({
     operation: 'scan',
     path: 'metadata/:path*',
-    summary: 'List the secrets of all levels below',
+    summary: 'List secrets recursively',
     fields: listFields,
     handle: async (call, fields) => ({ reply: scanReply(await scanSecrets(call, fields)) }),
   }),
   route({
     operation: 'scan',
     path: 'detailed-metadata/:path*',
-    summary: 'List the secrets of all levels below, with what is known of each',
+    summary: 'List secrets recursively, including their metadata',
     fields: listFields,
     handle: async (call, fields) => ({ reply: { data: await detailed(call, fields, scanSecrets) } }),
   }),
@@ -157,14 +157,14 @@ const metadata: readonly Route<KvFact>[] = [
   route({
     operation: 'patch',
     path: 'metadata/:path*',
-    summary: "Change a secret's settings by a merge patch (RFC 7396)",
+    summary: 'Update a secret\'s settings with a JSON merge patch (RFC 7396)',
     fields: metadataFields,
     handle: telling(about('metadata-patch', 'metadata', 'metadata'), patchSecretMetadata),
   }),
   route({
     operation: 'delete',
     path: 'metadata/:path*',
-    summary: 'Remove a secret for good, with all its versions',
+    summary: 'Permanently delete a secret and all its versions',
     fields: { path: pathField },
     handle: telling(about('metadata-delete', 'metadata'), removeSecret),
   }),
@@ -187,7 +187,7 @@ const settings: readonly Route<KvFact>[] = [
   }),
 ];
 
-// Asking for secret/web instead of secret/data/web is the most frequent mistake with version 2; so the answer says what to do.
+// Requesting secret/web instead of secret/data/web is the most common KV v2 mistake, so the error explains the fix.
 function wrongPath(): Decision<KvFact> {
   throw new LockstepError(
     'not-found',
@@ -199,7 +199,7 @@ const mistaken: readonly Route<KvFact>[] = (['read', 'write', 'delete', 'list', 
   route({
     operation,
     path: ':path*',
-    summary: 'Not a path of this engine',
+    summary: 'Reject a path without a KV v2 prefix',
     isSignpost: true,
     fields: { path: pathField },
     handle: wrongPath,

@@ -4,7 +4,10 @@ interface Named {
   readonly path: string;
 }
 
-/** Something was done to a secret by way of `<route>/<its path>`. Who may hear of what `data` holds, or of its metadata, hears of this. */
+/**
+ * Returns an event builder for an operation on `<route>/<path>`. Clients receive the event if they may subscribe to
+ * `<dataPrefix>/<path>`.
+ */
 export function about(
   operation: string,
   route: string,
@@ -13,7 +16,7 @@ export function about(
   return ({ path }) => ({ type: `kv-v2/${operation}`, path: `${route}/${path}`, dataPath: `${read}/${path}` });
 }
 
-/** There is a new version: its number is drawn in apply. */
+/** Returns an event builder for writes. The new version number comes from the apply result. */
 export function written(operation: string): (fields: Named) => Happening {
   return (fields) => ({ ...about(operation, 'data')(fields), fromResult: { current_version: 'version' } });
 }

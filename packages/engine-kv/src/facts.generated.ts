@@ -50,13 +50,13 @@ export const metadataPairCodec: wire.MessageCodec<MetadataPair> = wire.message({
   value: wire.text(2),
 });
 
-/** What is absent stays as it is. */
+/** Updates a secret's settings. Absent fields are left unchanged. */
 export interface MetadataWritten {
   readonly path: string;
   readonly maxVersions: number | undefined;
   readonly isCasRequired: boolean | undefined;
   readonly deleteVersionAfterSeconds: number | undefined;
-  /** Whether custom_metadata replaces what was there. */
+  /** Whether `custom_metadata` replaces the existing metadata. */
   readonly hasCustomMetadata: boolean;
   readonly customMetadata: readonly MetadataPair[];
 }
@@ -82,7 +82,7 @@ export interface KvConfig {
   /** 0 selects the default. */
   readonly maxVersions: number;
   readonly isCasRequired: boolean;
-  /** 0 is never. */
+  /** Age at which versions are deleted, or 0 to keep them. */
   readonly deleteVersionAfterSeconds: number;
 }
 export const kvConfigCodec: wire.MessageCodec<KvConfig> = wire.message({
@@ -91,7 +91,7 @@ export const kvConfigCodec: wire.MessageCodec<KvConfig> = wire.message({
   deleteVersionAfterSeconds: wire.uint(3),
 });
 
-/** On a mount without versions: version 1 of the secret, in place of what was there. */
+/** Overwrites a secret on an unversioned mount. It is always stored as version 1. */
 export interface UnversionedSecretWritten {
   readonly path: string;
   /** A JSON object in UTF-8. */
@@ -105,10 +105,10 @@ export const unversionedSecretWrittenCodec: wire.MessageCodec<UnversionedSecretW
 export interface ImportedVersion {
   readonly version: number;
   readonly createdMs: number;
-  /** 0 is none. */
+  /** Time from which the version counts as deleted, or 0 for never. */
   readonly deletionMs: number;
   readonly isDestroyed: boolean;
-  /** A JSON object in UTF-8; empty where it was destroyed. */
+  /** A JSON object in UTF-8. Empty if the version was destroyed. */
   readonly data: Uint8Array;
 }
 export const importedVersionCodec: wire.MessageCodec<ImportedVersion> = wire.message({
@@ -119,10 +119,10 @@ export const importedVersionCodec: wire.MessageCodec<ImportedVersion> = wire.mes
   data: wire.bytes(5),
 });
 
-/** Versions that another server wrote, newer than all that was here. */
+/** Imports secret versions from another server. They are newer than all local versions. */
 export interface VersionsImported {
   readonly path: string;
-  /** Of the secret itself, where it came from. */
+  /** Creation time of the secret on the source server. */
   readonly createdMs: number;
   readonly updatedMs: number;
   readonly oldestVersion: number;
@@ -161,7 +161,7 @@ export const kvFacts: wire.Codec<KvFact> = wire.facts({
 export interface SecretVersion {
   readonly version: number;
   readonly createdMs: number;
-  /** Deleted from then on; 0 is never. */
+  /** Time from which the version counts as deleted, or 0 for never. */
   readonly deletionMs: number;
   readonly isDestroyed: boolean;
 }
@@ -175,11 +175,11 @@ export const secretVersionCodec: wire.MessageCodec<SecretVersion> = wire.message
 export interface SecretMetadata {
   readonly createdMs: number;
   readonly updatedMs: number;
-  /** 0 while there is none. */
+  /** Latest version number, or 0 if the secret has no versions. */
   readonly currentVersion: number;
-  /** The oldest that is kept, once one was pruned; 0 before. */
+  /** Oldest retained version, or 0 if none has been pruned. */
   readonly oldestVersion: number;
-  /** Oldest first. */
+  /** Retained versions, oldest first. */
   readonly versions: readonly SecretVersion[];
 }
 export const secretMetadataCodec: wire.MessageCodec<SecretMetadata> = wire.message({

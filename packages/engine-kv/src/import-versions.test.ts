@@ -10,7 +10,7 @@ const gone = { created_time: created, deletion_time: '2020-02-01T00:00:00Z', des
 const times = { created_time: created, updated_time: '2021-01-01T00:00:00Z' };
 const mount = () => tryEngine(kv, { random: randomBytes });
 
-test('versions from elsewhere keep their numbers and times, and the next write goes on after them', async () => {
+test('imported versions keep their numbers and timestamps, and later writes continue the numbering', async () => {
   const engine = mount();
   await engine.request('write', 'import/a', { ...times, oldest_version: 4, versions: { 5: live('five'), 4: gone } });
   await engine.request('write', 'import/a', { ...times, oldest_version: 4, versions: { 9: live('nine') } });
@@ -30,33 +30,33 @@ test('versions from elsewhere keep their numbers and times, and the next write g
   expect((await engine.request('write', 'data/a', { data: { value: 'ten' } })).data).toMatchObject({ version: 10 });
 });
 
-test('a secret that has settings and no version is taken over too', async () => {
+test('imports a secret that has metadata but no versions', async () => {
   const engine = mount();
   await engine.request('write', 'import/a', { ...times, versions: {} });
   expect((await engine.request('read', 'metadata/a')).data).toMatchObject({ current_version: 0, versions: {} });
 });
 
 test.each([
-  { name: 'a version without a number', versions: { x: live(1) }, says: /numbers of versions/ },
-  { name: 'a version that is no object', versions: { 1: 'x' }, says: /versions\.1 must be an object/ },
-  { name: 'a version without data', versions: { 1: { ...live(1), data: undefined } }, says: /data must be there/ },
-  { name: 'data of a destroyed version', versions: { 1: { ...gone, data: {} } }, says: /data must be there, unless/ },
-  { name: 'a time that is none', versions: { 1: { ...live(1), created_time: 'then' } }, says: /must be a time/ },
+  { name: 'a non-numeric version key', versions: { x: live(1) }, pattern: /version numbers/ },
+  { name: 'a version that is not an object', versions: { 1: 'x' }, pattern: /versions\.1 must be an object/ },
+  { name: 'a version without data', versions: { 1: { ...live(1), data: undefined } }, pattern: /data must be present/ },
+  { name: 'data of a destroyed version', versions: { 1: { ...gone, data: {} } }, pattern: /data must be present if and only if/ },
+  { name: 'a malformed timestamp', versions: { 1: { ...live(1), created_time: 'then' } }, pattern: /must be a time/ },
   {
-    name: 'one version too many',
+    name: 'too many versions',
     versions: Object.fromEntries(Array.from({ length: versionsKeptMax + 1 }, (_, at) => [at + 1, gone])),
-    says: /at most 1000/,
+    pattern: /at most 1000/,
   },
-])('$name is refused and changes nothing', async ({ versions, says }) => {
+])('rejects $name without changing state', async ({ versions, pattern }) => {
   const engine = mount();
   await expect(engine.request('write', 'import/a', { ...times, versions })).rejects.toMatchObject({
     code: 'invalid-input',
-    message: expect.stringMatching(says),
+    message: expect.stringMatching(pattern),
   });
   expect(engine.state.size).toBe(0);
 });
 
-test('nothing that is here is ever replaced', async () => {
+test('never overwrites an existing version', async () => {
   const engine = mount();
   await engine.request('write', 'data/a', { data: { value: 'mine' } });
   await expect(

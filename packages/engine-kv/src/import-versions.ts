@@ -20,12 +20,12 @@ export const importFields: {
 } = {
   path: pathField,
   versions: objectField({
-    description: 'By their numbers: created_time, deletion_time, destroyed, and data unless destroyed',
+    description: 'Map from version number to created_time, deletion_time, destroyed and, unless destroyed, data',
     required: true,
   }),
-  oldest_version: integerField({ description: 'The oldest that was kept there, once one was pruned', default: 0 }),
-  created_time: textField({ description: 'When the secret was first written', required: true, max: timeLengthMax }),
-  updated_time: textField({ description: 'When it was last written', required: true, max: timeLengthMax }),
+  oldest_version: integerField({ description: 'Oldest version retained by the source; 0 if none was pruned', default: 0 }),
+  created_time: textField({ description: 'Creation time of the secret', required: true, max: timeLengthMax }),
+  updated_time: textField({ description: 'Time of the last update', required: true, max: timeLengthMax }),
 };
 
 export interface ImportRequest {
@@ -37,8 +37,8 @@ export interface ImportRequest {
 }
 
 /**
- * Takes over versions that another server wrote, with their numbers and times. They must be newer than all that is here, so that nothing
- * is ever replaced; a secret with many may come in several requests.
+ * Imports versions from another server, preserving their numbers and timestamps. They must be newer than all existing
+ * versions, so nothing is overwritten. A long history can be split across requests.
  */
 export function importVersions(call: Call, request: ImportRequest): Decision<KvFact> {
   const path = requireSecretPath(request.path);
@@ -49,9 +49,9 @@ export function importVersions(call: Call, request: ImportRequest): Decision<KvF
   const newest = before?.currentVersion ?? 0;
   const [first] = versions;
   if (first !== undefined && first.version <= newest)
-    throw new LockstepError('failed-precondition', `version ${newest} is here already: versions must be newer than it`);
+    throw new LockstepError('failed-precondition', `version ${newest} already exists; imported versions must be newer`);
   if (versions.length + (before?.versions.length ?? 0) > versionsKeptMax)
-    throw fieldError('versions', `must leave the secret with at most ${versionsKeptMax}`);
+    throw fieldError('versions', `must total at most ${versionsKeptMax}, including existing versions`);
   return {
     facts: [
       {
@@ -70,11 +70,11 @@ export function importVersions(call: Call, request: ImportRequest): Decision<KvF
 
 function importedVersion(number: string, given: unknown): ImportedVersion {
   const name = `versions.${number}`;
-  if (!/^[1-9]\d{0,14}$/.test(number)) throw fieldError('versions', 'must have the numbers of versions as its keys');
+  if (!/^[1-9]\d{0,14}$/.test(number)) throw fieldError('versions', 'must have version numbers as keys');
   if (!isObject(given)) throw fieldError(name, 'must be an object');
   const isDestroyed = given['destroyed'] === true;
   const { data } = given;
-  if (isDestroyed === isObject(data)) throw fieldError(`${name}.data`, 'must be there, unless it was destroyed');
+  if (isDestroyed === isObject(data)) throw fieldError(`${name}.data`, 'must be present if and only if the version is not destroyed');
   const deletion = given['deletion_time'] ?? '';
   return {
     version: Number(number),

@@ -1,21 +1,24 @@
-// Layout of a kv mount. A path comes last in each key, so that nothing in it can be taken for something else.
+// State keys of a KV mount. The secret's path always comes last, so it cannot be confused with other parts of the key.
 
-/** The mount's own settings. */
+/** Key of the mount's configuration. */
 export const configKey = 'config';
 
 export const metadataPrefix = 'meta/';
 
-/** A secret's versions, without what they hold. A secret exists while this does. */
+/** Returns the key of a secret's version metadata. The secret exists as long as this key does. */
 export function metadataKey(path: string): string {
   return `${metadataPrefix}${path}`;
 }
 
-/** A secret's settings; apart from its versions, so that a write can rely on them without meeting other writes. */
+/**
+ * Returns the key of a secret's settings. They are stored separately from its versions, so that a write can depend on
+ * them without conflicting with other writes.
+ */
 export function settingsKey(path: string): string {
   return `settings/${path}`;
 }
 
-/** What one version holds. */
+/** Returns the key of one version's data. */
 export function versionKey(path: string, version: number): string {
   return `data/${version}/${path}`;
 }

@@ -1,33 +1,35 @@
 const MiB = 1024 * 1024;
 
-/** Characters of a secret's path: longer than any in use, and with the mount's own it stays below a state key's bound. */
+/** Maximum length of a secret's path. With the mount's prefix, it stays below the state key limit. */
 export const pathLengthMax = 512;
-/** Bytes of one version's data as JSON: OpenBao's bound. With its index it fits one transaction. */
+/** Maximum JSON size of one version, as in OpenBao. It fits in one transaction together with its metadata. */
 export const secretBytesMax: number = 1 * MiB;
-/** Objects and lists within each other: as deep as the doors let in. */
+/** Maximum nesting depth of secret data. Matches the listeners' limit for request bodies. */
 export const secretDepthMax = 64;
-/** Keys of all objects of one version together: what a configuration file has, and parses within a few milliseconds. */
+/**
+ * Maximum number of keys in one version, at all levels. Enough for a configuration file, and parses in milliseconds.
+ */
 export const secretKeysMax = 10_000;
-/** Bytes of one key of the data. */
+/** Maximum size of one key in secret data. */
 export const secretKeyBytesMax = 512;
-/** Versions that are kept where neither the mount nor the secret says how many, as in Vault. */
+/** Number of versions retained if neither the mount nor the secret sets `max_versions`, as in Vault. */
 export const versionsKeptDefault = 10;
-/** Versions that may be kept: all are listed in one value, which every write rewrites, and apply must prune in one go. */
+/** Upper limit of `max_versions`. Every write rewrites the whole version list, and apply prunes it in one step. */
 export const versionsKeptMax = 1000;
-/** Versions that one request deletes, restores or destroys. */
+/** Maximum number of versions that one request can delete, undelete or destroy. */
 export const versionsPerRequestMax: number = versionsKeptMax;
-/** Pairs of custom metadata (OpenBao's bound). */
+/** Maximum number of custom metadata entries, as in OpenBao. */
 export const customMetadataKeysMax = 64;
-/** Bytes of a custom metadata key (OpenBao's bound). */
+/** Maximum size of a custom metadata key, as in OpenBao. */
 export const customMetadataKeyBytesMax = 128;
-/** Bytes of a custom metadata value (OpenBao's bound). */
+/** Maximum size of a custom metadata value, as in OpenBao. */
 export const customMetadataValueBytesMax = 512;
-/** Keys of one list. More are refused with a word on paging, since a list that was cut would look like a whole one. */
+/** Maximum keys in a list response. Longer lists must be paginated, because a truncated list would look complete. */
 export const listedMax = 20_000;
-/** Bytes of all names that one scan answers: what gRPC takes in one message, with room for the rest. */
+/** Maximum total size of the names in a scan response, so that it fits in one gRPC message. */
 export const scannedBytesMax: number = 3 * MiB;
-/** Keys that one range read returns while a list is made: a folder costs one read, whatever lies below it. */
+/** Number of keys per range read while listing. A folder costs at most one read, regardless of its size. */
 export const listPageKeys = 256;
 
-/** Each name comes with its versions, up to some kilobytes: so many make one answer. */
+/** Maximum keys in a detailed list response. Each has up to several kilobytes of metadata. */
 export const detailedMax = 2_000;

@@ -18,17 +18,17 @@ function mountWith(paths: readonly string[], engine: Engine = kv): TriedEngine {
   return tried;
 }
 
-/** The engine's own list over a state that only has keys. */
+/** Calls the list handler with a stub state that implements only `keys`. */
 async function listOver(
   keys: (range: KeyRange) => Promise<readonly string[]>,
   limit: number,
 ): Promise<Decision<Uint8Array>['reply']> {
   const row = kv.routes.find((each) => each.operation === 'list' && each.path === 'metadata/:path*');
-  if (row === undefined) throw new Error('there is no such route');
+  if (row === undefined) throw new Error('list route not found');
   return (await row.handle({ state: { keys } } as never, { path: '', after: '', limit } as never)).reply;
 }
 
-it('more names than a list may have are refused, and not as many', async () => {
+it('rejects an unpaginated list only above the key limit', async () => {
   const names = Array.from({ length: listedMax + 1 }, (_, i) => metadataKey(String(i).padStart(6, '0')));
   const over = (all: readonly string[], limit: number) =>
     listOver(({ from = '', limit: atMost }) => {
@@ -40,7 +40,7 @@ it('more names than a list may have are refused, and not as many', async () => {
   expect(await over(names, 5)).toMatchObject({ data: { keys: { length: 5 } } });
 });
 
-it('names of a level come once each, folders with a slash, in byte order', async () => {
+it('lists direct children once each, in byte order, with a slash after folders', async () => {
   const tried = mountWith(['a', 'a/b', 'a/c/d', 'a-b', 'a0', 'b/c', 'é/x', 'Z']);
   expect((await tried.request('list', 'metadata')).data).toEqual({ keys: ['Z', 'a', 'a-b', 'a/', 'a0', 'b/', 'é/'] });
   for (const path of ['metadata/a', 'metadata/a/'])
@@ -51,7 +51,7 @@ it('names of a level come once each, folders with a slash, in byte order', async
 it.each([
   ['kv', kv, 'metadata'],
   ['kv-v1', unversionedKv, ''],
-])('a scan of %s names the secrets of all levels', async (_kind, engine, root) => {
+])('scans a %s mount recursively', async (_kind, engine, root) => {
   const tried = mountWith(['a', 'a/b', 'a/c/d', 'a-b', 'b/c'], engine);
   const at = (path: string): string => [root, path].filter((part) => part !== '').join('/');
   expect((await tried.request('scan', at(''))).data).toEqual({ keys: ['a', 'a-b', 'a/b', 'a/c/d', 'b/c'] });
@@ -60,7 +60,7 @@ it.each([
   expect((await tried.request('scan', at('nothing'))).data).toEqual({});
 });
 
-it('a scan is bounded by its names and by their bytes', async () => {
+it('limits a scan by key count and total size', async () => {
   const names = (count: number, length: number): readonly string[] =>
     Array.from({ length: count }, (_, i) => `a/${String(i).padStart(length - 2, '0')}`);
   const scanned = async (paths: readonly string[], limit = 0): Promise<unknown> => {
@@ -75,7 +75,7 @@ it('a scan is bounded by its names and by their bytes', async () => {
   expect(await scanned(long, 100)).toBe(100);
 });
 
-it('a detailed scan tells of each secret', async () => {
+it('includes metadata in a detailed scan', async () => {
   const tried = tryEngine(kv, { random: randomBytes });
   await tried.request('write', 'data/a/b', { data: { x: 1 } });
   expect((await tried.request('scan', 'detailed-metadata')).data).toMatchObject({
@@ -84,7 +84,7 @@ it('a detailed scan tells of each secret', async () => {
   });
 });
 
-it('pages put together are the whole, for any paths', async () => {
+it('returns every name exactly once across pages', async () => {
   const segment = fc.constantFrom('a', 'b', 'a-', 'a.b', 'c');
   const path = fc.array(segment, { minLength: 1, maxLength: 3 }).map((parts) => parts.join('/'));
   await fc.assert(
@@ -105,7 +105,7 @@ it('pages put together are the whole, for any paths', async () => {
   );
 });
 
-it('a folder is passed over whole, however much lies in it', async () => {
+it('skips the contents of a large folder', async () => {
   const big = Array.from({ length: listPageKeys * 3 }, (_, i) => `big/${i}`);
   const { readable } = mountWith([...big, 'last']).state;
   let reads = 0;
@@ -117,7 +117,7 @@ it('a folder is passed over whole, however much lies in it', async () => {
   expect(reads).toBe(2);
 });
 
-it('a detailed list tells of each secret, and of a folder nothing', async () => {
+it('includes metadata for secrets but not folders in a detailed list', async () => {
   const tried = tryEngine(kv, { random: randomBytes });
   await tried.request('write', 'data/app', { data: { user: 'a' } });
   await tried.request('write', 'metadata/app', { custom_metadata: { owner: 'shop' } });

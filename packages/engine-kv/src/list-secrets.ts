@@ -16,7 +16,7 @@ export const listFields: {
   readonly limit: FieldSpec<number>;
 } = {
   path: pathField,
-  after: textField({ description: 'Begin behind this name', default: '', max: pathLengthMax }),
+  after: textField({ description: 'Start after this name', default: '', max: pathLengthMax }),
   limit: limitField(listedMax),
 };
 
@@ -27,8 +27,11 @@ interface Listing {
 }
 
 /**
- * Secrets and folders (with a slash) directly below a path, in byte order; deleted secrets too, until they are removed. Nothing there is 404,
- * as in Vault. Refuses a list that would be too long unless it is asked for in pages.
+ * Lists the secrets and folders directly under a path, in byte order. Folder names end in a slash. Soft-deleted secrets
+ * are included.
+ *
+ * @throws {LockstepError} `not-found` if the list is empty, as in Vault; `failed-precondition` if an unpaginated list
+ * exceeds `max`.
  */
 export async function listSecrets(call: Call, asked: Listing, most: number = listedMax): Promise<readonly string[]> {
   const prefix = `${metadataPrefix}${requireFolderPath(asked.path)}`;
@@ -55,8 +58,8 @@ export async function listSecrets(call: Call, asked: Listing, most: number = lis
 }
 
 /**
- * All secrets below a path, on every level, in byte order, each relative to the path. Nothing there is an empty answer, as in OpenBao. A
- * page is as bounded as a list, and its names together by their bytes: each may be as long as a path.
+ * Recursively lists the secrets under a path, as relative paths in byte order. An empty result is not an error, as in
+ * OpenBao. Names can be as long as full paths, so their total size is limited as well as their number.
  */
 export async function scanSecrets(call: Call, asked: Listing, most: number = listedMax): Promise<readonly string[]> {
   const prefix = `${metadataPrefix}${requireFolderPath(asked.path)}`;
@@ -87,7 +90,7 @@ function tooMany(most: string): LockstepError {
   );
 }
 
-/** What a list or scan found, and what is known of each secret: its versions, settings and custom metadata. A folder has {}. */
+/** Runs a list or scan and adds each secret's metadata as `key_info`. Folders get an empty object. */
 export async function detailed(call: Call, asked: Listing, find: typeof listSecrets): Promise<JsonObject> {
   if (asked.limit > detailedMax) throw fieldError('limit', `must be at most ${detailedMax} here`);
   const names = await find(call, asked, detailedMax);
@@ -107,7 +110,7 @@ function nameOf(rest: string): string {
   return slash < 0 ? rest : rest.slice(0, slash + 1);
 }
 
-/** The first key that can follow a name with all that lies below it: "0" is the character behind the slash. */
+/** Returns the first possible key after `name` and, for a folder, after its contents. "0" follows "/" in ASCII. */
 function behind(prefix: string, name: string): string {
   return name.endsWith('/') ? `${prefix}${name.slice(0, -1)}0` : `${prefix}${name}\0`;
 }

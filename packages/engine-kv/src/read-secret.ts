@@ -15,8 +15,10 @@ interface FoundVersion {
 }
 
 /**
- * The newest version, or the one asked for (not 0). Throws `not-found`: plain where there is none; where it was deleted or destroyed, with
- * its metadata and null under the name of what was asked for, or (for a patch, which names nothing) with its metadata alone.
+ * Reads a version of a secret; version 0 means the latest.
+ *
+ * @throws {LockstepError} `not-found` if the version is missing, deleted or destroyed. In the last two cases the
+ * error's body is `{ [replyName]: null, metadata }`, or only the metadata if `replyName` is undefined.
  */
 export function findVersion(
   call: Call,
@@ -31,7 +33,7 @@ export function findVersion(
   if (isGone(version, call.now))
     throw versionGone(asked.replyName === undefined ? metadata : { [asked.replyName]: null, metadata });
   const stored = call.state.get(versionKey(path, version.version));
-  assert(stored !== undefined, 'a version that is not destroyed holds something');
+  assert(stored !== undefined, 'a version that is not destroyed must have data');
   return { version: version.version, data: decodeSecret(stored), metadata };
 }
 
@@ -40,7 +42,7 @@ export function readSecret(call: Call, asked: { readonly path: string; readonly 
   return { reply: { data: { data, metadata } } };
 }
 
-/** The structure of a secret without its values. */
+/** Returns the key structure of a secret without its values. */
 export function readSubkeys(
   call: Call,
   asked: { readonly path: string; readonly version: number; readonly depth: number },

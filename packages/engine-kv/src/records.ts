@@ -16,7 +16,7 @@ const parseMetadata = memoise((bytes) => secretMetadataCodec.decode(bytes));
 const parseSettings = memoise((bytes) => secretSettingsCodec.decode(bytes));
 const parseConfig = memoise((bytes) => kvConfigCodec.decode(bytes));
 
-/** Undefined where there is no such secret. */
+/** Returns a secret's metadata, or undefined if the secret does not exist. */
 export function readMetadata(state: PointState, path: string): SecretMetadata | undefined {
   const stored = state.get(metadataKey(path));
   return stored === undefined ? undefined : parseMetadata(stored);
@@ -32,12 +32,15 @@ export function readKvConfig(state: PointState): KvConfig {
   return stored === undefined ? kvConfigCodec.initial : parseConfig(stored);
 }
 
-/** Whether the version can't be read at `nowMs`. */
+/** Reports whether the version is destroyed, or is soft-deleted as of `nowMs`. */
 export function isGone(version: SecretVersion, nowMs: number): boolean {
   return version.isDestroyed || (version.deletionMs > 0 && version.deletionMs <= nowMs);
 }
 
-/** Who may only create must not change what another made meanwhile: a secret that is new when a write is decided must be so still. */
+/**
+ * Returns the precondition that a new secret is still absent at apply. It stops a caller with only the `create`
+ * capability from overwriting a secret that was created concurrently.
+ */
 export function expectsNew(state: PointState, path: string): readonly Expect[] {
   return readMetadata(state, path) === undefined ? [{ kind: 'absent', key: metadataKey(path) }] : [];
 }

@@ -26,7 +26,7 @@ async function refusal(asked: Promise<Reply>): Promise<{ readonly code: string; 
     if (error instanceof LockstepError) return { code: error.code, message: error.message };
     throw error;
   }
-  return { code: 'none', message: 'no refusal' };
+  return { code: 'none', message: 'no error' };
 }
 
 const nested = (levels: number): JsonObject => {
@@ -36,11 +36,11 @@ const nested = (levels: number): JsonObject => {
 };
 const keyed = (count: number, width = 1): JsonObject =>
   Object.fromEntries(Array.from({ length: count }, (_, i) => [String(i).padStart(width, '0'), '']));
-// {"a":"…"} has eight bytes beside the text.
+// The JSON around the value takes eight bytes.
 const sized = (bytes: number): JsonObject => ({ a: 'x'.repeat(bytes - 8) });
 const casMismatch = 'check-and-set parameter did not match the current version';
 
-describe('what is refused changes nothing', () => {
+describe('rejected requests leave the state unchanged', () => {
   it.each<[Operation, string, Body, string, string]>([
     ['write', 'data/web', { data: null }, 'invalid-input', 'no data provided'],
     ['write', 'data/web', { data: ['a'] }, 'invalid-input', 'data must be an object'],
@@ -72,7 +72,7 @@ describe('what is refused changes nothing', () => {
       'metadata/web',
       { custom_metadata: { a: {} } },
       'invalid-input',
-      'custom_metadata must hold strings only',
+      'custom_metadata must contain only strings',
     ],
     [
       'write',
@@ -98,7 +98,7 @@ describe('what is refused changes nothing', () => {
     expect(tried.state.size).toBe(0);
   });
 
-  it.each(['a//b', '../a', 'a/..', 'a/./b', 'a\u0007', 'a\u007f', 'e\u0301'])('the path %j', async (path) => {
+  it.each(['a//b', '../a', 'a/..', 'a/./b', 'a\u0007', 'a\u007f', 'e\u0301'])('rejects the path %j', async (path) => {
     for (const [operation, place] of [
       ['read', 'data'],
       ['read', 'metadata'],
@@ -111,7 +111,7 @@ describe('what is refused changes nothing', () => {
   });
 
   it.each<Operation>(['read', 'write', 'delete', 'list'])(
-    '%s without data/, with a word on what to do',
+    '%s without the data/ prefix returns a hint',
     async (operation) => {
       const { code, message } = await refusal(engine().request(operation, 'web/db', { data: { a: 1 } }));
       expect([code, message]).toEqual(['not-found', expect.stringContaining('it must begin with data/')]);
@@ -119,7 +119,7 @@ describe('what is refused changes nothing', () => {
   );
 });
 
-describe('each limit', () => {
+describe('limits', () => {
   it.each<[string, (size: number) => Body, number, string, string]>([
     ['a path', (size) => ({ path: 'p'.repeat(size) }), pathLengthMax, 'invalid-input', 'path must be at most 512'],
     ['data', (size) => ({ data: sized(size) }), secretBytesMax, 'too-large', 'data must be at most 1048576 bytes'],
@@ -132,7 +132,7 @@ describe('each limit', () => {
       'invalid-input',
       'data: each key must be at most 512',
     ],
-  ])('of %s holds one past it, and not at it', async (_what, made, limit, code, message) => {
+  ])('accepts %s at the limit and rejects it above', async (_what, made, limit, code, message) => {
     const tried = engine();
     const write = (size: number): ReturnType<typeof refusal> => {
       const { path = 'web', data = {} } = made(size);
@@ -142,22 +142,22 @@ describe('each limit', () => {
     expect(await write(limit + 1)).toEqual({ code, message: expect.stringContaining(message) });
   });
 
-  it('of a secret holds for a patch before it is merged', async () => {
+  it('validates a patch before merging it', async () => {
     const tried = engine();
     await tried.request('write', 'data/web', { data: {} });
     const { message } = await refusal(tried.request('patch', 'data/web', { data: nested(secretDepthMax + 1) }));
     expect(message).toContain('nested at most 64');
   });
 
-  it('of custom metadata holds one past it, and not at it', async () => {
+  it('enforces the custom metadata limits', async () => {
     const write = async (custom_metadata: JsonObject): Promise<string> =>
       (await refusal(engine().request('write', 'metadata/web', { custom_metadata }))).message;
-    expect(await write(keyed(customMetadataKeysMax))).toBe('no refusal');
+    expect(await write(keyed(customMetadataKeysMax))).toBe('no error');
     expect(await write(keyed(customMetadataKeysMax + 1))).toContain('at most 64 keys');
-    expect(await write(keyed(1, customMetadataKeyBytesMax))).toBe('no refusal');
+    expect(await write(keyed(1, customMetadataKeyBytesMax))).toBe('no error');
     expect(await write(keyed(1, customMetadataKeyBytesMax + 1))).toContain('keys of 1 to 128 bytes');
     expect(await write({ '': 'x' })).toContain('keys of 1 to 128 bytes');
-    expect(await write({ a: 'x'.repeat(customMetadataValueBytesMax) })).toBe('no refusal');
+    expect(await write({ a: 'x'.repeat(customMetadataValueBytesMax) })).toBe('no error');
     expect(await write({ a: 'x'.repeat(customMetadataValueBytesMax + 1) })).toContain('values of at most 512 bytes');
     const full = engine();
     await full.request('write', 'metadata/web', { custom_metadata: keyed(customMetadataKeysMax) });
@@ -166,27 +166,27 @@ describe('each limit', () => {
   });
 });
 
-describe('check and set', () => {
-  it('is demanded where the mount or the secret says so', async () => {
+describe('check-and-set', () => {
+  it('can be required by the mount or by the secret', async () => {
     for (const path of ['config', 'metadata/web']) {
       const tried = engine();
       await tried.request('write', path, { cas_required: true });
       const write = async (options: Body): Promise<string> =>
         (await refusal(tried.request('write', 'data/web', { data: {}, options }))).message;
       expect(await write({})).toBe('check-and-set parameter required for this call');
-      expect(await write({ cas: 0 })).toBe('no refusal');
+      expect(await write({ cas: 0 })).toBe('no error');
       expect((await refusal(tried.request('patch', 'data/web', { data: {} }))).code).toBe('failed-precondition');
     }
   });
 
-  it('with 0 only makes a new secret, with a number only follows that version', async () => {
+  it('creates a secret only with 0, and updates it only with the current version', async () => {
     const tried = engine();
     const write = async (cas: unknown): Promise<string> =>
       (await refusal(tried.request('write', 'data/web', { data: {}, options: { cas } }))).message;
     expect([await write(0), await write(0), await write('1'), await write(1)]).toEqual([
-      'no refusal',
+      'no error',
       casMismatch,
-      'no refusal',
+      'no error',
       casMismatch,
     ]);
     expect((await refusal(tried.request('patch', 'data/web', { data: {}, options: { cas: 1 } }))).message).toBe(
@@ -194,7 +194,7 @@ describe('check and set', () => {
     );
   });
 
-  it('two at once: the second is decided anew', async () => {
+  it('applies only the first of several concurrent writes', async () => {
     const tried = engine();
     await tried.request('write', 'data/web', { data: {} });
     const swap = (operation: Operation, options: Body) => tried.decide(operation, 'data/web', { data: {}, options });
@@ -202,7 +202,7 @@ describe('check and set', () => {
     expect(decisions.map((decision) => tried.record(decision).kind)).toEqual(['applied', 'conflict', 'conflict']);
   });
 
-  it('a plain write meets a change of the settings that it relied on, and another that made the secret first', async () => {
+  it('a write without cas conflicts with a concurrent settings change or creation', async () => {
     const tried = engine();
     await tried.request('write', 'data/web', { data: {} });
     const plain = await tried.decide('write', 'data/web', { data: {} });
@@ -216,7 +216,7 @@ describe('check and set', () => {
     expect(creating.map((decision) => tried.record(decision).kind)).toEqual(['conflict', 'conflict']);
   });
 
-  it('deleting the newest meets a write in between, rather than delete an older one', async () => {
+  it('deleting the latest version conflicts with a concurrent write', async () => {
     const tried = engine();
     await tried.request('write', 'data/web', { data: {} });
     const deletion = await tried.decide('delete', 'data/web');
@@ -225,7 +225,7 @@ describe('check and set', () => {
   });
 });
 
-it('what writes needs update where the secret exists, and create where not', async () => {
+it('write routes require update for an existing secret and create for a new one', async () => {
   const tried = engine();
   await tried.request('write', 'data/web', { data: {} });
   const paths = ['data/:path*', 'metadata/:path*', 'delete/:path*', 'undelete/:path*', 'destroy/:path*'];

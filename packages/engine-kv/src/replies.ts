@@ -4,7 +4,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { SecretMetadata, SecretSettings, SecretVersion } from './facts.generated.ts';
 
-/** What a write answers, and what stands beside what a version holds, in Vault's shape. */
+/** Formats a version's metadata as it appears in Vault's read and write responses. */
 export function versionReply(version: SecretVersion, settings: SecretSettings): JsonObject {
   return { ...versionTimes(version), custom_metadata: customMetadataReply(settings), version: version.version };
 }
@@ -23,17 +23,17 @@ export function metadataReply(metadata: SecretMetadata, settings: SecretSettings
   };
 }
 
-/** Nothing below the path is an empty answer, where a list is refused: as OpenBao has both. */
+/** Builds a scan response. As in OpenBao, an empty scan succeeds, whereas an empty list returns 404. */
 export function scanReply(names: readonly string[]): Reply {
   return { data: names.length === 0 ? {} : { keys: names } };
 }
 
-/** There is no such secret or version: Vault's plain 404. */
+/** Creates the 404 without a message that Vault returns for a missing secret or version. */
 export function nothingThere(): LockstepError {
   return new LockstepError('not-found', '');
 }
 
-/** The version was deleted or destroyed: a 404 that still tells its metadata, as Vault's clients expect. */
+/** Creates the 404 for a deleted or destroyed version. It includes the metadata, as Vault's clients expect. */
 export function versionGone(reply: JsonObject): LockstepError {
   return new LockstepError('not-found', '', { replyBody: reply });
 }
@@ -51,7 +51,7 @@ function customMetadataReply(settings: SecretSettings): JsonObject | null {
   return Object.fromEntries(settings.customMetadata.map(({ key, value }) => [key, value]));
 }
 
-/** Of a time that was given, so it is the same on every node. */
+/** Formats a time as RFC 3339. It does not read the clock, so it is safe to use in apply. */
 function rfc3339(ms: number): string {
   return new Date(ms).toISOString();
 }

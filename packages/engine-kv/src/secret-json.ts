@@ -3,8 +3,10 @@ import { isJsonObject, type Json, type JsonObject } from '@lockstep/contract/jso
 import { secretBytesMax, secretDepthMax, secretKeyBytesMax, secretKeysMax } from './limits.ts';
 
 /**
- * A secret as JSON in UTF-8, keys in order at every level, so that the same secret has the same bytes. Any key is stored as it came,
- * `__proto__` too: no object is built from it here. Refuses a secret past the limits.
+ * Encodes a secret as UTF-8 JSON with sorted keys, so that equal secrets have equal bytes. All keys are preserved,
+ * including `__proto__`.
+ *
+ * @throws {LockstepError} `too-large` or `invalid-input` if the secret exceeds a limit.
  */
 export function encodeSecret(data: JsonObject): Buffer {
   const json = Buffer.from(ordered(data, 1, { keys: 0 }));
@@ -40,14 +42,14 @@ function isList(value: object): value is readonly Json[] {
   return Array.isArray(value);
 }
 
-/** What was stored. */
+/** Decodes the output of `encodeSecret`. */
 export function decodeSecret(json: Uint8Array): JsonObject {
   return JSON.parse(Buffer.from(json.buffer, json.byteOffset, json.byteLength).toString('utf8'));
 }
 
-/** RFC 7396: members of the patch replace those of the target, null removes one, objects merge. */
+/** Applies a JSON merge patch (RFC 7396): objects are merged, null removes a member, and other values replace it. */
 export function mergePatch(target: JsonObject, patch: JsonObject): JsonObject {
-  // Without a prototype, so that `__proto__` is a key like any other.
+  // A null prototype makes `__proto__` an ordinary key.
   const merged: { [key: string]: Json | undefined } = Object.assign(Object.create(null), target);
   for (const key of Object.keys(patch)) {
     const change = patch[key];
@@ -60,7 +62,7 @@ export function mergePatch(target: JsonObject, patch: JsonObject): JsonObject {
   return merged;
 }
 
-/** The keys of the data with null in place of every value that isn't an object; objects below `depth` (0 is any) are null too. */
+/** Returns the key structure of `data`, with null for leaves and for objects deeper than `depth` (0 is unlimited). */
 export function subkeysOf(data: JsonObject, depth: number): JsonObject {
   const subkeys: { [key: string]: Json } = Object.create(null);
   for (const key of Object.keys(data)) {

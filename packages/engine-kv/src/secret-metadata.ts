@@ -23,7 +23,10 @@ export interface MetadataRequest extends GivenSettings {
   readonly metadata_cas_required: boolean | undefined;
 }
 
-/** Changes a secret's settings; what isn't given stays, custom metadata is replaced as a whole. The secret need not exist. */
+/**
+ * Updates a secret's settings, creating the secret if needed. Omitted fields are unchanged, and custom metadata is
+ * replaced as a whole.
+ */
 export function writeSecretMetadata(call: Call, request: MetadataRequest): Decision<KvFact> {
   const path = requireSecretPath(request.path);
   const given = request.custom_metadata;
@@ -31,7 +34,7 @@ export function writeSecretMetadata(call: Call, request: MetadataRequest): Decis
   return { facts: [changed(path, request, customMetadata)], expects: expectsNew(call.state, path), reply: {} };
 }
 
-/** As `writeSecretMetadata`, but merges custom metadata (null removes a key), and only where the secret exists. */
+/** Like `writeSecretMetadata`, but requires an existing secret and merges custom metadata (null removes a key). */
 export function patchSecretMetadata(call: Call, request: MetadataRequest): Decision<KvFact> {
   const path = requireSecretPath(request.path);
   if (readMetadata(call.state, path) === undefined) throw nothingThere();
@@ -43,7 +46,7 @@ export function patchSecretMetadata(call: Call, request: MetadataRequest): Decis
   };
 }
 
-/** Removes a secret for good, with all versions and settings. */
+/** Permanently removes a secret with all its versions and settings. */
 export function removeSecret(call: Call, request: { readonly path: string }): Decision<KvFact> {
   const path = requireSecretPath(request.path);
   if (readMetadata(call.state, path) === undefined) return { reply: {} };
@@ -51,7 +54,7 @@ export function removeSecret(call: Call, request: { readonly path: string }): De
 }
 
 function changed(path: string, request: MetadataRequest, customMetadata: readonly MetadataPair[] | undefined): KvFact {
-  // They are a condition, which must not be passed over.
+  // These fields request a conditional write, so ignoring them would be unsafe.
   if (request.metadata_cas !== undefined || request.metadata_cas_required === true)
     throw new LockstepError('invalid-input', 'metadata_cas and metadata_cas_required are not supported yet');
   return {
@@ -78,7 +81,7 @@ function pairsOf(given: JsonObject): readonly MetadataPair[] {
     const value = typeof member === 'number' ? String(member) : member;
     if (key === '' || Buffer.byteLength(key) > customMetadataKeyBytesMax)
       refuse(`must have keys of 1 to ${customMetadataKeyBytesMax} bytes`);
-    if (typeof value !== 'string') return refuse('must hold strings only');
+    if (typeof value !== 'string') return refuse('must contain only strings');
     if (Buffer.byteLength(value) > customMetadataValueBytesMax)
       refuse(`must have values of at most ${customMetadataValueBytesMax} bytes`);
     return { key, value };

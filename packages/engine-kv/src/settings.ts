@@ -7,15 +7,15 @@ import { configKey } from './keys.ts';
 import { versionsKeptMax } from './limits.ts';
 import { readKvConfig } from './records.ts';
 
-/** Of a mount and of a secret alike; what isn't given stays. */
+/** Fields shared by the mount's configuration and per-secret settings. Omitted fields are unchanged. */
 export const settingFields: {
   readonly max_versions: FieldSpec<number | undefined>;
   readonly cas_required: FieldSpec<boolean | undefined>;
   readonly delete_version_after: FieldSpec<number | undefined>;
 } = {
-  max_versions: integerField({ description: 'Versions kept; 0 is the default', max: versionsKeptMax }),
-  cas_required: booleanField({ description: 'Every write must say which version it replaces' }),
-  delete_version_after: durationField({ description: 'Each version is deleted after this time; 0 is never' }),
+  max_versions: integerField({ description: 'Number of versions to retain; 0 uses the default', max: versionsKeptMax }),
+  cas_required: booleanField({ description: 'Require the cas option on every write' }),
+  delete_version_after: durationField({ description: 'Age at which a version is soft-deleted; 0 disables automatic deletion' }),
 };
 
 export interface GivenSettings {

@@ -8,37 +8,37 @@ import { unversionedKv } from './unversioned-engine.ts';
 const mount = (): TriedEngine => tryEngine(unversionedKv, { random: randomBytes });
 
 test.each([
-  { name: 'a secret without members', path: 'a', fields: {}, code: 'invalid-input', says: 'missing data fields' },
-  { name: 'no path', path: '', fields: { a: 1 }, code: 'invalid-input', says: 'path must not be empty' },
+  { name: 'an empty secret', path: 'a', fields: {}, code: 'invalid-input', message: 'missing data fields' },
+  { name: 'no path', path: '', fields: { a: 1 }, code: 'invalid-input', message: 'path must not be empty' },
   {
-    name: 'a path one too long',
+    name: 'a path over the length limit',
     path: 'p'.repeat(pathLengthMax + 1),
     fields: { a: 1 },
     code: 'invalid-input',
-    says: `path must be at most ${pathLengthMax} characters long`,
+    message: `path must be at most ${pathLengthMax} characters long`,
   },
   {
     name: 'a secret that is too large',
     path: 'a',
     fields: { a: 'x'.repeat(secretBytesMax) },
     code: 'too-large',
-    says: `data must be at most ${secretBytesMax} bytes`,
+    message: `data must be at most ${secretBytesMax} bytes`,
   },
-])('$name is refused and changes nothing', async ({ path, fields, code, says }) => {
+])('rejects $name without changing state', async ({ path, fields, code, message }) => {
   const engine = mount();
-  const refused = { code, message: expect.stringContaining(says) };
+  const refused = { code, message: expect.stringContaining(message) };
   await expect(engine.request('write', path, fields)).rejects.toMatchObject(refused);
   expect(engine.state.size).toBe(0);
 });
 
-test('a secret is what was written last, whatever its members are called', async () => {
+test('a write replaces the secret and accepts any field names', async () => {
   const engine = mount();
   await engine.request('write', 'data/app', { old: 1 });
   await engine.request('write', 'data/app', { path: 'p', secret: { deep: [1, null] }, limit: 3 });
   expect((await engine.request('read', 'data/app')).data).toEqual({ path: 'p', secret: { deep: [1, null] }, limit: 3 });
 });
 
-test('what was removed is gone, and removing it again is no error', async () => {
+test('delete removes the secret and is idempotent', async () => {
   const engine = mount();
   await engine.request('write', 'a/b', { x: 1 });
   expect((await engine.request('list', '')).data).toEqual({ keys: ['a/'] });
@@ -55,13 +55,13 @@ test.each([
   [{ lease: 30 }, 30],
   [{ ttl: 'soon', lease: '1h' }, 768 * 3600],
   [{ ttl: null }, 768 * 3600],
-])('%j is to be read again after %i seconds', async (secret, seconds) => {
+])('%j has a refresh interval of %i seconds', async (secret, seconds) => {
   const engine = mount();
   await engine.request('write', 'a', secret);
   expect((await engine.request('read', 'a')).refreshSeconds).toBe(seconds);
 });
 
-test('after an upgrade each secret is the first version of itself', async () => {
+test('each secret becomes version 1 after an upgrade to KV v2', async () => {
   const before = mount();
   await before.request('write', 'app/db', { password: 'first' });
   await before.request('write', 'app/db', { password: 'second' });

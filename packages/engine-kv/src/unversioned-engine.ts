@@ -1,5 +1,5 @@
-// Secrets without versions (Vault's kv, version 1): one row for each route. They are kept as the versioned engine keeps its first versions,
-// with the same facts, so that a mount is upgraded by changing its options: nothing is moved, however much it holds.
+// Routes of the unversioned key-value engine (Vault's KV v1). It shares its facts and storage layout with KV v2, so
+// upgrading a mount only changes its options and moves no data.
 import { parseDuration } from '@lockstep/contract/duration';
 import { type Call, type Decision, defineEngine, type Engine, routesOf } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
@@ -24,7 +24,10 @@ function readSecret(call: Call, { path }: { readonly path: string }): Decision<K
   return { reply: { data, refreshSeconds: refreshSeconds(call, data) } };
 }
 
-/** A secret may say itself, under `ttl` or `lease`, how often to read it again; what is no duration says nothing, as in Vault. */
+/**
+ * Returns the refresh interval from the secret's `ttl` or `lease` field. As in Vault, a missing or invalid value gives
+ * the mount's default.
+ */
 function refreshSeconds(call: Call, data: JsonObject): number {
   const said = Object.hasOwn(data, 'ttl') ? data['ttl'] : data['lease'];
   if (said === undefined || said === '') return call.mount.defaultLeaseTtlSeconds;
@@ -49,22 +52,22 @@ export const unversionedKv: Engine = defineEngine<KvFact>({
   kind: 'kv-v1',
   description: 'secrets without versions',
   facts: kvFacts,
-  // One that was decided before an upgrade must not replace what has versions by then.
+  // A write that races with an upgrade to KV v2 must not overwrite the secret's version history.
   dependsOnOptions: true,
   routes: [
     route({ operation: 'read', path: ':path*', summary: 'Read a secret', fields, handle: readSecret }),
     route({
       operation: 'write',
       path: ':path*',
-      summary: 'Write a secret, in place of what was there',
-      fields: { ...fields, secret: bodyField({ description: 'What the secret holds' }) },
+      summary: 'Create or replace a secret',
+      fields: { ...fields, secret: bodyField({ description: 'Secret data' }) },
       exists: (call, { path }) => readMetadata(call.state, path) !== undefined,
       handle: telling(({ path }) => ({ type: 'kv-v1/write', path }), writeSecret),
     }),
     route({
       operation: 'delete',
       path: ':path*',
-      summary: 'Remove a secret',
+      summary: 'Delete a secret',
       fields,
       handle: telling(({ path }) => ({ type: 'kv-v1/delete', path }), removeSecret),
     }),
@@ -78,7 +81,7 @@ export const unversionedKv: Engine = defineEngine<KvFact>({
     route({
       operation: 'scan',
       path: ':path*',
-      summary: 'List the secrets of all levels below',
+      summary: 'List secrets recursively',
       fields: listFields,
       handle: async (call, asked) => ({ reply: scanReply(await scanSecrets(call, asked)) }),
     }),

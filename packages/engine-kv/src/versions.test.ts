@@ -18,14 +18,14 @@ async function written(...versions: JsonObject[]): Promise<TriedEngine> {
   return tried;
 }
 
-/** The body of a 404; undefined for a plain one. */
+/** Expects a 404 and returns its body, if any. */
 async function notFound(asked: Promise<Reply>): Promise<unknown> {
   const error: unknown = await asked.then(
     () => undefined,
     (reason: unknown) => reason,
   );
   if (!(error instanceof LockstepError) || error.code !== 'not-found')
-    throw new Error('it was found', { cause: error });
+    throw new Error('expected a not-found error', { cause: error });
   return error.replyBody;
 }
 
@@ -37,8 +37,8 @@ const first = {
   version: 1,
 };
 
-describe("replies in Vault's shape", () => {
-  it('a write answers the version, a read the data and the version', async () => {
+describe('Vault-compatible responses', () => {
+  it('a write returns version metadata, and a read also returns the data', async () => {
     const tried = engine();
     expect(await tried.request('write', 'data/a/b', { data: { user: 'me' } })).toEqual({ data: first });
     expect(await tried.request('read', 'data/a/b')).toEqual({ data: { data: { user: 'me' }, metadata: first } });
@@ -52,7 +52,7 @@ describe("replies in Vault's shape", () => {
     expect(await notFound(tried.request('read', 'data/a/b', { version: 3 }))).toBeUndefined();
   });
 
-  it('a deleted version is not found, but its metadata is told; undelete brings it back', async () => {
+  it('a deleted version returns 404 with metadata until it is undeleted', async () => {
     const tried = await written({ a: 1 });
     tried.advance(5000);
     expect(await tried.request('delete', 'data/web')).toEqual({});
@@ -68,7 +68,7 @@ describe("replies in Vault's shape", () => {
     expect(await tried.request('read', 'data/web')).toEqual({ data: { data: { a: 1 }, metadata: first } });
   });
 
-  it('a destroyed version is gone for good, with what it held', async () => {
+  it('destroy permanently removes the data of a version', async () => {
     const tried = await written({ a: 1 }, { a: 2 });
     await tried.request('write', 'destroy/web', { versions: '1' });
     await tried.request('write', 'undelete/web', { versions: [1] });
@@ -80,7 +80,7 @@ describe("replies in Vault's shape", () => {
     expect((await tried.request('read', 'data/web')).data).toMatchObject({ data: { a: 2 } });
   });
 
-  it('deleting what is not there is no error', async () => {
+  it('deleting a missing secret succeeds', async () => {
     const tried = engine();
     expect(await tried.request('delete', 'data/x')).toEqual({});
     expect(await tried.request('delete', 'metadata/x')).toEqual({});
@@ -89,7 +89,7 @@ describe("replies in Vault's shape", () => {
     expect(tried.state.size).toBe(0);
   });
 
-  it('metadata tells versions and settings, and is changed by a write or a patch', async () => {
+  it('reads, writes, patches and deletes metadata', async () => {
     const tried = await written({ a: 1 }, { a: 2 });
     const settings = { max_versions: 5, delete_version_after: '3h25m19s', custom_metadata: { b: 'x', a: 'y' } };
     await tried.request('write', 'metadata/web', settings);
@@ -121,7 +121,7 @@ describe("replies in Vault's shape", () => {
     expect(tried.state.size).toBe(0);
   });
 
-  it('settings before any version make a secret without one', async () => {
+  it('writing metadata first creates a secret without versions', async () => {
     const tried = engine();
     await tried.request('write', 'metadata/web', { max_versions: 2 });
     expect((await tried.request('read', 'metadata/web')).data).toMatchObject({ current_version: 0, versions: {} });
@@ -130,7 +130,7 @@ describe("replies in Vault's shape", () => {
     expect(await tried.request('delete', 'data/web')).toEqual({});
   });
 
-  it('subkeys tell the structure to the depth that is asked for', async () => {
+  it('subkeys returns the structure up to the requested depth', async () => {
     const tried = await written({ a: { b: { c: 1 }, d: [1] }, e: 'x', f: {} });
     const subkeys = async (depth: number): Promise<string> =>
       JSON.stringify((await tried.request('read', 'subkeys/web', { depth })).data?.['subkeys']);
@@ -139,7 +139,7 @@ describe("replies in Vault's shape", () => {
     expect(await subkeys(2)).toBe('{"a":{"b":null,"d":null},"e":null,"f":null}');
   });
 
-  it('the settings of the mount', async () => {
+  it('reads and updates the mount configuration', async () => {
     const tried = engine();
     const config = async (): Promise<unknown> => (await tried.request('read', 'config')).data;
     expect(await config()).toEqual({ cas_required: false, delete_version_after: '0s', max_versions: 0 });
@@ -149,12 +149,12 @@ describe("replies in Vault's shape", () => {
   });
 });
 
-describe('versions that are kept', () => {
+describe('version retention', () => {
   const kept = async (tried: TriedEngine): Promise<readonly string[]> =>
     Object.keys(Object((await tried.request('read', 'metadata/web')).data?.['versions']));
   const writeOnce = (tried: TriedEngine): Promise<Reply> => tried.request('write', 'data/web', { data: {} });
 
-  it('ten without a word, otherwise the larger of mount and secret; older ones go with what they hold', async () => {
+  it('retains ten versions by default, otherwise the larger of the mount and secret limits', async () => {
     const tried = engine();
     for (let n = 1; n <= 12; n++) await writeOnce(tried);
     expect(await kept(tried)).toEqual(['3', '4', '5', '6', '7', '8', '9', '10', '11', '12']);
@@ -170,7 +170,7 @@ describe('versions that are kept', () => {
     expect(await kept(tried)).toEqual(['13', '14', '15', '16']);
   });
 
-  it('are deleted after the shorter of both times, to the millisecond of the log', async () => {
+  it('deletes a version exactly when the shorter delete_version_after elapses', async () => {
     const tried = engine();
     await tried.request('write', 'config', { delete_version_after: '2h' });
     await tried.request('write', 'metadata/web', { delete_version_after: '1h' });
@@ -185,7 +185,7 @@ describe('versions that are kept', () => {
 });
 
 describe('data', () => {
-  it('any JSON object comes back as it was, whatever its keys', async () => {
+  it('round-trips any JSON object', async () => {
     const tried = engine();
     const key = fc.oneof(fc.string({ maxLength: 20 }), fc.constantFrom('__proto__', 'constructor', 'toString'));
     await fc.assert(
@@ -197,7 +197,7 @@ describe('data', () => {
     );
   });
 
-  it('that names __proto__ pollutes nothing, by write or by patch', async () => {
+  it('prevents prototype pollution in writes and patches', async () => {
     const evil = '{"__proto__":{"root":true},"constructor":{"prototype":{"root":true}}}';
     const tried = await written(JSON.parse(evil));
     await tried.request('patch', 'data/web', {
@@ -276,7 +276,7 @@ describe('apply', () => {
   };
   const keysOf = (state: MemoryState): readonly string[] => state.entries().map(([key]) => key);
 
-  it('takes any facts in any order, ends the same on every node, and holds data for living versions only', () => {
+  it('is deterministic for any fact sequence and stores no data for destroyed or pruned versions', () => {
     fc.assert(
       fc.property(history, (facts) => {
         const state = fold(facts);
@@ -291,7 +291,7 @@ describe('apply', () => {
     );
   });
 
-  it('leaves nothing but the mount’s settings once every secret is removed', () => {
+  it('leaves only the mount configuration after all secrets are removed', () => {
     fc.assert(
       fc.property(history, (facts) => {
         const removals = paths.map((each): KvFact => ({ type: 'secretRemoved', path: each }));

@@ -16,8 +16,8 @@ export interface WriteRequest {
 }
 
 /**
- * Writes a new version. Without `options.cas` it takes its number when it is ordered, so that writers of the same secret don't wait for each
- * other; with it, only if that is the newest version then (0: if there is none).
+ * Writes a new version. Apply assigns its number, so concurrent updates do not conflict. With `options.cas`, the write
+ * succeeds only if that is still the current version (0 if none exists).
  */
 export function writeSecret(call: Call, request: WriteRequest): Decision<KvFact> {
   const path = requireSecretPath(request.path);
@@ -25,15 +25,15 @@ export function writeSecret(call: Call, request: WriteRequest): Decision<KvFact>
   return { ...written(path, data), expects: requireCas(call, path, casOf(request.options)) };
 }
 
-/** Merges into the newest version (RFC 7396), as a new one. Throws `not-found` where there is none, or it was deleted. */
+/** Creates a new version by patching the latest one (RFC 7396). Throws `not-found` if it is missing or deleted. */
 export function patchSecret(call: Call, request: WriteRequest): Decision<KvFact> {
   const path = requireSecretPath(request.path);
   const patch = requireData(request);
-  // A patch has the limits of a secret itself, before anything walks through it.
+  // Check the patch against the size and depth limits before merging it recursively.
   encodeSecret(patch);
   const before = findVersion(call, { path, version: 0, replyName: undefined });
   const data = encodeSecret(mergePatch(before.data, patch));
-  // With or without cas, the version that it was merged into must still be the newest.
+  // Even without cas, the patched version must still be the latest at apply.
   const expects = [...requireCas(call, path, casOf(request.options)), unchanged(call.state, metadataKey(path))];
   return { ...written(path, data), expects };
 }
@@ -50,16 +50,19 @@ function requireData(request: WriteRequest): JsonObject {
   return request.data;
 }
 
-const casField = integerField({ description: 'The version that must be the newest', required: true });
+const casField = integerField({ description: 'Expected current version', required: true });
 
 function casOf(options: JsonObject): number | undefined {
   if (Object.keys(options).some((name) => name !== 'cas'))
-    throw new LockstepError('invalid-input', 'options may hold cas only');
+    throw new LockstepError('invalid-input', 'options may contain only cas');
   const given = options['cas'];
   return given === undefined || given === null ? undefined : casField.parse('options.cas', given);
 }
 
-/** Refuses a write that the settings or the newest version don't allow; what that relied on must still hold when it is ordered. */
+/**
+ * Checks a write's check-and-set value against the settings and the current version. Returns the preconditions that
+ * keep this check valid until apply.
+ */
 function requireCas(call: Call, path: string, cas: number | undefined): readonly Expect[] {
   const { state } = call;
   const isRequired = readKvConfig(state).isCasRequired || readSettings(state, path).isCasRequired;

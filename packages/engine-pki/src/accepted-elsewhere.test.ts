@@ -1,4 +1,4 @@
-// Every kind of certificate and CRL that a mount makes, as OpenSSL, GnuTLS and Node see it.
+// Verifies each kind of certificate and CRL that a mount produces with OpenSSL, GnuTLS and Node.js.
 import { X509Certificate } from 'node:crypto';
 import { hasCerttool, hasOpenssl, openssl, runWith } from '@lockstep/x509/trial-csr.fixture';
 import { beforeEach, describe, expect, test } from 'vitest';
@@ -13,7 +13,7 @@ const issuers: readonly (readonly [string, Raw, Raw])[] = [
   ['RSA with PSS', { key_type: 'rsa', use_pss: true }, { use_pss: true, signature_bits: 384 }],
 ];
 
-/** All that a leaf can have. */
+/** Request with every kind of name that a leaf certificate supports. */
 const full = {
   common_name: 'a.example.com',
   alt_names: '*.b.example.com,me@c.example.com',
@@ -39,13 +39,13 @@ async function crlOf(mount: TrialPki, path: string): Promise<Uint8Array> {
   return (await mount.request('read', path)).raw?.body ?? new Uint8Array(0);
 }
 
-describe('by an issuer with a key of', () => {
+describe('other implementations accept certificates and CRLs, by issuer key type', () => {
   beforeEach(({ skip }) => {
     if (!hasOpenssl || !hasCerttool) skip('openssl or certtool is not installed');
   });
 
   test.each(issuers)('%s', async (_, root, role) => {
-    // GnuTLS's tools know no clock but the machine's.
+    // Start at the real time, because the GnuTLS tools always use the system clock.
     const mount = await trialPki({ root: { ttl: '700h', ...root }, startMs: Date.now() });
     await mount.request('write', 'roles/full', { ...fullRole, ...role });
     const issuer = textOf(mount.root, 'certificate');

@@ -11,7 +11,7 @@ import { type Certificate, certificateCodec } from './facts.generated.ts';
 export function applyIssued(state: WritableState, happened: CertificateIssued): JsonObject {
   const { serial, issuerId, notAfterSeconds, role, names } = happened;
   putCertificate(state, serial, { ...happened, revokedAtMs: undefined, revocation: 0 });
-  // By this a repeat of the request finds the certificate that it supersedes.
+  // An idempotent retry uses this result to find the certificate that it supersedes.
   const result = { issued: serial };
   if (role === '') return result;
   state.put(key.inventoryKey(issuerId, role, { notAfterSeconds, serial }), emptyValue);
@@ -20,13 +20,15 @@ export function applyIssued(state: WritableState, happened: CertificateIssued): 
   return result;
 }
 
-/** The certificate alone, or with the index that those from before the inventory have. */
+/**
+ * Stores a certificate. One without a role, such as one that predates the inventory, also gets an expiry index entry.
+ */
 export function putCertificate(state: WritableState, serial: string, certificate: Certificate): void {
   state.put(key.certificateKey(serial), certificateCodec.encode(certificate));
   if (certificate.role === '') state.put(key.dueKey(certificate.notAfterSeconds, serial), emptyValue);
 }
 
-/** A certificate is revoked once: a second time changes nothing and answers the first time. */
+/** Marks a certificate as revoked. If it already is, changes nothing and returns the original revocation time. */
 export function applyRevocation(state: WritableState, happened: CertificateRevoked, at: AppliedAt): JsonObject {
   const { serial, issuerId, notAfterSeconds } = happened;
   const before = state.get(key.certificateKey(serial));
@@ -48,12 +50,12 @@ export function applyRevocation(state: WritableState, happened: CertificateRevok
   return revoked(at.timeMs);
 }
 
-/** The reply to `revoke`, as Vault words it; a repeat with the same idempotency key gets it from here. */
+/** Builds Vault's `revoke` response, which is also returned to retries with the same idempotency key. */
 function revoked(ms: number): JsonObject {
   return { revocation_time: Math.floor(ms / 1000), revocation_time_rfc3339: isoTime(ms), state: 'revoked' };
 }
 
-/** Takes a certificate away with all that finds it. Returns what it was, or undefined where it is gone already. */
+/** Deletes a certificate and its index entries. Returns the deleted record, or undefined if there was none. */
 export function removeCertificate(state: WritableState, serial: string): Certificate | undefined {
   const stored = state.get(key.certificateKey(serial));
   if (stored === undefined) return undefined;

@@ -7,7 +7,7 @@ import { autoTidyKey, tidyKey } from './keys.ts';
 import { autoTidyCodec, tidyRunCodec } from './facts.generated.ts';
 
 export function applyTidy(state: WritableState, { run, serials }: TidyAdvanced, at: AppliedAt): undefined {
-  assert(run !== undefined, 'a tidy that advanced has its state');
+  assert(run !== undefined, 'the tidy run must be present');
   for (const serial of serials) removeCertificate(state, serial);
   state.put(tidyKey, tidyRunCodec.encode(run));
   if (run.state !== 'running') return scheduleTidy(state, at);
@@ -15,7 +15,7 @@ export function applyTidy(state: WritableState, { run, serials }: TidyAdvanced, 
   return undefined;
 }
 
-/** The next tidy comes an interval after the last one ended, or after the setting. A running one goes on. */
+/** Schedules the next automatic tidy one interval from now. Does nothing while a tidy is running. */
 export function scheduleTidy(state: WritableState, at: AppliedAt): undefined {
   const last = state.get(tidyKey);
   if (last !== undefined && tidyRunCodec.decode(last).state === 'running') return undefined;

@@ -101,7 +101,7 @@ function folded(facts: readonly PkiFact[]): readonly unknown[] {
 }
 
 describe('apply', () => {
-  test('of the same facts makes the same state, with the same results', () => {
+  test('produces the same state and results from the same facts', () => {
     fc.assert(
       fc.property(fc.array(fact, { maxLength: 30 }), (facts) => {
         expect(folded(facts)).toEqual(folded(facts));
@@ -109,7 +109,7 @@ describe('apply', () => {
     );
   });
 
-  test('refuses bytes that are no fact', () => {
+  test('rejects malformed facts', () => {
     const state = new MemoryState();
     const at = { index: LogIndex(1), timeMs: TimeMs(1), factVersion: 1 };
     for (const broken of [Buffer.alloc(0), Buffer.from([0xfa, 0x7f, 0]), Buffer.from([0x0a, 5, 1])])
@@ -120,7 +120,7 @@ describe('apply', () => {
     expect(state.size).toBe(0);
   });
 
-  test('numbers an issuer’s revocations without gaps, and each certificate once', () => {
+  test('numbers an issuer’s revocations consecutively and ignores duplicates', () => {
     const state = new MemoryState();
     const revoke = (serial: string, index: number): void =>
       void state.transact(index, (writable) =>
@@ -142,7 +142,7 @@ describe('apply', () => {
     ]);
   });
 
-  test('of the facts that a mount recorded, decoded and encoded again, makes that mount’s state', async () => {
+  test('reproduces a mount’s state from its re-encoded facts', async () => {
     const engine = tryEngine(pki, { random: randomBytes });
     const recorded: PkiFact[] = [];
     const request = async (operation: Operation, path: string, raw: Raw): Promise<Raw> => {
@@ -173,7 +173,7 @@ describe('apply', () => {
 });
 
 describe('keys', () => {
-  test('of revocations sort by their number, and are read back', () => {
+  test('of revocations round-trip and sort by ordinal', () => {
     const revocation = fc.record({ ordinal: fc.nat(), revokedAtSeconds: seconds, notAfterSeconds: seconds });
     fc.assert(
       fc.property(revocation, revocation, (a, b) => {

@@ -27,18 +27,18 @@ import {
 const idText = new TextDecoder();
 const idBytes = new TextEncoder();
 
-/** Folds one fact into a mount's state. What it returns reaches the decision's reply. */
+/** Applies one fact to a mount's state. The result is passed to the decision's reply. */
 export function applyPki(state: WritableState, happened: PkiFact, at: AppliedAt): JsonObject | undefined {
   switch (happened.type) {
     case 'roleWritten':
-      assert(happened.role !== undefined, 'a written role has its fields');
+      assert(happened.role !== undefined, 'the role must be present');
       state.put(key.roleKey(happened.name), roleCodec.encode(happened.role));
       return undefined;
     case 'roleDeleted':
       state.delete(key.roleKey(happened.name));
       return undefined;
     case 'celRoleWritten':
-      assert(happened.role !== undefined, 'a written role has its program');
+      assert(happened.role !== undefined, 'the CEL role must be present');
       state.put(key.celRoleKey(happened.name), celRoleCodec.encode(happened.role));
       return undefined;
     case 'celRoleDeleted':
@@ -90,12 +90,12 @@ function applyAuthority(state: WritableState, happened: AuthorityFact): undefine
     case 'issuerDeleted':
       return deleteIssuer(state, happened.issuerId);
     case 'keyAdded':
-      assert(happened.key !== undefined, 'an added key has its fields');
+      assert(happened.key !== undefined, 'the added key must be present');
       state.put(key.authorityKeyKey(happened.keyId), caKeyCodec.encode(happened.key));
       return countChange(state);
     case 'keyRenamed': {
       const before = state.get(key.authorityKeyKey(happened.keyId));
-      assert(before !== undefined, 'a renamed key exists');
+      assert(before !== undefined, 'the renamed key must exist');
       const renamed = { ...caKeyCodec.decode(before), name: happened.name };
       state.put(key.authorityKeyKey(happened.keyId), caKeyCodec.encode(renamed));
       return undefined;
@@ -123,7 +123,7 @@ function countChange(state: WritableState): undefined {
 
 function applyRoot(state: WritableState, happened: RootGenerated): undefined {
   const { issuerId, issuer, serial, notAfterSeconds } = happened;
-  assert(issuer !== undefined && happened.key !== undefined, 'a generated root has its issuer and its key');
+  assert(issuer !== undefined && happened.key !== undefined, 'a generated root must have an issuer and a key');
   state.put(key.issuerKey(issuerId), issuerCodec.encode(issuer));
   state.put(key.authorityKeyKey(issuer.keyId), caKeyCodec.encode(happened.key));
   if (issuer.name !== '') state.put(key.issuerNameKey(issuer.name), idBytes.encode(issuerId));
@@ -141,7 +141,7 @@ function applyRoot(state: WritableState, happened: RootGenerated): undefined {
 }
 
 function putIssuer(state: WritableState, issuerId: string, issuer: Issuer | undefined): undefined {
-  assert(issuer !== undefined, 'an issuer has its fields');
+  assert(issuer !== undefined, 'the issuer must be present');
   const before = state.get(key.issuerKey(issuerId));
   const oldName = before === undefined ? '' : issuerCodec.decode(before).name;
   if (oldName !== '' && oldName !== issuer.name) state.delete(key.issuerNameKey(oldName));
@@ -159,7 +159,7 @@ function deleteIssuer(state: WritableState, issuerId: string): undefined {
   return countChange(state);
 }
 
-/** Takes a default away that is no more. */
+/** Clears the default issuer or key if it refers to the deleted ID. */
 function forget(state: WritableState, defaultKey: string, id: string): void {
   const chosen = state.get(defaultKey);
   if (chosen !== undefined && idOf(chosen) === id) state.delete(defaultKey);
@@ -172,17 +172,17 @@ function applySetting(state: WritableState, happened: SettingFact, at: AppliedAt
       else state.delete(key.followsLatestKey);
       return undefined;
     case 'urlsConfigured':
-      assert(happened.urls !== undefined, 'configured urls have their lists');
+      assert(happened.urls !== undefined, 'the URLs must be present');
       state.put(key.urlsKey, storedUrlsCodec.encode(happened.urls));
       return undefined;
     case 'crlConfigured':
       return changeCrls(state, at, happened);
     case 'clusterConfigured':
-      assert(happened.address !== undefined, 'a configured cluster has its address');
+      assert(happened.address !== undefined, 'the cluster address must be present');
       state.put(key.clusterKey, clusterAddressCodec.encode(happened.address));
       return undefined;
     case 'autoTidyConfigured':
-      assert(happened.settings !== undefined, 'a configured tidy has its settings');
+      assert(happened.settings !== undefined, 'the auto-tidy settings must be present');
       state.put(key.autoTidyKey, autoTidyCodec.encode(happened.settings));
       return scheduleTidy(state, at);
     default:
@@ -212,5 +212,5 @@ export function crlConfigOf(value: Uint8Array | undefined): CrlConfig {
   return { expirySeconds: crlExpirySecondsDefault, generation: 0, changedAtMs: 0, settings: undefined };
 }
 
-/** The id that an index key's value holds. */
+/** Decodes the ID stored as the value of an index entry. */
 export const idOf = (value: Uint8Array): string => idText.decode(value);

@@ -146,7 +146,7 @@ export interface Issuer {
   readonly name: string;
   /** Empty if the mount does not have the key. Such an issuer is used only in chains. */
   readonly keyId: string;
-  /** DER. */
+  /** DER-encoded certificate. */
   readonly certificate: Uint8Array;
   /** The issuer's ancestors in this mount, nearest first, in DER. Empty for a root. */
   readonly chain: readonly Uint8Array[];
@@ -180,7 +180,7 @@ export const issuerCodec: wire.MessageCodec<Issuer> = wire.message({
 
 export interface CaKey {
   readonly name: string;
-  /** rsa, ec or ed25519. */
+  /** Key type: rsa, ec or ed25519. */
   readonly type: string;
   readonly bits: number;
   /** The private key. The state and the log are encrypted below the apply layer. */
@@ -197,7 +197,7 @@ export interface RootGenerated {
   readonly issuerId: string;
   readonly issuer: Issuer | undefined;
   readonly key: CaKey | undefined;
-  /** Lower-case hex. */
+  /** Serial number in lower-case hex. */
   readonly serial: string;
   readonly notAfterSeconds: number;
 }
@@ -209,15 +209,15 @@ export const rootGeneratedCodec: wire.MessageCodec<RootGenerated> = wire.message
   notAfterSeconds: wire.uint(5),
 });
 
-/** A leaf's private key is in no fact. */
+/** Records an issued certificate. Its private key is never written to the log. */
 export interface CertificateIssued {
-  /** Lower-case hex. */
+  /** Serial number in lower-case hex. */
   readonly serial: string;
   readonly issuerId: string;
   readonly notAfterSeconds: number;
-  /** DER. */
+  /** DER-encoded certificate. */
   readonly certificate: Uint8Array;
-  /** "-" for none; empty in facts from before the inventory. */
+  /** Issuing role, or "-" for none. Empty in facts that predate the certificate inventory. */
   readonly role: string;
   /** Common name and alternative names as text. */
   readonly names: readonly string[];
@@ -235,7 +235,7 @@ export interface CertificateRevoked {
   readonly serial: string;
   readonly issuerId: string;
   readonly notAfterSeconds: number;
-  /** DER; present where the certificate was not stored before. */
+  /** DER-encoded certificate. Present only if it was not already stored. */
   readonly certificate: Uint8Array | undefined;
 }
 export const certificateRevokedCodec: wire.MessageCodec<CertificateRevoked> = wire.message({
@@ -301,7 +301,7 @@ export const crlConfiguredCodec: wire.MessageCodec<CrlConfigured> = wire.message
   settings: wire.embed(2, crlSettingsCodec),
 });
 
-/** A new CRL was asked for although nothing had changed. */
+/** Forces a new CRL even though its entries have not changed. */
 export interface CrlRotated {
 }
 export const crlRotatedCodec: wire.MessageCodec<CrlRotated> = wire.message({
@@ -404,7 +404,7 @@ export const tidyOptionsCodec: wire.MessageCodec<TidyOptions> = wire.message({
   pauseSeconds: wire.uint(10),
 });
 
-/** A value of the state: config/auto-tidy. */
+/** Automatic tidy settings, stored at `config/auto-tidy`. */
 export interface AutoTidy {
   readonly isEnabled: boolean;
   readonly intervalSeconds: number;
@@ -425,7 +425,7 @@ export const autoTidyConfiguredCodec: wire.MessageCodec<AutoTidyConfigured> = wi
 
 /** The current or last tidy operation. Stored at `tidy`. */
 export interface TidyRun {
-  /** running, finished or cancelled. */
+  /** Tidy status: running, finished or cancelled. */
   readonly state: string;
   readonly options: TidyOptions | undefined;
   readonly startedMs: number;
@@ -449,10 +449,10 @@ export const tidyRunCodec: wire.MessageCodec<TidyRun> = wire.message({
   acmeDeleted: wire.uint(9),
 });
 
-/** A tidy began, took these certificates away, or ended. */
+/** Records the start, progress or end of a tidy operation. */
 export interface TidyAdvanced {
   readonly run: TidyRun | undefined;
-  /** Lower-case hex. */
+  /** Serial numbers of the deleted certificates, in lower-case hex. */
   readonly serials: readonly string[];
 }
 export const tidyAdvancedCodec: wire.MessageCodec<TidyAdvanced> = wire.message({
@@ -489,7 +489,7 @@ export const acmeConfigCodec: wire.MessageCodec<AcmeConfig> = wire.message({
   nonceKey: wire.bytes(9),
 });
 
-/** ACME (RFC 8555). */
+/** Sets the mount's ACME configuration (RFC 8555). */
 export interface AcmeConfigured {
   readonly config: AcmeConfig | undefined;
 }
@@ -530,7 +530,7 @@ export interface AcmeAccount {
   /** The public key as a JWK, in the canonical form for thumbprints. */
   readonly jwk: string;
   readonly contacts: readonly string[];
-  /** valid or deactivated. */
+  /** Account status: valid or deactivated. */
   readonly status: string;
   readonly createdMs: number;
   readonly directory: string;
@@ -569,7 +569,7 @@ export interface AcmeOrder {
   readonly serial: string;
   readonly directory: string;
   readonly createdMs: number;
-  /** When it is forgotten; 0 goes by expires_ms. */
+  /** Time at which the order is deleted. If 0, it is derived from the expiry time. */
   readonly deleteAtMs: number;
 }
 export const acmeOrderCodec: wire.MessageCodec<AcmeOrder> = wire.message({
@@ -597,7 +597,7 @@ export interface AcmeAuthorization {
   /** Excludes the `*.` of a wildcard. */
   readonly identifier: string;
   readonly isWildcard: boolean;
-  /** pending, valid, invalid or deactivated. */
+  /** Authorization status: pending, valid, invalid or deactivated. */
   readonly status: string;
   readonly expiresMs: number;
   /** Shared by all challenge types. */
@@ -627,7 +627,7 @@ export const acmeAuthorizationCodec: wire.MessageCodec<AcmeAuthorization> = wire
 export interface AcmeAuthorizationChanged {
   readonly id: string;
   readonly authorization: AcmeAuthorization | undefined;
-  /** When its challenge is looked at next; 0 for never. */
+  /** Time of the next challenge validation, or 0 if none is scheduled. */
   readonly nextAttemptMs: number;
 }
 export const acmeAuthorizationChangedCodec: wire.MessageCodec<AcmeAuthorizationChanged> = wire.message({
@@ -670,9 +670,9 @@ export const celVariableCodec: wire.MessageCodec<CelVariable> = wire.message({
   expression: wire.text(2),
 });
 
-/** A role that is a program in CEL. */
+/** A PKI role defined by a Common Expression Language (CEL) program. */
 export interface CelRole {
-  /** In order: each may refer to those before it. */
+  /** Variables in evaluation order. Each may refer to earlier ones. */
   readonly variables: readonly CelVariable[];
   readonly expression: string;
 }
@@ -704,12 +704,12 @@ export const acmeAccountsDeletedCodec: wire.MessageCodec<AcmeAccountsDeleted> = 
   ids: wire.repeatedText(1),
 });
 
-/** The settings and the position of the scan for expiring certificates. Stored as it is. */
+/** Settings and position of the scan for expiring certificates. Used both in the log and in the state. */
 export interface ExpiryScan {
   /** How long before expiry events are sent. 0 turns them off. */
   readonly certificateNoticeSeconds: number;
   readonly issuerNoticeSeconds: number;
-  /** Empty for all roles. */
+  /** Roles whose certificates are scanned. Empty for all roles. */
   readonly roles: readonly string[];
   /** The current pass covers certificates that expire in [from, until). */
   readonly fromSeconds: number;
@@ -801,15 +801,15 @@ export const pkiFacts: wire.Codec<PkiFact> = wire.facts({
   expiryScanChanged: [33, expiryScanCodec],
 });
 
-/** A value of the state: cert/<serial>. */
+/** An issued certificate, stored at `cert/<serial>`. */
 export interface Certificate {
-  /** DER. */
+  /** DER-encoded certificate. */
   readonly certificate: Uint8Array;
   readonly issuerId: string;
   readonly notAfterSeconds: number;
-  /** By the log's clock; absent while it is good. */
+  /** Log timestamp of the revocation. Absent if the certificate is not revoked. */
   readonly revokedAtMs: number | undefined;
-  /** Which of its issuer's revocations it was, from 1. */
+  /** Sequence number among the issuer's revocations, starting at 1. */
   readonly revocation: number;
   /** The issuing role, or `-` for none. Empty in records that predate the inventory, which does not list them. */
   readonly role: string;
@@ -826,10 +826,10 @@ export const certificateCodec: wire.MessageCodec<Certificate> = wire.message({
   names: wire.repeatedText(7),
 });
 
-/** A value of the state: config/crl. */
+/** CRL configuration, stored at `config/crl`. */
 export interface CrlConfig {
   readonly expirySeconds: number;
-  /** Counts what changed CRLs other than revocations, so that CRL numbers grow. */
+  /** Number of CRL changes other than revocations. Keeps CRL numbers increasing. */
   readonly generation: number;
   readonly changedAtMs: number;
   readonly settings: CrlSettings | undefined;

@@ -1,7 +1,7 @@
 // Subsets of the generated union of facts.
 import type { PkiFact } from './facts.generated.ts';
 
-/** Issuers and their keys. */
+/** A change to the mount's issuers or CA keys. */
 export type AuthorityFact = Extract<
   PkiFact,
   {
@@ -23,13 +23,15 @@ export type SettingFact = Extract<
   { type: 'issuersConfigured' | 'urlsConfigured' | 'crlConfigured' | 'clusterConfigured' | 'autoTidyConfigured' }
 >;
 
-/** A root with a new key, in one fact. Nothing writes it any more: keys, issuers and certificates have their own. */
+/**
+ * Legacy fact that adds a root and its key together. Current code records separate key, issuer and certificate facts.
+ */
 export type RootGenerated = Extract<PkiFact, { type: 'rootGenerated' }>;
 
-/** A leaf's private key is in no fact. */
+/** Records an issued certificate. It never contains the private key. */
 export type CertificateIssued = Extract<PkiFact, { type: 'certificateIssued' }>;
 
 export type CertificateRevoked = Extract<PkiFact, { type: 'certificateRevoked' }>;
 
-/** A tidy began, took these certificates away, or ended. */
+/** Records the progress of a tidy operation and the certificates deleted in this step. */
 export type TidyAdvanced = Extract<PkiFact, { type: 'tidyAdvanced' }>;

@@ -7,25 +7,28 @@ export const celRolePrefix = 'cel-role/';
 
 export const issuerKey = (id: string): string => `issuer/${id}`;
 export const issuerPrefix = 'issuer/';
-/** The value is the issuer's id. */
+/** Maps an issuer's name to its ID. */
 export const issuerNameKey = (name: string): string => `issuer-name/${name}`;
 export const authorityKeyKey = (id: string): string => `${authorityKeyPrefix}${id}`;
 export const authorityKeyPrefix = 'key/';
 
-/** Counts what was added to or taken from the issuers and keys: a decision that saw them all expects it to be unchanged. */
+/**
+ * Counter incremented whenever an issuer or key is added or deleted. Decisions that read all of them use it to detect
+ * conflicts.
+ */
 export const authoritiesKey = 'authorities';
 
-/** The value is the default issuer's id. */
+/** Stores the default issuer's ID. */
 export const defaultIssuerKey = 'config/default-issuer';
-/** The value is the default key's id. */
+/** Stores the default key's ID. */
 export const defaultKeyKey = 'config/default-key';
-/** There while the default issuer follows the latest one. */
+/** Key that exists while `default_follows_latest_issuer` is enabled. */
 export const followsLatestKey = 'config/follows-latest';
 export const clusterKey = 'config/cluster';
 export const autoTidyKey = 'config/auto-tidy';
-/** The tidy that runs, or ran last; it is due while it runs. */
+/** Stores the current or latest tidy run. Also identifies the scheduled tidy job. */
 export const tidyKey = 'tidy';
-/** The scan for expiring certificates. It is due while expiry events are on. */
+/** Stores the state of the expiry scan. Also identifies its scheduled job. */
 export const expiryScanKey = 'expiry-scan';
 export const urlsKey = 'config/urls';
 export const crlConfigKey = 'config/crl';
@@ -33,12 +36,15 @@ export const crlConfigKey = 'config/crl';
 export const certificateKey = (serial: string): string => `cert/${serial}`;
 export const certificatePrefix = 'cert/';
 
-/** Certificates from before the inventory, by their end. */
+/** Expiry index for certificates that predate the inventory index. */
 export const dueKey = (notAfterSeconds: number, serial: string): string =>
   `${duePrefix}${ordered(notAfterSeconds)}/${serial}`;
 export const duePrefix = 'due/';
 
-/** The inventory: certificates by issuer and role, and there by their end. A search or a tidy skips from one pair to the next. */
+/**
+ * Prefix of the inventory, an index of certificates by issuer, role and expiry. Scans seek from one issuer and role
+ * pair to the next.
+ */
 export const inventoryPrefix = 'by/';
 export const inventoryOf = (issuerId: string, role: string): string => `${inventoryPrefix}${issuerId}/${role}/`;
 export const inventoryKey = (issuerId: string, role: string, tail: CertificateTail): string =>
@@ -50,22 +56,22 @@ export interface CertificateTail {
   readonly serial: string;
 }
 
-/** What ends a key of the inventory, or one from before it. */
+/** Parses the expiry time and serial number at the end of an inventory or legacy expiry key. */
 export function tailOf(key: string): CertificateTail {
   const [notAfter = '', serial = ''] = key.split('/').slice(-2);
   return { notAfterSeconds: Number(notAfter), serial };
 }
 
-/** Certificates by each of their names. */
+/** Prefix of the index of certificates by common name and SAN. */
 export const namePrefix = 'name/';
 export const nameKey = (name: string, serial: string): string => `${namePrefix}${foldedName(name)}/${serial}`;
 
 /**
- * A hostname with its last label first, so that all names below a domain are neighbours; other names as they are. The length is bounded:
- * who looks for a longer name compares the whole.
+ * Encodes a name for the name index. Hostname labels are reversed, so that subdomains sort together. Long names are
+ * truncated, so a search must also compare the full name.
  */
 export function foldedName(name: string): string {
-  // ASCII only: what Unicode calls lower case changes with its versions, and these keys must not.
+  // Lower-case only ASCII. Unicode case mappings change between versions, and state keys must be stable.
   const lower = name.replace(/[A-Z]+/g, (upper) => upper.toLowerCase());
   const isHost = /^[a-z0-9*_-]+(\.[a-z0-9_-]+)*$/.test(lower) && !/^[\d.]+$/.test(lower);
   const folded = isHost ? lower.split('.').toReversed().join('.') : `=${lower.replaceAll('/', ' ')}`;
@@ -73,26 +79,29 @@ export function foldedName(name: string): string {
 }
 const foldedNameMax = 256;
 
-/** Counts the stored certificates that end in one hour, for what expires soon. */
+/** Stores the number of certificates that expire in a given hour, for the expiry metric. */
 export const expiringKey = (notAfterSeconds: number): string =>
   `${expiringPrefix}${ordered(Math.floor(notAfterSeconds / 3600))}`;
 export const expiringPrefix = 'expiring/';
 
-/** Counts an issuer's revocations (see counter.ts of the contract). */
+/** Stores the number of revocations of an issuer. */
 export const revocationsKey = (issuerId: string): string => `revocations/${issuerId}`;
 export const revokedPrefix = 'revoked/';
 export const revokedOfIssuer = (issuerId: string): string => `${revokedPrefix}${issuerId}/`;
 
 export interface Revocation {
   readonly issuerId: string;
-  /** From 1, without gaps, in the order of the log. */
+  /** Sequence number among the issuer's revocations, consecutive from 1 in log order. */
   readonly ordinal: number;
   readonly serial: string;
   readonly revokedAtSeconds: number;
   readonly notAfterSeconds: number;
 }
 
-/** An issuer's revocations in the order that they happened, with all that a CRL entry needs: a reader goes on from where it was. */
+/**
+ * Builds a revocation's index key. It contains all fields of a CRL entry and sorts by ordinal, so readers can scan
+ * incrementally.
+ */
 export function revokedKey({ issuerId, ordinal, serial, revokedAtSeconds, notAfterSeconds }: Revocation): string {
   return `${revokedFrom(issuerId, ordinal)}/${serial}/${revokedAtSeconds}/${notAfterSeconds}`;
 }
@@ -110,7 +119,7 @@ export function revocationOf(key: string): Revocation {
   };
 }
 
-/** Decimal of one width, so that byte order is numeric order: 2^53 has 16 digits. */
+/** Pads a number to 16 digits, enough for 2^53, so that byte order matches numeric order. */
 function ordered(n: number): string {
   return n.toString().padStart(16, '0');
 }

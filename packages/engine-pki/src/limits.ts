@@ -1,62 +1,76 @@
-// Every bound of this engine, with its reason.
+// Limits of the PKI engine and the reasons for them.
 
-/** RFC 5280 appendix A, ub-common-name, in characters. */
+/** Maximum characters in a common name (RFC 5280, appendix A, ub-common-name). */
 export const commonNameLengthMax = 64;
-/** A URI name: SPIFFE ids are limited to 2048 bytes (SPIFFE-ID §2.3), and no longer one is in use. */
+/**
+ * Maximum length of a URI. The longest in practice are SPIFFE IDs, which are limited to 2048 bytes (SPIFFE-ID §2.3).
+ */
 export const uriLengthMax = 2048;
-/** The text of another name (a UPN, say). */
+/** Maximum length of an otherName SAN value, such as a UPN. */
 export const otherNameLengthMax = 1024;
 
-/** Roles and issuers are named in paths and state keys. */
+/** Maximum length of a role or issuer name, which appears in paths and state keys. */
 export const nameLengthMax = 128;
 
-/** Issuers in one mount: each is tried for a certificate that is shown to be revoked. */
+/** Maximum issuers per mount. Revoking an unstored certificate checks it against each of them. */
 export const issuersMax = 1_000;
-/** What one page of a list holds when the caller names no `limit`; a longer list says so in a warning. */
+/** Default page size of a list. A truncated list carries a warning. */
 export const listDefault = 100_000;
-/** The same where each is read and parsed, at about 40 µs: a page holds the loop for 20 ms. */
+/**
+ * Default page size of `certs/detailed`. Parsing takes about 40 µs per certificate, so a page blocks the event loop for
+ * 20 ms.
+ */
 export const detailedDefault = 500;
 export const detailedMax = 1_000;
-/** Certificates in one such page: with names and PEM a reply stays within the 4 MiB that a gRPC client takes. */
+/** Maximum DER bytes per page of `certs/detailed`, which keeps the reply within the 4 MiB limit of gRPC clients. */
 export const detailedBytesMax: number = 1024 * 1024;
-/** Certificates by one request: with usual names they fill a third of a transaction, and take some 50 ms of a processor. */
+/**
+ * Maximum certificates per batch request. A typical full batch fills a third of a transaction and takes about 50 ms of
+ * CPU.
+ */
 export const batchMax = 256;
-/** Hours ahead that are told of: the longest window of the metric, 30 days. */
+/** Longest window of the certificate expiry metric: 30 days. */
 export const expiringHoursMax = 720;
-/** Certificates that one search looks at: those that don't fit cost 10 µs each. */
+/** Maximum certificates examined per search request. Each non-matching one costs about 10 µs. */
 export const detailedLookedMax = 5_000;
-/** Keys of an index that a search reads at once. */
+/** Number of index keys that a search reads at once. */
 export const inventoryPage = 256;
-/** Keys that one range read takes: bounds the memory of a scan. */
+/** Minimum number of cached CRL entries before expired ones are compacted away. */
 export const scanPage = 10_000;
 
-/** Entries in one CRL: 40 MB of DER. Above it the CRL read refuses rather than leave a revoked certificate out. */
+/** Maximum entries per CRL, about 40 MB of DER. Beyond it, reads fail rather than omit a revoked certificate. */
 export const crlEntriesMax = 1_000_000;
 /**
- * Lists that an issuer's revocations can be spread over. For ever: certificates name theirs. With a million revoked each is 300 KB, and
- * costs a millisecond to make anew.
+ * Number of CRL shards per issuer. It must never change, because certificates embed their shard's URL. With a million
+ * revocations, each shard is 300 KB and takes 1 ms to rebuild.
  */
 export const crlShards = 128;
-/** Revocations that are folded into a list in one turn: 5 ms. A restart with a million takes some seconds, and holds nobody up. */
+/**
+ * Number of revocations loaded per event loop turn, about 5 ms of work. Loading a million after a restart takes seconds
+ * but does not block requests.
+ */
 export const crlPage = 1_000;
-/** CRLs are dated to whole epochs, so that every node makes the same one, and a busy reader costs one signature a minute. */
+/**
+ * Granularity of CRL timestamps. Rounding lets all nodes build the same CRL and re-sign an unchanged one only once a
+ * minute.
+ */
 export const crlEpochSeconds = 60;
-/** A CRL must outlive some epochs, or it would be stale when made. */
+/** Minimum CRL lifetime. It spans several epochs, so that a CRL is not stale when it is built. */
 export const crlExpirySecondsMin: number = 5 * crlEpochSeconds;
 
-/** URLs of each kind in a certificate. */
+/** Maximum URLs of each kind in a certificate. */
 export const urlsMax = 8;
-/** RFC 5280 §4.1.2.5: no later time can be written. 9999-12-31T23:59:59Z. */
+/** Latest time that a certificate can encode: 9999-12-31T23:59:59Z (RFC 5280 §4.1.2.5). */
 export const lastTimeMs = 253_402_300_799_000;
 
-/** Vault's default: three days. */
+/** Default CRL lifetime: three days, as in Vault. */
 export const crlExpirySecondsDefault: number = 72 * 3600;
-/** Vault's default backdating, against clocks that differ. */
+/** Default backdating of notBefore to allow for clock skew, as in Vault. */
 export const notBeforeSecondsDefault = 30;
 
-/** What `import` takes at once: a hundred authorities with their keys. */
+/** Maximum length of an imported PEM bundle, enough for about 100 CAs with their keys. */
 export const bundleTextMax: number = 512 * 1024;
-/** Certificates in one chain: the longest in use have five; TLS clients take ten or more. */
+/** Maximum certificates per chain. Real chains have up to five, and TLS clients accept ten or more. */
 export const chainLinksMax = 16;
 
 /** Vault's defaults for `config/crl`. */
@@ -64,31 +78,34 @@ export const ocspExpirySecondsDefault: number = 12 * 3600;
 export const crlGraceSecondsDefault: number = 12 * 3600;
 export const deltaSecondsDefault: number = 15 * 60;
 
-/** Certificates that a tidy takes away in one transaction: 40 bytes each in its fact, and some 20 µs each in apply. */
+/**
+ * Default number of certificates that tidy deletes per transaction. Each adds 40 bytes to the fact and about 20 µs to
+ * apply.
+ */
 export const tidyPageDefault = 1_000;
 export const tidyPageMax = 5_000;
-/** Pairs of issuer and role that one step of a tidy skips over: each is a range read of some 50 µs. */
+/** Maximum issuer and role pairs visited per tidy step. Each costs a range read of about 50 µs. */
 export const tidySkipsMax = 500;
-/** A tidy walks all issuers and roles: once a minute is more than anybody needs. */
+/** Minimum interval between automatic tidy runs, each of which scans all issuers and roles. */
 export const tidyIntervalMin = 60;
 
-/** Lists that are joined into one: a cluster for each region of a company. Each has some thousand entries at most. */
+/** Maximum CRLs per `resign-crls` request, enough for one cluster per region with a few thousand entries each. */
 export const joinedCrlsMax = 32;
 export const joinedCrlBytesMax: number = 512 * 1024;
 export const signedEntriesMax = 10_000;
 
-/** A role's program in CEL, all of its text: OpenBao's examples have some hundred bytes. */
+/** Maximum total length of a CEL program. OpenBao's examples are a few hundred bytes. */
 export const celTextMax = 16_384;
 export const celVariablesMax = 64;
-/** What a program may take of a worker's time: one that does its work takes some milliseconds. */
+/** Time limit for a CEL program. Typical programs take a few milliseconds. */
 export const celMillisecondsMax = 1_000;
 
-/** How often a mount looks for certificates that entered the notice period. Each pass writes at least one log entry. */
+/** Interval between scans for certificates that entered the notice period. Each scan writes at least one log entry. */
 export const expiryPassEveryMs = 60_000;
-/** Inventory keys that one step reads, and the pause after it. Together they bound the event rate. */
+/** Maximum inventory keys read per expiry scan step. Together with the step interval, it bounds the event rate. */
 export const expiryStepKeysMax = 256;
 export const expiryStepEveryMs = 500;
-/** The role filter is recorded with every step. */
+/** Maximum roles in the expiry event filter, which is recorded with every scan step. */
 export const expiryRolesMax = 64;
-/** An expiring issuer breaks every certificate below it, so its event repeats. */
+/** Interval between repeated events for an expiring issuer, whose expiry would invalidate all its certificates. */
 export const issuerReminderMs: number = 24 * 3600_000;

@@ -1,4 +1,4 @@
-// Fixtures of this package's tests: a mount with a root and a role.
+// Test fixtures: a PKI mount with a root CA and a role.
 import { createHash, randomBytes, X509Certificate } from 'node:crypto';
 import type { Caller, Reply } from '@lockstep/contract/engine';
 import { type TriedEngine, tryEngine } from '@lockstep/contract/try-engine';
@@ -6,7 +6,7 @@ import { pki } from './engine.ts';
 
 export type Raw = { readonly [name: string]: unknown };
 
-/** Bytes that look random and are the same in every run. */
+/** Returns a deterministic generator of pseudo-random bytes. */
 export function seededRandom(seed: string): (size: number) => Buffer {
   let drawn = 0;
   return (size) => {
@@ -20,7 +20,10 @@ export interface TrialPki extends TriedEngine {
   readonly root: Raw;
 }
 
-/** A mount with a root of this kind of key and a role `web` for names below example.com, changed as given. */
+/**
+ * Creates a mount with an EC root and a role `web` for subdomains of example.com. `root` and `role` override their
+ * fields.
+ */
 export async function trialPki({
   root = {},
   role = {},
@@ -29,7 +32,7 @@ export async function trialPki({
 }: {
   readonly root?: Raw;
   readonly role?: Raw;
-  /** For tools that know no clock but their own. */
+  /** Initial clock value. Pass the real time for external tools that use the system clock. */
   readonly startMs?: number;
   readonly caller?: Caller;
 } = {}): Promise<TrialPki> {
@@ -60,7 +63,7 @@ export function valuesOf(reply: Reply): Raw {
 
 export function textOf(values: Raw, name: string): string {
   const value = values[name];
-  if (typeof value !== 'string') throw new Error(`${name} is not a text`);
+  if (typeof value !== 'string') throw new Error(`${name} is not a string`);
   return value;
 }
 

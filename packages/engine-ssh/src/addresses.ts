@@ -4,7 +4,7 @@ import { isWithin } from '@lockstep/net/cidr';
 import { networksMax } from './limits.ts';
 import { partsOf } from './parts-of.ts';
 
-/** Undefined for an empty list. */
+/** Parses a comma-separated list of CIDR blocks. Returns undefined if the list is empty. */
 export function networksOf(text: string, field: string): readonly string[] | undefined {
   const networks = partsOf(text);
   if (networks.length === 0) return undefined;

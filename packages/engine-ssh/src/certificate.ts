@@ -1,4 +1,4 @@
-// OpenSSH's certificates (PROTOCOL.certkeys): the key that is certified, what it may, and the authority's signature.
+// Encodes and signs OpenSSH certificates (PROTOCOL.certkeys).
 import { type KeyObject, sign } from 'node:crypto';
 import type { Call } from '@lockstep/contract/engine';
 import { quickRsaBitsMax } from './limits.ts';
@@ -10,7 +10,7 @@ export interface CertificateTerms {
   readonly type: 'user' | 'host';
   readonly keyId: string;
   readonly principals: readonly string[];
-  /** Seconds since 1970. */
+  /** Start of the validity period, in seconds since the Unix epoch. */
   readonly validAfter: number;
   readonly validBefore: number;
   readonly criticalOptions: Options;
@@ -18,13 +18,13 @@ export interface CertificateTerms {
 }
 type Options = { readonly [name: string]: string };
 
-/** How the authority signs: `rsa-sha2-256`, `ssh-ed25519`. */
+/** A CA private key and its SSH signature algorithm, such as `rsa-sha2-256` or `ssh-ed25519`. */
 export interface SigningAuthority {
   readonly key: KeyObject;
   readonly algorithm: string;
 }
 
-/** One line, as `ssh` reads it from `…-cert.pub`. */
+/** Signs a certificate and returns it in the single-line format of a `*-cert.pub` file. */
 export async function signCertificate(
   call: Pick<Call, 'random' | 'offload'>,
   key: SshPublicKey,
@@ -35,7 +35,7 @@ export async function signCertificate(
   const body = Buffer.concat([
     string(algorithm),
     string(call.random(32)),
-    // What follows the algorithm's name in the key itself.
+    // The public key's fields, without the leading algorithm name.
     key.blob.subarray(4 + key.algorithm.length),
     uint64(terms.serial),
     uint32(terms.type === 'user' ? 1 : 2),
@@ -52,7 +52,7 @@ export async function signCertificate(
   return `${algorithm} ${Buffer.concat([body, string(signature)]).toString('base64')}\n`;
 }
 
-/** In order of their names, as OpenSSH wants them. A value is a text within a text; none is an empty one. */
+/** Encodes options sorted by name, as OpenSSH requires. A non-empty value is wrapped in a second SSH string. */
 function options(given: Options): Buffer {
   const names = Object.keys(given).toSorted((a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b)));
   return Buffer.concat(
@@ -81,7 +81,7 @@ const hashes: { readonly [algorithm: string]: string | undefined } = {
   'ecdsa-sha2-nistp521': 'sha512',
 };
 
-/** Can run in another thread. */
+/** Signs `body` and returns the signature in SSH wire format. Exported so that it can run in a worker thread. */
 export function signatureBlob({ key, algorithm, body }: SigningWork): Uint8Array {
   const bytes = sign(hashes[algorithm], body, { key, dsaEncoding: 'ieee-p1363' });
   if (!algorithm.startsWith('ecdsa')) return Buffer.concat([string(algorithm), string(bytes)]);

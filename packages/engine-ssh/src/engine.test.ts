@@ -14,7 +14,7 @@ async function mount(role: Body = {}): Promise<TriedEngine> {
   const engine = tryEngine(ssh, { random: randomBytes });
   await engine.request('write', 'config/ca', { key_type: 'ed25519' });
   await engine.request('write', 'roles/people', { ...users, ...role });
-  await engine.request('write', 'roles/doors', {
+  await engine.request('write', 'roles/hosts', {
     key_type: 'otp',
     default_user: 'ada',
     cidr_list: '10.0.0.0/8,fd00::/8',
@@ -38,7 +38,7 @@ it.each<[Operation, string, Body, string]>([
       private_key: '-----BEGIN OPENSSH PRIVATE KEY-----\nb3BlbnNzaC1rZXktdjEA\n-----END OPENSSH PRIVATE KEY-----',
       public_key: ed25519,
     },
-    'private_key is cut short',
+    'private_key is truncated',
   ],
   ['write', 'issuers/import/default', { key_type: 'ed25519' }, "reserved keyword 'default'"],
   ['read', 'issuer/none', {}, 'unable to find issuer for reference: none'],
@@ -46,7 +46,7 @@ it.each<[Operation, string, Body, string]>([
   ['write', 'roles/new', { key_type: 'dynamic' }, 'no longer supported'],
   ['write', 'roles/new', { key_type: 'ca' }, "Either 'allow_user_certificates' or"],
   ['write', 'roles/new', { key_type: 'otp' }, 'missing default user'],
-  ['write', 'roles/new', { ...users, allowed_users: '{{me}}', allowed_users_template: true }, 'which no identity has'],
+  ['write', 'roles/new', { ...users, allowed_users: '{{me}}', allowed_users_template: true }, 'which is not an identity attribute'],
   ['write', 'roles/new', { ...users, algorithm_signer: 'x' }, 'unknown algorithm signer "x"'],
   ['write', 'roles/new', { ...users, ttl: '2h', max_ttl: '1h' }, '"ttl" value must be less than "max_ttl"'],
   ['write', 'roles/new', { ...users, cidr_list: '10.0.0.0/33' }, 'invalid CIDR address: 10.0.0.0/33'],
@@ -54,8 +54,8 @@ it.each<[Operation, string, Body, string]>([
   ['write', 'sign/none', { public_key: ed25519 }, 'Unknown role: none'],
   ['write', 'sign/people', {}, 'missing public_key'],
   ['write', 'sign/people', { public_key: 'ssh-ed25519 !' }, 'failed to parse public_key as SSH key'],
-  ['write', 'sign/people', { public_key: ed25519.replace('ssh-ed25519', 'ssh-rsa') }, 'names another algorithm inside'],
-  ['write', 'sign/people', { public_key: `ssh-ed25519 ${'AAAAC3NzaC1lZDI1NTE5AAAA'}` }, 'public_key is cut short'],
+  ['write', 'sign/people', { public_key: ed25519.replace('ssh-ed25519', 'ssh-rsa') }, 'algorithm name does not match'],
+  ['write', 'sign/people', { public_key: `ssh-ed25519 ${'AAAAC3NzaC1lZDI1NTE5AAAA'}` }, 'public_key is truncated'],
   ['write', 'sign/people', { public_key: ed25519, cert_type: 'x' }, "cert_type must be either 'user' or 'host'"],
   ['write', 'sign/people', { public_key: ed25519, cert_type: 'host' }, "cert_type 'host' is not allowed by role"],
   ['write', 'sign/people', { public_key: ed25519, valid_principals: 'root' }, 'root is not a valid value'],
@@ -76,14 +76,14 @@ it.each<[Operation, string, Body, string]>([
     `there may be at most ${optionsMax}`,
   ],
   ['write', 'issue/people', { key_type: 'dsa' }, 'unknown ssh key pair algorithm: dsa'],
-  ['write', 'creds/doors', {}, 'Missing ip'],
-  ['write', 'creds/doors', { ip: 'a' }, 'Invalid IP "a"'],
-  ['write', 'creds/doors', { ip: '11.1.1.1' }, 'IP does not belong to role'],
-  ['write', 'creds/doors', { ip: '10.1.1.1', username: 'root' }, 'Username is not present'],
+  ['write', 'creds/hosts', {}, 'Missing ip'],
+  ['write', 'creds/hosts', { ip: 'a' }, 'Invalid IP "a"'],
+  ['write', 'creds/hosts', { ip: '11.1.1.1' }, 'IP does not belong to role'],
+  ['write', 'creds/hosts', { ip: '10.1.1.1', username: 'root' }, 'Username is not present'],
   ['write', 'creds/people', { ip: '10.1.1.1' }, 'IP does not belong to role'],
   ['write', 'verify', { otp: 'x' }, 'OTP not found'],
   ['write', 'config/zeroaddress', { roles: ['people'] }, 'does not exist for OTP'],
-])('%s %s %j is refused and changes nothing: %s', async (operation, path, body, says) => {
+])('rejects %s %s %j without changing state: %s', async (operation, path, body, says) => {
   const engine = await mount();
   const before = engine.state.entries();
   const refused = { code: 'invalid-input', message: expect.stringContaining(says) };
@@ -91,44 +91,44 @@ it.each<[Operation, string, Body, string]>([
   expect(engine.state.entries()).toEqual(before);
 });
 
-test('a role that lists types and sizes of keys takes no others', async () => {
+test('rejects a key type that is not in allowed_user_key_lengths', async () => {
   const engine = await mount({ allowed_user_key_lengths: { rsa: [3072, 4096], ec: 0 } });
   await expect(engine.request('write', 'sign/people', { public_key: ed25519 })).rejects.toThrow(
     'key of type ed25519 is not allowed',
   );
 });
 
-test('a one-time password is good once, for what it was made for; its lease ends it too', async () => {
+test('accepts a one-time password only once and invalidates it when its lease is revoked', async () => {
   const engine = await mount();
-  const { data } = await engine.request('write', 'creds/doors', { ip: 'fd00::1' });
+  const { data } = await engine.request('write', 'creds/hosts', { ip: 'fd00::1' });
   expect(
     JSON.stringify(engine.state.entries().map(([key, value]) => [key, Buffer.from(value).toString()])),
   ).not.toContain(data?.['key']);
   const use = { otp: data?.['key'] };
   expect((await engine.request('write', 'verify', use)).data).toEqual({
     ip: 'fd00::1',
-    role_name: 'doors',
+    role_name: 'hosts',
     username: 'ada',
   });
   await expect(engine.request('write', 'verify', use)).rejects.toThrow('OTP not found');
-  const unused = await engine.request('write', 'creds/doors', { ip: '10.1.1.1' });
+  const unused = await engine.request('write', 'creds/hosts', { ip: '10.1.1.1' });
   for (const lease of engine.leases()) await engine.revoke(lease);
   await expect(engine.request('write', 'verify', { otp: unused.data?.['key'] })).rejects.toThrow('OTP not found');
 });
 
-test('roles are found by address, and may take any', async () => {
+test('looks up roles by IP address, including zero-address roles', async () => {
   const engine = await mount();
   const roles = async (ip: string): Promise<unknown> =>
     (await engine.request('write', 'lookup', { ip })).data?.['roles'];
-  expect(await roles('10.1.1.1')).toEqual(['doors']);
+  expect(await roles('10.1.1.1')).toEqual(['hosts']);
   expect(await roles('192.168.1.1')).toBeNull();
-  await engine.request('write', 'config/zeroaddress', { roles: 'doors' });
-  expect(await roles('192.168.1.1')).toEqual(['doors']);
+  await engine.request('write', 'config/zeroaddress', { roles: 'hosts' });
+  expect(await roles('192.168.1.1')).toEqual(['hosts']);
   await engine.request('delete', 'config/zeroaddress');
   expect(await roles('192.168.1.1')).toBeNull();
 });
 
-test('issuers have names, one is the default, and there are as many as the limit and no more', async () => {
+test('manages named and default issuers and enforces the issuer limit', async () => {
   const engine = await mount();
   const ask = async (path: string, body: Body): Promise<JsonObject> =>
     (await engine.request('write', path, body)).data ?? {};

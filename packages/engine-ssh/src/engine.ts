@@ -1,4 +1,4 @@
-// START HERE: one row for each route. Certificates and one-time passwords for SSH (Vault's ssh).
+// Route table of the SSH secrets engine, which issues certificates and one-time passwords.
 import { defineEngine, type Engine, type Reply, type Route, routesOf } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { listField, textField } from '@lockstep/contract/fields';
@@ -42,7 +42,7 @@ const authority: readonly Route<SshFact>[] = [
   route({
     operation: 'write',
     path: 'config/ca',
-    summary: 'Make or submit an issuer, which is the default from then on',
+    summary: 'Generate or import an issuer and make it the default',
     fields: submitFields,
     handle: (call, asked) => addIssuer(call, asked, { isDefault: true }),
   }),
@@ -56,7 +56,7 @@ const authority: readonly Route<SshFact>[] = [
   route({
     operation: 'read',
     path: 'public_key',
-    summary: 'Read the public key of the default issuer, as servers take it',
+    summary: 'Read the default issuer\'s public key in OpenSSH format',
     fields: {},
     isPublic: true,
     handle: (call) => ({ reply: publicKeyReply(requireIssuer(call, 'default').publicKey) }),
@@ -75,7 +75,7 @@ const issuers: readonly Route<SshFact>[] = [
     route({
       operation: 'write',
       path,
-      summary: 'Make or submit an issuer',
+      summary: 'Generate or import an issuer',
       fields: submitFields,
       handle: (call, asked) => addIssuer(call, asked, { isDefault: asked.set_default }),
     }),
@@ -90,10 +90,10 @@ const issuers: readonly Route<SshFact>[] = [
   route({
     operation: 'write',
     path: 'issuer/:issuer_ref',
-    summary: 'Name an issuer',
+    summary: 'Rename an issuer',
     fields: {
       ...reference,
-      issuer_name: textField({ description: 'To refer to it', default: '', max: nameLengthMax }),
+      issuer_name: textField({ description: 'Name of the issuer', default: '', max: nameLengthMax }),
     },
     handle: nameIssuer,
   }),
@@ -107,7 +107,7 @@ const issuers: readonly Route<SshFact>[] = [
   route({
     operation: 'read',
     path: 'issuer/:issuer_ref/public_key',
-    summary: 'Read the public key of an issuer, as servers take it',
+    summary: 'Read an issuer\'s public key in OpenSSH format',
     fields: reference,
     isPublic: true,
     handle: (call, asked) => ({ reply: publicKeyReply(requireIssuer(call, asked.issuer_ref).publicKey) }),
@@ -115,7 +115,7 @@ const issuers: readonly Route<SshFact>[] = [
   route({
     operation: 'read',
     path: 'config/issuers',
-    summary: 'Read which issuer is the default',
+    summary: 'Read the default issuer\'s ID',
     fields: {},
     handle: (call) => {
       const { defaultId } = readIssuers(call.state);
@@ -126,8 +126,8 @@ const issuers: readonly Route<SshFact>[] = [
   route({
     operation: 'write',
     path: 'config/issuers',
-    summary: 'Choose the default issuer',
-    fields: { default: textField({ description: 'Its name or id', required: true, max: nameLengthMax }) },
+    summary: 'Set the default issuer',
+    fields: { default: textField({ description: 'Name or ID of the issuer', required: true, max: nameLengthMax }) },
     handle: chooseDefault,
   }),
 ];
@@ -168,11 +168,11 @@ const roles: readonly Route<SshFact>[] = [
 ];
 
 const certificates: readonly Route<SshFact>[] = [
-  route({ operation: 'write', path: 'sign/:role', summary: 'Certify a key', fields: signFields, handle: signKey }),
+  route({ operation: 'write', path: 'sign/:role', summary: 'Sign a public key', fields: signFields, handle: signKey }),
   route({
     operation: 'write',
     path: 'issue/:role',
-    summary: 'Make a key pair and certify it',
+    summary: 'Generate a key pair and sign its public key',
     fields: issueFields,
     handle: issueKey,
   }),
@@ -182,15 +182,15 @@ const passwords: readonly Route<SshFact>[] = [
   route({
     operation: 'write',
     path: 'creds/:role',
-    summary: 'Make a one-time password',
-    fields: { role: roleName, ip, username: textField({ description: 'Whom it is for', default: '' }) },
+    summary: 'Generate a one-time password',
+    fields: { role: roleName, ip, username: textField({ description: 'Username on the remote host', default: '' }) },
     handle: makePassword,
   }),
   route({
     operation: 'write',
     path: 'verify',
-    summary: 'Use a one-time password; asked by servers',
-    fields: { otp: textField({ description: 'The password', default: '' }) },
+    summary: 'Verify and consume a one-time password',
+    fields: { otp: textField({ description: 'One-time password to verify', default: '' }) },
     isPublic: true,
     // Replaying the first response would accept a one-time password twice.
     onRepeat: 'supersede',
@@ -199,14 +199,14 @@ const passwords: readonly Route<SshFact>[] = [
   route({
     operation: 'write',
     path: 'lookup',
-    summary: 'Find the roles that give passwords for an address',
+    summary: 'List the OTP roles that allow an IP address',
     fields: { ip },
     handle: findRoles,
   }),
   route({
     operation: 'read',
     path: 'config/zeroaddress',
-    summary: 'Read which roles take any address',
+    summary: 'Read the roles that allow any IP address',
     fields: {},
     handle: (call) => {
       const chosen = readZeroAddressRoles(call.state);
@@ -216,7 +216,7 @@ const passwords: readonly Route<SshFact>[] = [
   route({
     operation: 'write',
     path: 'config/zeroaddress',
-    summary: 'Choose which roles take any address',
+    summary: 'Set the roles that allow any IP address',
     fields: { roles: listField({ description: 'Names of roles', required: true, max: rolesListedMax }) },
     handle: (call, asked) => {
       const missing = asked.roles.find((name) => readRole(call.state, name)?.keyType !== 'otp');
@@ -228,7 +228,7 @@ const passwords: readonly Route<SshFact>[] = [
   route({
     operation: 'delete',
     path: 'config/zeroaddress',
-    summary: 'Let no role take any address',
+    summary: 'Clear the list of roles that allow any IP address',
     fields: {},
     handle: () => ({ facts: [{ type: 'zeroAddressRolesSet', roles: [] }], reply: {} }),
   }),
@@ -240,7 +240,7 @@ export const ssh: Engine = defineEngine<SshFact>({
   facts: sshFacts,
   routes: [...authority, ...issuers, ...roles, ...certificates, ...passwords],
   apply,
-  // Passwords are kept here alone.
+  // One-time passwords exist only in this mount's state, so revocation calls no external system.
   isSelfContained: true,
   revoke: async (_call, held) => endPassword(held),
 });

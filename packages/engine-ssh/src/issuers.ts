@@ -1,4 +1,4 @@
-// The authorities that sign certificates. `config/ca` is the default one, under the name that it had when there was one alone.
+// Manages SSH issuers (CAs). `config/ca`, the path from the single-issuer API, refers to the default issuer.
 import type { KeyObject } from 'node:crypto';
 import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
@@ -25,13 +25,13 @@ export interface SubmitRequest {
   readonly set_default: boolean;
 }
 export const submitFields: FieldsOf<SubmitRequest> = {
-  private_key: textField({ description: 'PEM, without a passphrase', default: '', max: privateKeyLengthMax }),
-  public_key: textField({ description: 'What belongs to it, as SSH has it', default: '', max: publicKeyLengthMax }),
-  generate_signing_key: booleanField({ description: 'Make the key here; so unless one is given' }),
-  key_type: textField({ description: 'rsa, ec or ed25519, or as SSH calls them', default: 'ssh-rsa' }),
-  key_bits: integerField({ description: '0 is 4096 for RSA and 256 for curves', default: 0 }),
-  issuer_name: textField({ description: 'To refer to it', default: '', max: nameLengthMax }),
-  set_default: booleanField({ description: 'Roles use it where they name none', default: false }),
+  private_key: textField({ description: 'CA private key in PEM, without a passphrase', default: '', max: privateKeyLengthMax }),
+  public_key: textField({ description: 'Matching public key in OpenSSH format', default: '', max: publicKeyLengthMax }),
+  generate_signing_key: booleanField({ description: 'Generate the CA key; defaults to true unless private_key is set' }),
+  key_type: textField({ description: 'Key type: rsa, ec, ed25519 or an SSH algorithm name', default: 'ssh-rsa' }),
+  key_bits: integerField({ description: 'Key size in bits; 0 selects 4096 for RSA and 256 for EC', default: 0 }),
+  issuer_name: textField({ description: 'Name of the issuer', default: '', max: nameLengthMax }),
+  set_default: booleanField({ description: 'Make this issuer the default', default: false }),
 };
 export const referenceField: FieldSpec<string> = textField({
   description: 'Name or id of an issuer, or default',
@@ -39,7 +39,7 @@ export const referenceField: FieldSpec<string> = textField({
   max: nameLengthMax,
 });
 
-/** `name` may be empty. */
+/** Generates or imports an issuer. If the key already belongs to an issuer, returns that issuer with a warning. */
 export async function addIssuer(
   call: Call,
   asked: SubmitRequest,
@@ -50,7 +50,7 @@ export async function addIssuer(
   if (before.issuers.length >= issuersMax)
     throw new LockstepError(
       'failed-precondition',
-      `there are at most ${issuersMax} issuers; delete those that nothing needs`,
+      `a mount can have at most ${issuersMax} issuers; delete unused issuers`,
     );
   requireIssuerName(before, asked.issuer_name);
   const pair = await keyPair(call, asked);
@@ -81,7 +81,7 @@ async function keyPair(call: Call, asked: SubmitRequest): Promise<Pick<Issuer, '
     refuse(
       'only one of public_key and private_key set; both must be set to use, or both must be blank to auto-generate',
     );
-  // Servers trust every line of this text.
+  // SSH servers trust every line of the published key, so a second line could inject another CA.
   if (/[\r\n]/.test(publicKey.trim())) refuse('public_key must be one line');
   const generates = asked.generate_signing_key ?? privateKey === '';
   if (generates && privateKey !== '') refuse('public_key and private_key must not be set when generate_signing_key is');
@@ -89,14 +89,14 @@ async function keyPair(call: Call, asked: SubmitRequest): Promise<Pick<Issuer, '
   const key = generates ? await newKeyPair(call, asked) : parsePrivateKey(privateKey, 'private_key');
   const own = publicKeyOf(extractPublicKey(key));
   if (!generates && !parsePublicKey(publicKey, 'public_key').blob.equals(own.blob))
-    refuse('public_key and private_key do not belong together');
+    refuse('public_key does not match private_key');
   return {
     pkcs8: key.export({ format: 'der', type: 'pkcs8' }),
     publicKey: publicKey.trim().startsWith(own.algorithm) ? `${publicKey.trim()}\n` : publicKeyText(own),
   };
 }
 
-/** By the names that SSH has for them, and by those that people use. */
+/** Key types, indexed by SSH algorithm name and by short name. */
 const families: { readonly [name: string]: { readonly type: 'rsa' | 'ec' | 'ed25519'; readonly bits?: number } } = {
   rsa: { type: 'rsa' },
   'ssh-rsa': { type: 'rsa' },
@@ -111,7 +111,7 @@ const families: { readonly [name: string]: { readonly type: 'rsa' | 'ec' | 'ed25
 
 const rsaBitsDefault = 4096;
 
-/** Refuses weak keys, as Vault does. */
+/** Generates a key pair of the requested type and size. Rejects weak RSA sizes, as Vault does. */
 export async function newKeyPair(
   call: Call,
   asked: { readonly key_type: string; readonly key_bits: number },
@@ -150,7 +150,7 @@ export function issuerReply({ id, name, publicKey }: Issuer): JsonObject {
   return { issuer_id: id, issuer_name: name, public_key: publicKey };
 }
 
-/** By `default`, id or name. */
+/** Resolves an issuer reference (`default`, an ID or a name). Throws `invalid-input` if no issuer matches. */
 export function requireIssuer(call: Call, reference: string): Issuer {
   const { defaultId, issuers } = readIssuers(call.state);
   const isDefault = reference === 'default' || reference === '';
@@ -197,13 +197,13 @@ export function chooseDefault(call: Call, asked: { readonly default: string }): 
   };
 }
 
-/** One that isn't there is no error, as in Vault. */
+/** Deletes an issuer. As in Vault, deleting an unknown issuer succeeds. */
 export function removeIssuer(call: Call, asked: { readonly issuer_ref: string }): Decision<SshFact> {
   const { defaultId, issuers } = readIssuers(call.state);
   const reference = asked.issuer_ref === 'default' ? defaultId : asked.issuer_ref;
   const found = issuers.find(({ id, name }) => id === reference || (name !== '' && name === reference));
   if (found === undefined) return { reply: {} };
-  const warning = `Deleted issuer ${found.id}; it was the default. Roles that name no other sign nothing until there is a new one.`;
+  const warning = `Deleted issuer ${found.id}; it was the default. Roles that use the default issuer cannot sign until a new default is set.`;
   return {
     facts: [{ type: 'issuersRemoved', ids: [found.id] }],
     reply: found.id === defaultId ? { warnings: [warning] } : {},

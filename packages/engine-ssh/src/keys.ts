@@ -1,6 +1,6 @@
-// Layout of a mount for SSH. A name comes last in each key, so that nothing in it can be taken for something else.
+// State keys of an SSH mount. Names come last in each key, so their characters cannot make a key ambiguous.
 
-/** All authorities, and which one is the default. */
+/** State key of the record that holds all issuers and the default issuer's ID. */
 export const issuersKey = 'issuers';
 export const zeroAddressKey = 'zero-address';
 
@@ -10,7 +10,7 @@ export function roleKey(name: string): string {
   return `${rolePrefix}${name}`;
 }
 
-/** A one-time password, by its hash. */
+/** Returns the state key of a one-time password, given the password's hash. */
 export function passwordKey(hash: string): string {
   return `password/${hash}`;
 }

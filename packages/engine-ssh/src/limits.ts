@@ -1,25 +1,30 @@
 const KiB = 1024;
 
-/** Characters of a role's or an issuer's name. */
+/** Maximum length of a role or issuer name, in characters. */
 export const nameLengthMax = 128;
-/** Authorities of one mount: all are in one value, which every signature reads. A new one every quarter for years. */
+/**
+ * Maximum issuers per mount. They share one record that every signing request reads. Allows years of quarterly
+ * rotation.
+ */
 export const issuersMax = 32;
-/** Text of a public key: RSA with 16,384 bits, and a comment. */
+/** Maximum length of a public key in OpenSSH format. Fits a 16,384-bit RSA key and a comment. */
 export const publicKeyLengthMax: number = 8 * KiB;
-/** Text of a private key that is submitted. */
+/** Maximum length of an imported private key, in characters. */
 export const privateKeyLengthMax: number = 32 * KiB;
-/** Lists of users, domains and options: one text, as Vault has it. */
+/** Maximum length of a comma-separated list of users, domains or options. */
 export const listTextLengthMax: number = 16 * KiB;
-/** Principals of one certificate (OpenSSH's bound). */
+/** Maximum principals per certificate. Matches OpenSSH's limit. */
 export const principalsMax = 256;
-/** Options or extensions of one certificate. */
+/** Maximum critical options or extensions per certificate. */
 export const optionsMax = 64;
-/** RSA keys below and above these are refused, as in Vault and as OpenSSH does. */
+/** Minimum and maximum RSA key sizes, following Vault and OpenSSH. */
 export const rsaBitsMin = 2_048;
 export const rsaBitsMax = 16_384;
-/** RSA keys above this sign in a thread of their own: it takes some milliseconds. */
+/** Largest RSA key that signs on the event loop. Larger keys take several milliseconds and use a worker thread. */
 export const quickRsaBitsMax = 2_048;
-/** Addresses and networks of a role. */
+/** Maximum CIDR blocks in one list of a role. */
 export const networksMax = 1_000;
-/** Roles of one list, and of one look-up by address. More are refused, since a list that was cut would look like a whole one. */
+/**
+ * Maximum roles in a listing or IP lookup. Larger results are rejected, because a truncated list would look complete.
+ */
 export const rolesListedMax = 10_000;

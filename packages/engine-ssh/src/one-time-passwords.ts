@@ -1,4 +1,4 @@
-// Passwords that let somebody in once, for servers that ask here whether one is good.
+// One-time SSH passwords (OTPs). An SSH server checks each password by calling the `verify` endpoint.
 import { hash } from 'node:crypto';
 import { isIP, SocketAddress } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
@@ -20,7 +20,7 @@ export interface PasswordRequest {
   readonly username: string;
 }
 
-/** Its lease ends it where nobody uses it. Only its hash is kept. */
+/** Generates a one-time password and stores only its hash. An unused password expires with its lease. */
 export function makePassword(call: Call, asked: PasswordRequest): Decision<SshFact> {
   const refuse = (rule: string): never => {
     throw new LockstepError('invalid-input', rule);
@@ -42,7 +42,7 @@ export function makePassword(call: Call, asked: PasswordRequest): Decision<SshFa
   };
 }
 
-// 122 random bits can't be guessed from their hash: it needs no salt.
+// No salt is needed, because 122 random bits cannot be recovered from their hash.
 function hashOf(password: string): string {
   return hash('sha256', password, 'base64url');
 }
@@ -59,7 +59,7 @@ function takes(call: Call, name: string, role: Role, ip: string): boolean {
   return isIn(networksOf(role.cidrList, 'cidr_list'), ip) || readZeroAddressRoles(call.state)?.includes(name) === true;
 }
 
-/** Asked by the server that somebody wants to enter. What is good once is good no more. */
+/** Verifies and consumes a one-time password. SSH servers call this during login. */
 export function verifyPassword(call: Call, asked: { readonly otp: string }): Decision<SshFact> {
   // `vault-ssh-helper -verify-only` checks its configuration this way.
   if (asked.otp === 'verify-echo-request') return { reply: { data: { message: 'verify-echo-response' } } };
@@ -69,7 +69,7 @@ export function verifyPassword(call: Call, asked: { readonly otp: string }): Dec
     throw new LockstepError('invalid-input', 'OTP not found');
   return {
     facts: [{ type: 'otpConsumed', hash: found }],
-    // Of two servers that ask at once, one is told.
+    // If two servers verify the same password concurrently, only one succeeds.
     expects: [{ kind: 'unchanged', key: passwordKey(found), version: call.state.version(passwordKey(found)) }],
     reply: { data: { ip: use.ip, role_name: use.role, username: use.username } },
   };
@@ -79,13 +79,13 @@ export function endPassword(held: Held): Decision<SshFact> {
   return { facts: [{ type: 'otpConsumed', hash: Buffer.from(held.payload).toString() }], reply: {} };
 }
 
-/** Which roles give passwords for an address. */
+/** Lists the OTP roles that allow an IP address. */
 export async function findRoles(call: Call, asked: { readonly ip: string }): Promise<Decision<SshFact>> {
   const ip = requireAddress(asked.ip);
   const names = await roleNames(call, { after: '', limit: 0 });
   const roles: string[] = [];
   for (const name of names) {
-    // Each has up to a thousand networks: others get their turn in between.
+    // Yield to the event loop, because each role can have up to 1,000 CIDR blocks to parse.
     await setImmediate();
     const role = readRole(call.state, name);
     if (role !== undefined && takes(call, name, role, ip)) roles.push(name);

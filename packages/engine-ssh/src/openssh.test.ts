@@ -10,7 +10,7 @@ import { type TriedEngine, tryEngine } from '@lockstep/contract/try-engine';
 import { afterAll, expect, test } from 'vitest';
 import { ssh } from './engine.ts';
 
-// Debian's OpenSSH reads what is signed here, and lets people in by it.
+// Interoperability tests: OpenSSH must parse the engine's certificates and accept them for login.
 const run = promisify(execFile);
 const folder = mkdtempSync(join(tmpdir(), 'lockstep-ssh-'));
 const sshd = '/usr/sbin/sshd';
@@ -59,7 +59,7 @@ test.for([
   ['ed25519', ['-t', 'ed25519'], 'ssh-rsa', 'ED25519-CERT'],
   ['ecdsa', ['-t', 'ecdsa', '-b', '384'], 'ecdsa-sha2-nistp521', 'ECDSA-CERT'],
 ] as const)(
-  'ssh-keygen reads the certificate of a key of type %s, and all that it says',
+  'ssh-keygen parses every field of a certificate for a %s key',
   async ([name, options, type, says], context) => {
     if (!hasKeygen) return context.skip('ssh-keygen is not installed');
     const engine = await mount({ key_type: type, key_bits: type === 'ssh-rsa' ? 3072 : 0 });
@@ -86,7 +86,7 @@ test.for([
 );
 
 test.for(['rsa', 'ecdsa', 'ed25519'])(
-  'an authority of type %s that OpenSSH made signs, whichever form it is in',
+  'signs with a %s CA key from ssh-keygen in each private key format',
   async (type, context) => {
     if (!hasKeygen) return context.skip('ssh-keygen is not installed');
     const subject = await keyPair(`subject-${type}`, '-t', 'ed25519');
@@ -102,7 +102,7 @@ test.for(['rsa', 'ecdsa', 'ed25519'])(
   },
 );
 
-test('sshd lets somebody in with an issued key, by name, and ssh trusts the host by its certificate', async (context) => {
+test('sshd accepts a user certificate only for its principal, and ssh accepts a host certificate', async (context) => {
   if (!hasKeygen || !existsSync(sshd)) return context.skip('openssh-server is not installed');
   if (process.getuid?.() === 0) mkdirSync('/run/sshd', { recursive: true });
   const engine = await mount({ key_type: 'rsa', key_bits: 2048 });
@@ -136,7 +136,7 @@ test('sshd lets somebody in with an issued key, by name, and ssh trusts the host
   };
   try {
     expect(await enter(user)).toBe('let in\n');
-    expect(await enter('somebody-else')).toContain('Permission denied');
+    expect(await enter('other-user')).toContain('Permission denied');
   } finally {
     server.kill();
   }
@@ -172,7 +172,7 @@ async function startServer(port: number): Promise<ChildProcess> {
       told += text.toString();
       if (told.includes('Server listening')) resolve();
     });
-    server.once('exit', () => reject(new Error(`sshd ended: ${told}`)));
+    server.once('exit', () => reject(new Error(`sshd exited: ${told}`)));
   });
   return server;
 }

@@ -1,4 +1,4 @@
-/** The parts of a list that is kept as it came: one text with commas. Each once. */
+/** Splits a comma-separated list into unique, trimmed, non-empty items. */
 export function partsOf(text: string): readonly string[] {
   return [
     ...new Set(

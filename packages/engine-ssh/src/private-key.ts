@@ -1,4 +1,4 @@
-// Private keys as people have them: in PEM, or in OpenSSH's own form (PROTOCOL.key), without a passphrase.
+// Parses and formats unencrypted private keys in PEM or OpenSSH format (PROTOCOL.key).
 import type { KeyObject } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import { pem } from '@lockstep/x509/pem';
@@ -8,7 +8,7 @@ import { SshReader, string, uint32 } from './ssh-wire.ts';
 const openSshLabel = 'OPENSSH PRIVATE KEY';
 const magic = Buffer.from('openssh-key-v1\0', 'latin1');
 
-/** Refuses a key with a passphrase, and every type that can't sign certificates here. */
+/** Parses a CA private key. Throws `invalid-input` if it has a passphrase or an unsupported type. */
 export function parsePrivateKey(text: string, field: string): KeyObject {
   const trimmed = text.trim();
   const head = `-----BEGIN ${openSshLabel}-----`;
@@ -30,7 +30,7 @@ function openSshKey(bytes: Buffer, field: string): KeyObject {
   if (outer.uint32() !== 1) outer.refuse('must hold one key');
   outer.string();
   const inner = new SshReader(outer.string(), field);
-  if (inner.uint32() !== inner.uint32()) inner.refuse('is damaged');
+  if (inner.uint32() !== inner.uint32()) inner.refuse('is corrupt');
   return parseUntrustedPrivateKey({ jwk: jwkOf(inner.text(), inner) }, field);
 }
 
@@ -63,7 +63,7 @@ function jwkOf(algorithm: string, reader: SshReader): Jwk {
   };
 }
 
-/** OpenSSH leaves out what follows from the rest. */
+/** Builds an RSA JWK, computing the CRT exponents that the OpenSSH format omits. */
 function rsaJwk(parts: { readonly [name: string]: Buffer | undefined }, reader: SshReader): Jwk {
   const number = (name: string): bigint => BigInt(`0x${parts[name]?.toString('hex') || '0'}`);
   const url = (n: bigint): string => {
@@ -71,18 +71,18 @@ function rsaJwk(parts: { readonly [name: string]: Buffer | undefined }, reader: 
     return Buffer.from(hex.length % 2 === 0 ? hex : `0${hex}`, 'hex').toString('base64url');
   };
   const [d, p, q] = [number('d'), number('p'), number('q')];
-  if (p < 3n || q < 3n) return reader.refuse('is damaged');
+  if (p < 3n || q < 3n) return reader.refuse('is corrupt');
   const given = Object.fromEntries(['n', 'e', 'd', 'p', 'q', 'qi'].map((name) => [name, url(number(name))]));
   return { kty: 'RSA', ...given, dp: url(d % (p - 1n)), dq: url(d % (q - 1n)) };
 }
 
-/** As `ssh` reads it: RSA and curves in the forms that every version knows, Ed25519 in OpenSSH's own. */
+/** Formats a private key for `ssh`: PKCS #1 for RSA, SEC 1 for EC, and OpenSSH format for Ed25519. */
 export function privateKeyText(key: KeyObject, { publicBlob, check }: { publicBlob: Buffer; check: Buffer }): string {
   if (key.asymmetricKeyType === 'rsa') return key.export({ format: 'pem', type: 'pkcs1' }).toString();
   if (key.asymmetricKeyType === 'ec') return key.export({ format: 'pem', type: 'sec1' }).toString();
   const { x = '', d = '' } = key.export({ format: 'jwk' });
   const [point, seed] = [Buffer.from(x, 'base64url'), Buffer.from(d, 'base64url')];
-  // The same four bytes twice: whoever decrypts the key sees by them that the passphrase was right. Here there is none.
+  // The format repeats a 4-byte check value to detect a wrong passphrase, even if the key is unencrypted.
   const secret = [check, check, string('ssh-ed25519'), string(point), string(Buffer.concat([seed, point])), string('')];
   const length = secret.reduce((sum, part) => sum + part.length, 0);
   const padding = Buffer.from(Array.from({ length: (8 - (length % 8)) % 8 }, (_, at) => at + 1));

@@ -1,4 +1,4 @@
-// Public keys as SSH writes them: `ssh-ed25519 AAAA… comment`.
+// Parses and formats OpenSSH public keys, such as `ssh-ed25519 AAAA… comment`.
 import type { KeyObject } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import { checkEdwardsPoint, checkRsaNumbers } from '@lockstep/x509/untrusted-key';
@@ -8,32 +8,32 @@ import { mpint, SshReader, string } from './ssh-wire.ts';
 export type KeyFamily = 'rsa' | 'ecdsa' | 'ed25519';
 
 export interface SshPublicKey {
-  /** `ssh-rsa`, `sk-ssh-ed25519@openssh.com`. */
+  /** SSH algorithm name, such as `ssh-rsa` or `sk-ssh-ed25519@openssh.com`. */
   readonly algorithm: string;
   readonly family: KeyFamily;
-  /** 0 for Ed25519, which has one size. */
+  /** Key size in bits. 0 for Ed25519, whose size is fixed. */
   readonly bits: number;
-  /** All of it, its algorithm in front. */
+  /** The key in SSH wire format, including the leading algorithm name. */
   readonly blob: Buffer;
 }
 
 const curves: { readonly [name: string]: number } = { nistp256: 256, nistp384: 384, nistp521: 521 };
 const securityKey = '@openssh.com';
 
-/** `field` is what the text is called in a refusal. A comment behind the key is passed over. */
+/** Parses an OpenSSH public key, ignoring a trailing comment. `field` names the input in error messages. */
 export function parsePublicKey(text: string, field: string): SshPublicKey {
   const refuse = (rule: string): never => {
     throw new LockstepError('invalid-input', `failed to parse ${field} as SSH key: ${rule}`);
   };
-  // Vault also accepts the base64 alone.
+  // Vault also accepts the base64 key without the algorithm prefix.
   const [first = '', base64 = first] = text.trim().split(/\s+/);
-  if (!/^[A-Za-z0-9+/]+={0,2}$/.test(base64)) return refuse('it must be an algorithm, and the key in base64');
+  if (!/^[A-Za-z0-9+/]+={0,2}$/.test(base64)) return refuse('expected an algorithm name followed by a base64 key');
   const blob = Buffer.from(base64, 'base64');
   const reader = new SshReader(blob, field);
   const algorithm = reader.text();
-  if (first !== base64 && first !== algorithm) return refuse('it names another algorithm inside');
+  if (first !== base64 && first !== algorithm) return refuse('the algorithm name does not match the encoded key');
   const kind = readKind(algorithm, reader, field) ?? refuse(`keys of type ${algorithm.slice(0, 64)} are not supported`);
-  // A key on a hardware token is bound to an application.
+  // FIDO security keys have an additional application string.
   if (algorithm.startsWith('sk-')) reader.string();
   reader.finish();
   return { algorithm, ...kind, blob };
@@ -65,7 +65,7 @@ function readKind(
   return { family: 'ecdsa', bits };
 }
 
-/** Of a key pair that is here. */
+/** Converts the public part of a Node.js key to an SSH public key. */
 export function publicKeyOf(key: KeyObject): SshPublicKey {
   const { kty, crv, n, e, x, y } = key.export({ format: 'jwk' });
   const part = (text: string | undefined): Buffer => Buffer.from(text ?? '', 'base64url');
@@ -86,7 +86,7 @@ export function publicKeyOf(key: KeyObject): SshPublicKey {
   return { ...made(`ecdsa-sha2-${curve}`, string(curve), string(point)), family: 'ecdsa', bits };
 }
 
-/** One line, with its end, as `authorized_keys` and `TrustedUserCAKeys` take it. */
+/** Formats a public key as a newline-terminated line for `authorized_keys` or `TrustedUserCAKeys`. */
 export function publicKeyText({ algorithm, blob }: Pick<SshPublicKey, 'algorithm' | 'blob'>): string {
   return `${algorithm} ${blob.toString('base64')}\n`;
 }

@@ -13,7 +13,7 @@ import { issuersKey, passwordKey, roleKey, zeroAddressKey } from './keys.ts';
 type PointState = Pick<ReadableState, 'get'>;
 
 export interface Issuers {
-  /** Empty where there is none. */
+  /** ID of the default issuer. Empty if no default is set. */
   readonly defaultId: string;
   readonly issuers: readonly Issuer[];
 }
@@ -36,7 +36,7 @@ export function readPassword(state: PointState, hash: string): OtpRecord | undef
   return stored === undefined ? undefined : otpRecordCodec.decode(stored);
 }
 
-/** Undefined where none were chosen. */
+/** Returns the roles that allow any IP address, or undefined if none are configured. */
 export function readZeroAddressRoles(state: PointState): readonly string[] | undefined {
   const stored = state.get(zeroAddressKey);
   return stored === undefined ? undefined : zeroAddressRolesSetCodec.decode(stored).roles;

@@ -1,4 +1,4 @@
-// A client must not get more than the role's author granted.
+// Checks that a client cannot obtain more privileges than its role grants.
 import { generateKeyPairSync, randomBytes } from 'node:crypto';
 import { type TriedEngine, trialCaller, tryEngine } from '@lockstep/contract/try-engine';
 import { expect, test } from 'vitest';
@@ -22,13 +22,13 @@ async function mount(role: Body, name = 'grace'): Promise<TriedEngine> {
   return engine;
 }
 
-/** The certificate's bytes as text. */
+/** Signs the test key and returns the decoded certificate as a binary string. */
 async function sign(engine: TriedEngine, body: Body = {}): Promise<string> {
   const line = (await engine.request('write', 'sign/r', { public_key, ...body })).data?.['signed_key'];
   return atob(typeof line === 'string' ? (line.split(' ')[1] ?? '') : '');
 }
 
-test("templates give the client's own user, host and extension", async () => {
+test('expands identity templates in users, domains and extensions', async () => {
   const engine = await mount({
     ...templated,
     default_extensions: { login: `as-${own}` },
@@ -53,7 +53,7 @@ test.each(['*', 'ada,root', ' root', ',', ''])('the name "%s" does not widen a t
 test.each([
   ['ada,root', 'allow_commas_in_identity_templates'],
   ['*', 'allow_wildcards_in_identity_templates'],
-])('the name "%s" counts with %s', async (name, flag) => {
+])('accepts the name "%s" if %s is set', async (name, flag) => {
   expect(await sign(await mount({ ...templated, [flag]: true }, name), { valid_principals: 'root' })).toContain('root');
 });
 

@@ -1,4 +1,4 @@
-// Who may get which certificate.
+// Validates certificate requests against their role and signs them.
 import { hash } from 'node:crypto';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
@@ -32,14 +32,14 @@ interface CertificateRequest {
 }
 const certificateFields: FieldsOf<CertificateRequest> = {
   role: roleName,
-  ttl: durationField({ description: "The role's unless given", default: 0 }),
+  ttl: durationField({ description: 'Certificate TTL; defaults to the role\'s TTL', default: 0 }),
   valid_principals: commaSeparatedField(
     textField({ description: 'Users or hosts, separated by commas', max: listTextLengthMax }),
   ),
-  cert_type: textField({ description: 'user or host', default: 'user' }),
-  key_id: textField({ description: 'What servers log', default: '' }),
-  critical_options: mapField({ description: 'What a server must know and do', default: {} }),
-  extensions: mapField({ description: 'What the certificate allows', default: {} }),
+  cert_type: textField({ description: 'Certificate type: user or host', default: 'user' }),
+  key_id: textField({ description: 'Key ID, which SSH servers log at login', default: '' }),
+  critical_options: mapField({ description: 'Critical options to include in the certificate', default: {} }),
+  extensions: mapField({ description: 'Extensions to include in the certificate', default: {} }),
 };
 
 export interface SignRequest extends CertificateRequest {
@@ -47,7 +47,7 @@ export interface SignRequest extends CertificateRequest {
 }
 export const signFields: FieldsOf<SignRequest> = {
   ...certificateFields,
-  public_key: textField({ description: 'What is certified', default: '', max: publicKeyLengthMax }),
+  public_key: textField({ description: 'SSH public key to sign', default: '', max: publicKeyLengthMax }),
 };
 
 export interface IssueRequest extends CertificateRequest {
@@ -56,8 +56,8 @@ export interface IssueRequest extends CertificateRequest {
 }
 export const issueFields: FieldsOf<IssueRequest> = {
   ...certificateFields,
-  key_type: textField({ description: 'rsa, ec or ed25519', default: 'rsa' }),
-  key_bits: integerField({ description: '0 is 4096 for RSA and 256 for curves', default: 0 }),
+  key_type: textField({ description: 'Key type: rsa, ec or ed25519', default: 'rsa' }),
+  key_bits: integerField({ description: 'Key size in bits; 0 selects 4096 for RSA and 256 for EC', default: 0 }),
 };
 
 export async function signKey(call: Call, asked: SignRequest): Promise<Decision<SshFact>> {
@@ -67,10 +67,10 @@ export async function signKey(call: Call, asked: SignRequest): Promise<Decision<
   return { reply: { data: await certified(call, role, { ...asked, key }) } };
 }
 
-/** With a new key pair, which is kept nowhere. */
+/** Generates a key pair and signs its public key. The private key is returned but never stored. */
 export async function issueKey(call: Call, asked: IssueRequest): Promise<Decision<SshFact>> {
   const role = requireRole(call, asked.role);
-  // Before the key is made, which takes a while: what can't be signed is refused at once.
+  // Validate the request first, because key generation is slow.
   termsOf(call, role, { ...asked, key: undefined });
   const pair = await newKeyPair(call, asked);
   const key = publicKeyOf(extractPublicKey(pair));
@@ -105,7 +105,7 @@ const issuerKey = memoise(loadStoredPrivateKey);
 function authorityOf({ pkcs8 }: Issuer, signer: string): SigningAuthority {
   const key = issuerKey(pkcs8);
   const { algorithm, family } = publicKeyOf(key);
-  // Servers have refused SHA-1, which `ssh-rsa` means for a signature, since OpenSSH 8.8.
+  // Default to SHA-256, because OpenSSH 8.8 and later reject `ssh-rsa` (SHA-1) signatures.
   return { key, algorithm: family !== 'rsa' ? algorithm : signer === 'default' ? 'rsa-sha2-256' : signer };
 }
 
@@ -137,7 +137,7 @@ function principalsOf(role: Role, type: 'user' | 'host', asked: string | undefin
     throw new LockstepError('invalid-input', rule);
   };
   const principals = partsOf(asked ?? (type === 'user' ? role.defaultUser : ''));
-  if (principals.length > principalsMax) refuse(`valid_principals must have at most ${principalsMax}`);
+  if (principals.length > principalsMax) refuse(`valid_principals must have at most ${principalsMax} entries`);
   if (principals.length === 0)
     return role.allowsEmptyPrincipals
       ? []
@@ -180,7 +180,7 @@ function keyIdOf(
   );
 }
 
-/** Options that a request doesn't set are the role's. */
+/** Validates the requested critical options or extensions. Returns the role's defaults if none are requested. */
 function optionsOf(asked: Texts, role: Role, which: 'critical' | 'extensions'): Texts {
   const names = Object.keys(asked);
   const isCritical = which === 'critical';
@@ -217,7 +217,7 @@ const aliases: { readonly [family: string]: readonly string[] } = {
   ed25519: ['ed25519', 'ssh-ed25519'],
 };
 
-/** A role that lists types allows no others. */
+/** Throws `invalid-input` if the role restricts key types and sizes and the key matches none of them. */
 function requireKeyLength({ allowedKeyLengths }: Role, { family, algorithm, bits }: SshPublicKey): void {
   if (allowedKeyLengths.length === 0) return;
   const refuse = (rule: string): never => {
@@ -227,5 +227,5 @@ function requireKeyLength({ allowedKeyLengths }: Role, { family, algorithm, bits
   const allowed = allowedKeyLengths.filter(({ type }) => names.includes(type)).flatMap((lengths) => lengths.bits);
   if (allowed.length === 0) refuse(`key of type ${family} is not allowed`);
   if (!allowed.includes(bits) && !(allowed.includes(0) && family !== 'rsa'))
-    refuse(`key is of an invalid size: ${bits}, and may have ${allowed.join(', ')}`);
+    refuse(`key is of an invalid size: ${bits}; allowed sizes: ${allowed.join(', ')}`);
 }

@@ -1,4 +1,4 @@
-// Numbers and texts as SSH writes them (RFC 4251 §5).
+// Encodes and decodes SSH data types (RFC 4251 §5).
 import { LockstepError } from '@lockstep/contract/errors';
 
 export function uint32(n: number): Buffer {
@@ -13,20 +13,20 @@ export function uint64(n: bigint): Buffer {
   return bytes;
 }
 
-/** With its length in front. */
+/** Encodes a length-prefixed string. */
 export function string(content: string | Uint8Array): Buffer {
   const bytes = typeof content === 'string' ? Buffer.from(content, 'utf8') : content;
   return Buffer.concat([uint32(bytes.length), bytes]);
 }
 
-/** A positive number: shortest form, and a zero in front where the first bit is set. */
+/** Encodes an unsigned integer as a minimal mpint, with a leading zero byte if the high bit is set. */
 export function mpint(bytes: Uint8Array): Buffer {
   const first = bytes.findIndex((byte) => byte !== 0);
   const short = first < 0 ? Buffer.alloc(0) : bytes.subarray(first);
   return string((short[0] ?? 0) >= 0x80 ? Buffer.concat([Buffer.alloc(1), short]) : short);
 }
 
-/** Reads what somebody sent: every length is held to what is there. */
+/** Bounds-checked reader for untrusted data in SSH wire format. */
 export class SshReader {
   #rest: Buffer;
   readonly #what: string;
@@ -45,7 +45,7 @@ export class SshReader {
   }
 
   uint32(): number {
-    if (this.#rest.length < 4) this.refuse('is cut short');
+    if (this.#rest.length < 4) this.refuse('is truncated');
     const n = this.#rest.readUInt32BE();
     this.#rest = this.#rest.subarray(4);
     return n;
@@ -53,7 +53,7 @@ export class SshReader {
 
   string(): Buffer {
     const length = this.uint32();
-    if (length > this.#rest.length) this.refuse('is cut short');
+    if (length > this.#rest.length) this.refuse('is truncated');
     const content = this.#rest.subarray(0, length);
     this.#rest = this.#rest.subarray(length);
     return content;
@@ -63,7 +63,7 @@ export class SshReader {
     return this.string().toString('latin1');
   }
 
-  /** A positive number without its leading zero. */
+  /** Reads a positive mpint and strips its leading zero byte. */
   positive(): Buffer {
     const bytes = this.string();
     if (bytes.length === 0 || (bytes[0] ?? 0) >= 0x80) this.refuse('has a number that is not positive');
@@ -71,6 +71,6 @@ export class SshReader {
   }
 
   finish(): void {
-    if (this.#rest.length > 0) this.refuse('has bytes behind its end');
+    if (this.#rest.length > 0) this.refuse('has trailing bytes');
   }
 }

@@ -1,18 +1,18 @@
-// Roles that depend on the client's identity: `allowed_users={{identity.entity.name}}`.
+// Expands identity templates in roles, such as `allowed_users={{identity.entity.name}}`.
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { nobody, parseTemplate, type TemplateIdentity } from '@lockstep/contract/identity-template';
 import type { Role } from './facts.generated.ts';
 import { partsOf } from './parts-of.ts';
 
-/** Refuses malformed templates. */
+/** Throws `invalid-input` if a template is malformed or is used in an OTP role. */
 export function checkTemplates(role: Role): void {
   if (role.keyType === 'otp' && (role.defaultUserTemplate || role.allowedUsersTemplate))
     throw new LockstepError('invalid-input', 'identity templates need key_type ca');
   filledRole(role, nobody);
 }
 
-/** The role as it applies to this client. An entry whose template has no safe value is dropped. */
+/** Expands the role's templates with the caller's identity. Drops entries whose value is missing or unsafe. */
 export function roleFor({ caller }: Call, role: Role): Role {
   return filledRole(role, caller?.identity ?? nobody);
 }

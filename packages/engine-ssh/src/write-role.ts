@@ -73,32 +73,32 @@ const flag = (description: string): FieldSpec<boolean> => booleanField({ descrip
 export const roleFields: FieldsOf<RoleRequest> = {
   role: roleName,
   key_type: textField({ description: 'ca for certificates, otp for one-time passwords', default: '' }),
-  default_user: commaSeparatedField(textField({ description: 'Whom a request is for that names nobody', default: '' })),
-  allowed_users: list('Users; * is anybody'),
-  allowed_domains: list('Domains of hosts; * is any'),
-  allowed_critical_options: list('Critical options that a request may set; any unless given'),
-  allowed_extensions: list('Extensions that a request may set; * is any'),
-  default_critical_options: mapField({ description: 'Where a request sets none', default: {} }),
-  default_extensions: mapField({ description: 'Where a request sets none', default: {} }),
-  allow_user_certificates: flag('Certificates for users'),
-  allow_host_certificates: flag('Certificates for hosts'),
-  allow_bare_domains: flag('Hosts may have the allowed domains themselves as their names'),
-  allow_subdomains: flag('Hosts may have names below the allowed domains'),
-  allow_user_key_ids: flag('A request may set the key id'),
-  allow_empty_principals: flag('Certificates may be good for anybody'),
+  default_user: commaSeparatedField(textField({ description: 'Username to use if the request specifies none', default: '' })),
+  allowed_users: list('Allowed usernames (* for any)'),
+  allowed_domains: list('Allowed host domains (* for any)'),
+  allowed_critical_options: list('Critical options that a request may set (empty for any)'),
+  allowed_extensions: list('Extensions that a request may set (* for any)'),
+  default_critical_options: mapField({ description: 'Critical options to use if the request sets none', default: {} }),
+  default_extensions: mapField({ description: 'Extensions to use if the request sets none', default: {} }),
+  allow_user_certificates: flag('Allow user certificates'),
+  allow_host_certificates: flag('Allow host certificates'),
+  allow_bare_domains: flag('Allow host names that exactly match an allowed domain'),
+  allow_subdomains: flag('Allow subdomains of the allowed domains'),
+  allow_user_key_ids: flag('Allow requests to set key_id'),
+  allow_empty_principals: flag('Allow certificates without principals, which are valid for any user or host'),
   key_id_format: textField({
-    description: 'With {{token_display_name}}, {{role_name}} and {{public_key_hash}}',
+    description: 'Key ID template; supports {{token_display_name}}, {{role_name}} and {{public_key_hash}}',
     default: '',
   }),
-  allowed_user_key_lengths: objectField({ description: 'Bits, or a list of them, by type of key', default: {} }),
-  algorithm_signer: textField({ description: 'How an RSA authority signs; default is rsa-sha2-256', default: '' }),
-  ttl: durationField({ description: "The mount's default unless given", default: 0 }),
-  max_ttl: durationField({ description: "The mount's largest unless given", default: 0 }),
-  not_before_duration: durationField({ description: 'Certificates begin so much earlier', default: 30 }),
-  issuer_ref: textField({ description: 'Who signs', default: 'default', max: nameLengthMax }),
-  port: integerField({ description: 'Of one-time passwords', default: sshPort, max: 65_535 }),
-  cidr_list: list('Networks that one-time passwords are for'),
-  exclude_cidr_list: list('Networks that they are not for'),
+  allowed_user_key_lengths: objectField({ description: 'Map from key type to the allowed size or sizes in bits', default: {} }),
+  algorithm_signer: textField({ description: 'Signature algorithm for an RSA CA key; defaults to rsa-sha2-256', default: '' }),
+  ttl: durationField({ description: 'Default certificate TTL; defaults to the mount\'s default TTL', default: 0 }),
+  max_ttl: durationField({ description: 'Maximum certificate TTL; defaults to the mount\'s maximum TTL', default: 0 }),
+  not_before_duration: durationField({ description: 'Duration by which certificates are backdated', default: 30 }),
+  issuer_ref: textField({ description: 'Name or ID of the signing issuer', default: 'default', max: nameLengthMax }),
+  port: integerField({ description: 'SSH port returned with one-time passwords', default: sshPort, max: 65_535 }),
+  cidr_list: list('CIDR blocks for which one-time passwords may be issued'),
+  exclude_cidr_list: list('CIDR blocks to exclude from cidr_list'),
   default_user_template: flag('default_user may contain identity templates'),
   allowed_users_template: flag('allowed_users may contain identity templates'),
   allowed_domains_template: flag('allowed_domains may contain identity templates'),
@@ -109,14 +109,14 @@ export const roleFields: FieldsOf<RoleRequest> = {
 
 export const algorithmSigners: readonly string[] = ['default', 'ssh-rsa', 'rsa-sha2-256', 'rsa-sha2-512'];
 
-/** Replaces a role as a whole: what isn't given gets its default. */
+/** Creates or replaces a role. Omitted fields are reset to their defaults. */
 export function writeRole(call: Call, given: RoleRequest): Decision<SshFact> {
   const asked = { ...given, key_type: given.key_type.toLowerCase() };
   const refuse = (rule: string): never => {
     throw new LockstepError('invalid-input', rule);
   };
   if (!/^\w([\w.@-]*\w)?$/.test(asked.role))
-    refuse('role may hold letters, digits, "_", and between them ".", "@" and "-"');
+    refuse('role name may contain letters, digits and "_", and also ".", "@" and "-" except at either end');
   for (const [name, value] of Object.entries(asked))
     if (value === true && /template/.test(name)) requireFactVersion(call, 3, name);
   if (asked.key_type === '') refuse('missing key type');
@@ -136,7 +136,10 @@ export function writeRole(call: Call, given: RoleRequest): Decision<SshFact> {
   return { facts: [{ type: 'roleWritten', name: asked.role, ...role }], reply: {} };
 }
 
-/** Also removes it from `config/zeroaddress`. Otherwise a later role of the same name would accept any address. */
+/**
+ * Deletes a role and removes it from `config/zeroaddress`, so that a later role with the same name does not allow every
+ * address.
+ */
 export function deleteRole(call: Call, { role: name }: { readonly role: string }): Decision<SshFact> {
   const chosen = readZeroAddressRoles(call.state) ?? [];
   const facts: SshFact[] = [{ type: 'roleDeleted', name }];
@@ -183,14 +186,14 @@ function namedTexts(texts: Texts): readonly NamedText[] {
   return Object.entries(texts).map(([name, value]) => ({ name, value }));
 }
 
-const bitsField = integerField({ description: 'Bits of a key', required: true, max: 16_384 });
+const bitsField = integerField({ description: 'Key size in bits', required: true, max: 16_384 });
 
 function keyLengths(type: string, given: Json | undefined): KeyLengths {
   const all: readonly unknown[] = Array.isArray(given) ? given : typeof given === 'string' ? partsOf(given) : [given];
   return { type, bits: all.map((bits) => bitsField.parse(`allowed_user_key_lengths.${type}`, bits)) };
 }
 
-/** In Vault's shape, which depends on the type. */
+/** Formats a role as Vault returns it. The fields depend on the role's key type. */
 export function roleReply(role: Role): JsonObject {
   if (role.keyType === 'otp')
     return {

@@ -130,7 +130,8 @@ function tune(state: WritableState, to: MountTuned): undefined {
 }
 
 function disable(state: WritableState, id: string): undefined {
-  // Its data can't be reached any more, since ids are never used again; the sweeper removes it, because apply reads points only.
+  // Ids are never reused, so the mount's data is now unreachable. The sweeper deletes it, because apply cannot read key
+  // ranges.
   state.put(disabledKey(id), emptyValue);
   state.delete(leftKey(id));
   return write(
@@ -150,7 +151,7 @@ function leave(state: WritableState, id: string, { timeMs }: Pick<AppliedAt, 'ti
   );
 }
 
-/** Quotas follow it, as in Vault; policies name paths, and stay as they are. */
+/** Moves a mount and updates the paths of its quotas, as in Vault. Policies are not updated. */
 function move(
   state: WritableState,
   to: { readonly id: string; readonly path: string; readonly migration: string },

@@ -17,10 +17,10 @@ const defaults = {
   server_stabilization_time: '10s',
 };
 
-describe('refused, with nothing changed', () => {
+describe('invalid settings', () => {
   it.each<[Given, string]>([
     [{ cleanup_dead_servers: 'perhaps' }, 'cleanup_dead_servers must be true or false'],
-    [{ cleanup_dead_servers: true }, 'min_quorum must be at least 3 where cleanup_dead_servers is set, not 0'],
+    [{ cleanup_dead_servers: true }, 'min_quorum must be at least 3 when cleanup_dead_servers is set, not 0'],
     [{ cleanup_dead_servers: true, min_quorum: 2 }, 'min_quorum must be at least 3'],
     [{ min_quorum: -1 }, 'min_quorum must be from 0 to 256'],
     [{ min_quorum: autopilotQuorumMax + 1 }, 'min_quorum must be from 0 to 256'],
@@ -33,14 +33,14 @@ describe('refused, with nothing changed', () => {
     [{ last_contact_threshold: '999ms' }, 'last_contact_threshold must be at least 1s'],
     [{ last_contact_threshold: 'soon' }, 'last_contact_threshold must be a duration'],
     [{ server_stabilization_time: '-1s' }, 'server_stabilization_time must not be negative'],
-    [{ disable_upgrade_migration: false }, 'disable_upgrade_migration is not offered'],
+    [{ disable_upgrade_migration: false }, 'disable_upgrade_migration is not supported'],
   ])('%j', async (given, rule) => {
     const tried = system();
     await expect(tried.request('write', path, given)).rejects.toThrow(rule);
     expect((await tried.request('read', path)).data).toEqual(defaults);
   });
 
-  it('where it would leave cleanup on without its least quorum', async () => {
+  it('rejects lowering min_quorum below 3 while cleanup is enabled', async () => {
     const tried = system();
     await tried.request('write', path, { cleanup_dead_servers: true, min_quorum: 3 });
     await expect(tried.request('write', path, { min_quorum: 2 })).rejects.toThrow('min_quorum must be at least 3');
@@ -48,7 +48,7 @@ describe('refused, with nothing changed', () => {
   });
 });
 
-describe('taken', () => {
+describe('valid settings', () => {
   it.each<[Given, Given]>([
     [{ min_quorum: autopilotQuorumMax }, { min_quorum: autopilotQuorumMax }],
     [{ max_trailing_logs: 1 }, { max_trailing_logs: 1 }],
@@ -70,7 +70,7 @@ describe('taken', () => {
     expect((await tried.request('read', path)).data).toEqual({ ...defaults, ...changed });
   });
 
-  it('one after another: what is not given stays', async () => {
+  it('preserves omitted settings across updates', async () => {
     const tried = system();
     await tried.request('write', path, { min_quorum: 3 });
     await tried.request('write', path, { cleanup_dead_servers: true });

@@ -25,30 +25,30 @@ interface GivenSettings {
   readonly disable_upgrade_migration: boolean | undefined;
 }
 
-/** Autopilot's settings under Vault's names. How the members are is the server's to tell. */
+/** Vault-compatible routes for the autopilot configuration. The server implements the route for member health. */
 export const autopilotRoutes: readonly Route<SystemFact>[] = [
   route({
     operation: 'read',
     path: 'storage/raft/autopilot/configuration',
-    summary: "Autopilot's settings",
+    summary: 'Read the autopilot configuration',
     fields: {},
     handle: (call) => ({ reply: { data: settingsReply(readAutopilot(call.state)) } }),
   }),
   route({
     operation: 'write',
     path: 'storage/raft/autopilot/configuration',
-    summary: "Change autopilot's settings; what is not given stays as it is",
+    summary: 'Update the autopilot configuration; omitted fields are unchanged',
     needsSudo: true,
     fields: {
-      cleanup_dead_servers: booleanField({ description: 'Remove members that were silent for too long' }),
-      dead_server_last_contact_threshold: durationField({ description: 'A member that was silent for longer is dead' }),
-      last_contact_threshold: durationField({ description: 'A member that was silent for longer is not healthy' }),
-      max_trailing_logs: integerField({ description: 'A member that is more entries behind is not healthy', min: 1 }),
-      min_quorum: integerField({ description: 'Voters are not made fewer than this', max: autopilotQuorumMax }),
+      cleanup_dead_servers: booleanField({ description: 'Remove dead members automatically' }),
+      dead_server_last_contact_threshold: durationField({ description: 'Time without contact after which a member is considered dead' }),
+      last_contact_threshold: durationField({ description: 'Time without contact after which a member is considered unhealthy' }),
+      max_trailing_logs: integerField({ description: 'Maximum number of log entries that a healthy member may lag behind', min: 1 }),
+      min_quorum: integerField({ description: 'Minimum number of voters to keep', max: autopilotQuorumMax }),
       server_stabilization_time: durationField({
-        description: 'A learner is promoted once it has been healthy for so long',
+        description: 'Time that a learner must stay healthy before it is promoted',
       }),
-      disable_upgrade_migration: booleanField({ description: 'Not offered: there is no upgrade migration' }),
+      disable_upgrade_migration: booleanField({ description: 'Not supported: there is no upgrade migration' }),
     },
     handle: configure,
   }),
@@ -56,7 +56,7 @@ export const autopilotRoutes: readonly Route<SystemFact>[] = [
 
 function configure(call: Call, given: GivenSettings): Decision<SystemFact> {
   if (given.disable_upgrade_migration !== undefined)
-    throw fieldError('disable_upgrade_migration', 'is not offered: there is no upgrade migration');
+    throw fieldError('disable_upgrade_migration', 'is not supported: there is no upgrade migration');
   const before = readAutopilot(call.state);
   const after: AutopilotSettings = {
     cleansUpDeadServers: given.cleanup_dead_servers ?? before.cleansUpDeadServers,
@@ -70,7 +70,7 @@ function configure(call: Call, given: GivenSettings): Decision<SystemFact> {
   if (Object.values(given).every((value) => value === undefined)) return { reply: {} };
   return {
     facts: [{ type: 'autopilotConfigured', ...after }],
-    // Two changes of different settings at once must both last.
+    // Prevents lost updates when different settings are changed concurrently.
     expects: [unchanged(call.state, autopilotKey)],
     reply: {},
   };
@@ -90,11 +90,11 @@ function requireSound(settings: AutopilotSettings): void {
   if (cleansUpDeadServers && minQuorum < autopilotQuorumMinForCleanup)
     throw fieldError(
       'min_quorum',
-      `must be at least ${autopilotQuorumMinForCleanup} where cleanup_dead_servers is set, not ${minQuorum}`,
+      `must be at least ${autopilotQuorumMinForCleanup} when cleanup_dead_servers is set, not ${minQuorum}`,
     );
 }
 
-/** As Vault's clients read it. */
+/** Formats the settings as in Vault's response. */
 function settingsReply(settings: AutopilotSettings): JsonObject {
   return {
     cleanup_dead_servers: settings.cleansUpDeadServers,

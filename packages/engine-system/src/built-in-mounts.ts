@@ -49,12 +49,12 @@ export const tokenMountRecord: MountRecord = {
   uuid: '00000000-0000-4000-8000-000000000002',
 };
 
-/** The mounts that every cluster has. They are listed, as in Vault, but are not in the mount table. */
+/** Returns the mounts that every cluster has. They appear in listings, as in Vault, but not in the mount table. */
 export function builtInMounts(state: Pick<ReadableState, 'get'>): readonly MountRecord[] {
   return [cubbyholeRecord, identityRecord, systemMountRecord, readTokenMount(state)];
 }
 
-/** `auth/token` with its current settings. */
+/** Returns the `auth/token` mount with its current settings. */
 export function readTokenMount(state: Pick<ReadableState, 'get'>): MountRecord {
   const stored = state.get(tokenSettingsKey);
   return stored === undefined ? tokenMountRecord : parseTokenMount(stored);

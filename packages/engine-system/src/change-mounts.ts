@@ -16,7 +16,7 @@ import { readMountTable } from './mount-table.ts';
 
 export interface EnableValues {
   readonly class: EngineClass;
-  /** Below `auth/` for logins, without saying so. */
+  /** Mount path, without the `auth/` prefix for auth methods. */
   readonly path: string;
   readonly type: string;
   readonly isLocal?: boolean;
@@ -26,10 +26,10 @@ export interface EnableValues {
   readonly options: { readonly [key: string]: string };
 }
 
-/** An engine that this build has. */
+/** An engine that this build can mount. */
 export type OfferedEngine = Pick<Engine, 'class' | 'kind' | 'since'>;
 
-/** Other names of a kind, which say more of it. */
+/** Maps version-specific type names to their engine kind. */
 const aliases: { readonly [type: string]: string } = { 'kv-v1': 'kv', 'kv-v2': 'kv' };
 
 /** Mounts an engine at a path. */
@@ -39,7 +39,7 @@ export function enableMount(call: Call, values: EnableValues, offered: readonly 
   const path = pathOf(values);
   const table = readMountTable(call.state);
   requireFreePath(table, path);
-  if (table.all.length >= mountsMax) throw new LockstepError('invalid-input', `there are at most ${mountsMax} mounts`);
+  if (table.all.length >= mountsMax) throw new LockstepError('invalid-input', `a cluster can have at most ${mountsMax} mounts`);
   const config = parseMountConfig(values.config);
   const { isLocal = false, isSealWrapped = false } = values;
   if (isLocal || isSealWrapped) requireFactVersion(call, 3, isLocal ? 'local' : 'seal_wrap');
@@ -75,7 +75,7 @@ function requireKind(values: EnableValues, offered: readonly OfferedEngine[]): s
   if (kind !== undefined && kinds.includes(kind)) return kind;
   const named = Object.keys(aliases).filter((alias) => kinds.includes(aliases[alias] ?? ''));
   const types = [...new Set([...kinds, ...named])].sort();
-  throw new LockstepError('invalid-input', `type must be one of ${types.join(', ')}; "${values.type}" is not offered`);
+  throw new LockstepError('invalid-input', `type must be one of ${types.join(', ')}; "${values.type}" is not supported`);
 }
 
 function requireSpoken(
@@ -87,17 +87,17 @@ function requireSpoken(
   requireFactVersion({ factVersion }, engine?.since ?? 1, `type "${wanted.kind}"`);
 }
 
-/** With its trailing slash, and below `auth/` for logins. */
+/** Returns the full mount path, with a trailing slash and, for auth methods, the `auth/` prefix. */
 function pathOf(at: { readonly class: EngineClass; readonly path: string }): string {
   return at.class === 'auth' ? `auth/${requireMountPath(at.path)}` : requireMountPath(at.path);
 }
 
-/** Resolves once nothing is left of what a closed mount gave out, and it is gone; rejects where that takes longer than a request may. */
+/** Waits until a closed mount's leases are revoked and the mount is removed. Rejects at the request's deadline. */
 export type MountGone = (call: Call, mount: MountRecord) => Promise<void>;
 
 /**
- * Unmounts: nobody reaches it any more. What it gave out is taken back, then it goes with all that it holds; until then it is listed, and its
- * path is taken. A path where nothing is mounted is no error, as in Vault.
+ * Disables a mount. It stops serving requests immediately, and is removed with its data once its leases are revoked.
+ * Until then it stays listed and its path stays reserved. Succeeds if the mount does not exist, as in Vault.
  */
 export function disableMount(
   call: Call,
@@ -129,7 +129,7 @@ export interface TuneValues {
   readonly options: { readonly [key: string]: string };
 }
 
-/** Changes a mount's settings; what isn't given stays. */
+/** Updates a mount's settings. Omitted settings are unchanged. */
 export function tuneMount(call: Call, values: TuneValues): Decision<SystemFact> {
   const isToken = values.class === 'auth' && `auth/${values.path}/` === tokenMountRecord.path;
   if (isToken) requireFactVersion(call, 3, 'tuning auth/token');
@@ -153,13 +153,13 @@ export function tuneMount(call: Call, values: TuneValues): Decision<SystemFact> 
   return { facts: [fact], expects: [unchanged(call.state, isToken ? tokenSettingsKey : mountsKey)], reply: {} };
 }
 
-/** Nodes of the version before would drop these fields, and their state would then differ. */
+/** Allows these settings only from fact version 3. Older nodes would drop them, and their state would diverge. */
 function statedSettings(call: Call, { isHidden, requestHeaders, responseHeaders }: StatedSettings): StatedSettings {
   if (requestHeaders.length + responseHeaders.length > 0) requireFactVersion(call, 3, "a mount's list of headers");
   return { isHidden: isHidden && call.factVersion >= 3, requestHeaders, responseHeaders };
 }
 
-/** Terraform takes these words, with 400, for "not there". */
+/** Returns a mount, or throws `invalid-input`. Terraform detects a missing mount by this exact message and HTTP 400. */
 export function requireMount(
   call: Pick<Call, 'state'>,
   at: { readonly class: EngineClass; readonly path: string },

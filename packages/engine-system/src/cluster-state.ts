@@ -10,7 +10,7 @@ import {
   storedInviteCodec,
 } from './facts.generated.ts';
 
-/** Undefined until somebody is invited. */
+/** Returns the cluster's CA, or undefined before the first invitation creates it. */
 export function readAuthority(state: Pick<ReadableState, 'get'>): ClusterCa | undefined {
   const stored = state.get(authorityKey);
   return stored === undefined ? undefined : clusterCaCodec.decode(stored);
@@ -21,13 +21,13 @@ export function readInvite(state: Pick<ReadableState, 'get'>, id: string): Store
   return stored === undefined ? undefined : storedInviteCodec.decode(stored);
 }
 
-/** Undefined where nobody said: then a member stays what it is. */
+/** Returns whether a member should be a voter. Undefined means that it keeps its current role. */
 export function readIntent(state: Pick<ReadableState, 'get'>, node: number): { readonly isVoter: boolean } | undefined {
   const stored = state.get(intentKey(node));
   return stored === undefined ? undefined : memberIntentCodec.decode(stored);
 }
 
-/** Vault's defaults. */
+/** Default autopilot settings, the same as Vault's. */
 export const autopilotDefaults: AutopilotSettings = {
   cleansUpDeadServers: false,
   deadServerLastContactSeconds: 24 * 3_600,

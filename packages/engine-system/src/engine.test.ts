@@ -15,51 +15,51 @@ test.each([
     name: 'an unknown type',
     path: 'mounts/a',
     fields: { type: 'aws' },
-    says: /type must be one of kv, kv-v1, kv-v2, pki/,
+    pattern: /type must be one of kv, kv-v1, kv-v2, pki/,
   },
   {
-    name: 'a version that kv has not',
+    name: 'an unknown kv version',
     path: 'mounts/a',
     fields: { type: 'kv', options: { version: '3' } },
-    says: /invalid version provided: 3/,
+    pattern: /invalid version provided: 3/,
   },
   {
     name: 'an unknown option',
     path: 'mounts/a',
     fields: { type: 'pki', options: { x: '1' } },
-    says: /options has unknown keys: x/,
+    pattern: /options has unknown keys: x/,
   },
   {
-    name: 'a setting that is not offered',
+    name: 'an unsupported setting',
     path: 'mounts/a',
     fields: { ...kv, config: { force_no_cache: true } },
-    says: /force_no_cache is not offered/,
+    pattern: /force_no_cache is not supported/,
   },
   {
-    name: 'a TTL that is no duration',
+    name: 'a malformed TTL',
     path: 'mounts/a',
     fields: { ...kv, config: { max_lease_ttl: 'soon' } },
-    says: /max_lease_ttl must be a duration/,
+    pattern: /max_lease_ttl must be a duration/,
   },
   {
-    name: 'a default TTL above the largest',
+    name: 'a default TTL above the maximum',
     path: 'mounts/a',
     fields: { ...kv, config: { default_lease_ttl: '2h', max_lease_ttl: '1h' } },
-    says: /must not be longer/,
+    pattern: /must not be longer/,
   },
-  { name: 'a path of the system', path: 'mounts/sys/x', fields: kv, says: /path is already in use at sys\// },
-  { name: 'odd characters', path: 'mounts/a b', fields: kv, says: /mount path may hold/ },
-])('$name is refused and mounts nothing', async ({ path, fields, says }) => {
+  { name: 'a reserved path', path: 'mounts/sys/x', fields: kv, pattern: /path is already in use at sys\// },
+  { name: 'invalid characters', path: 'mounts/a b', fields: kv, pattern: /mount path may contain/ },
+])('rejects $name without creating a mount', async ({ path, fields, pattern }) => {
   const engine = system();
   await expect(engine.request('write', path, fields)).rejects.toMatchObject({
     code: 'invalid-input',
-    message: expect.stringMatching(says),
+    message: expect.stringMatching(pattern),
   });
   expect(engine.state.size).toBe(0);
 });
 
 test.each(['secret', 'secret/inner', 'team'])(
-  'a mount at %s is refused where a path would lie within another',
+  'rejects the overlapping mount path %s',
   async (path) => {
     const engine = system();
     await engine.request('write', 'mounts/secret', kv);
@@ -68,7 +68,7 @@ test.each(['secret', 'secret/inner', 'team'])(
   },
 );
 
-test('a mount is found by every path below it, and by none beside it', async () => {
+test('resolves only paths within a mount to that mount', async () => {
   const engine = system();
   await engine.request('write', 'mounts/team/kv', kv);
   const at = (path: string) => mountAt(engine.state.readable, path)?.view.path;
@@ -81,7 +81,7 @@ test('a mount is found by every path below it, and by none beside it', async () 
   ]);
 });
 
-test('a mount that is closed is reached by nobody, and keeps its place and its path until it is disabled', async () => {
+test('a closing mount is unreachable but reserves its path until it is disabled', async () => {
   const engine = system();
   await engine.request('write', 'mounts/pki', { type: 'pki' });
   const id = mountAt(engine.state.readable, 'pki')?.view.id ?? '';
@@ -99,7 +99,7 @@ test('a mount that is closed is reached by nobody, and keeps its place and its p
   expect(mountAt(engine.state.readable, 'pki')?.view.id).not.toBe(id);
 });
 
-test('tuning changes what is given and keeps the rest', async () => {
+test('tuning preserves omitted settings', async () => {
   const engine = system();
   await engine.request('write', 'mounts/pki', {
     type: 'pki',
@@ -114,7 +114,7 @@ test('tuning changes what is given and keeps the rest', async () => {
   expect((await engine.request('read', 'mounts/pki')).data).toMatchObject({ description: 'ours', type: 'pki' });
 });
 
-test('the list holds mounts only, each with the keys that clients read', async () => {
+test('lists secrets engine mounts with the fields that clients expect', async () => {
   const engine = system();
   await engine.request('write', 'mounts/secret', kv);
   const { data } = await engine.request('read', 'mounts');
@@ -127,14 +127,14 @@ test('the list holds mounts only, each with the keys that clients read', async (
   });
 });
 
-test('a path without a mount is refused in the words that Terraform looks for', async () => {
+test('reports a missing mount with the message that Terraform expects', async () => {
   await expect(system().request('read', 'mounts/none')).rejects.toMatchObject({
     code: 'invalid-input',
     message: 'No secret engine mount at none/',
   });
 });
 
-test('the table takes its limit of mounts and refuses one more', async () => {
+test('enforces the maximum number of mounts', async () => {
   const engine = system();
   await engine.request('write', 'mounts/first', { type: 'pki' });
   const [first] = readMountTable(engine.state.readable).all;
@@ -145,7 +145,7 @@ test('the table takes its limit of mounts and refuses one more', async () => {
   await expect(engine.request('write', 'mounts/one-more', { type: 'pki' })).rejects.toThrow(/at most 1000 mounts/);
 });
 
-test('two changes at once: the second is decided anew', async () => {
+test('concurrent mount changes conflict', async () => {
   const engine = system();
   const [first, second] = [await engine.decide('write', 'mounts/a', kv), await engine.decide('write', 'mounts/a', kv)];
   expect(engine.record(first).kind).toBe('applied');

@@ -1,4 +1,4 @@
-// START HERE: one row for each route. Mounted at sys/; what a node answers by itself (health, seal, leader) is the server's.
+// Routes of the system engine at sys/. The server implements node-local routes such as health, seal and leader.
 import {
   type Call,
   defineEngine,
@@ -28,7 +28,7 @@ const forClients: readonly Route<SystemFact>[] = [
   route({
     operation: 'read',
     path: 'internal/ui/mounts',
-    summary: 'List the mounts and auth methods that the caller may know of, as consoles ask for them',
+    summary: 'List the secrets engines and auth methods that are visible to the caller',
     fields: {},
     isPublic: true,
     handle: async (call) => ({
@@ -43,14 +43,14 @@ const forClients: readonly Route<SystemFact>[] = [
   route({
     operation: 'read',
     path: 'internal/ui/mounts/:path*',
-    summary: 'Which mount a path lies in (asked by the kv commands before anything else)',
+    summary: 'Look up the mount that contains a path (the preflight request of the kv commands)',
     fields: { path: textField({ description: 'A path in the mount', required: true }) },
     isPublic: true,
     handle: (call, fields) => {
       const mount =
         mountRecordAt(call.state, fields.path) ??
         builtInMounts(call.state).find(({ path }) => `${fields.path}/`.startsWith(path));
-      // Never 404: clients would take it for version 1.
+      // Never return 404: clients interpret it as KV v1.
       if (mount === undefined || call.caller?.mayUseBelow(mount.path) !== true)
         throw new LockstepError(
           'denied',
@@ -61,7 +61,7 @@ const forClients: readonly Route<SystemFact>[] = [
   }),
 ];
 
-/** Whoever may use anything in a mount may know that it is there; one that is listed, anybody. */
+/** Lists the mounts in which the caller has any capability, and those with `listing_visibility` set to `unauth`. */
 function known(call: Call, of: EngineClass): Promise<readonly MountRecord[]> {
   return filterYielding(
     [...builtInMounts(call.state), ...readMountTable(call.state).mounts],
@@ -69,11 +69,16 @@ function known(call: Call, of: EngineClass): Promise<readonly MountRecord[]> {
   );
 }
 
-/** The system's engine of a build that offers these to be mounted. `gone` is what unmounting waits for. */
+/**
+ * Creates the system engine.
+ *
+ * @param available - Engines that can be mounted.
+ * @param waitForUnmount - Awaited by a request that disables a mount.
+ */
 export function systemEngineOf(offered: readonly OfferedEngine[], gone: MountGone = async () => undefined): Engine {
   return defineEngine<SystemFact>({
     kind: 'system',
-    description: 'mounts and what the cluster is made of',
+    description: 'mounts and cluster configuration',
     facts: systemFacts,
     routes: [
       ...mountRoutes(offered, gone),

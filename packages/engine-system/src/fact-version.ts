@@ -3,16 +3,19 @@ import type { ReadableState } from '@lockstep/contract/state';
 import { systemFacts } from './facts.generated.ts';
 import { factVersionKey } from './keys.ts';
 
-/** Of clusters that were founded before it was kept. */
+/** Fact version of clusters that were created before the version was stored. */
 const firstFactVersion = 1;
 
-/** The fact version in force: no handler records a newer fact. Raised only once every member has said that it speaks it. */
+/**
+ * Returns the active fact version. Handlers record no newer facts. It is raised only once every member supports the new
+ * version.
+ */
 export function readFactVersion(state: Pick<ReadableState, 'get'>): number {
   const stored = state.get(factVersionKey);
   return stored === undefined ? firstFactVersion : readCounter(stored);
 }
 
-/** The fact that raises it, for the host to record; one that would lower it changes nothing. */
+/** Encodes the fact that raises the fact version. Apply ignores a version lower than the current one. */
 export function raiseFactVersion(version: number): Buffer {
   return systemFacts.encode({ type: 'factVersionRaised', version });
 }

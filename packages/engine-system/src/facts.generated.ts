@@ -38,7 +38,7 @@ export interface MountRecord {
   readonly movedFrom: string;
   /** The ID for querying the status of that remount. */
   readonly migration: string;
-  /** What it gave out under its former path is being taken back. */
+  /** Whether leases issued under the mount's previous path are still being revoked. */
   readonly isMoving: boolean;
   /** Only stored, because nothing is replicated to another cluster. This field and the next four need fact version 3. */
   readonly isLocal: boolean;
@@ -86,7 +86,7 @@ export const mountDisabledCodec: wire.MessageCodec<MountDisabled> = wire.message
 });
 
 export interface MountTuned {
-  /** From fact version 3, "token" is the built-in token method. */
+  /** Mount ID. Since fact version 3, "token" refers to the built-in token auth method. */
   readonly id: string;
   readonly description: string;
   readonly options: readonly MountOption[];
@@ -98,7 +98,7 @@ export interface MountTuned {
   readonly lockoutSeconds: number;
   readonly lockoutResetSeconds: number;
   readonly isLockoutOff: boolean;
-  /** These three need fact version 3. */
+  /** This and the next two fields require fact version 3. */
   readonly isHidden: boolean;
   readonly requestHeaders: readonly string[];
   readonly responseHeaders: readonly string[];
@@ -120,7 +120,7 @@ export const mountTunedCodec: wire.MessageCodec<MountTuned> = wire.message({
   responseHeaders: wire.repeatedText(14),
 });
 
-/** Every member speaks it; from now on facts may be of it. */
+/** Activates a new fact version once every member supports it. */
 export interface FactVersionRaised {
   readonly version: number;
 }
@@ -130,9 +130,9 @@ export const factVersionRaisedCodec: wire.MessageCodec<FactVersionRaised> = wire
 
 /** Signs node certificates. Joining nodes trust this CA; members use the keys pinned in the membership. */
 export interface ClusterCa {
-  /** DER. */
+  /** DER-encoded CA certificate. */
   readonly certificate: Uint8Array;
-  /** The private key, in DER: state and log are sealed. */
+  /** PKCS #8 private key in DER, protected by the encryption of the log and state. */
   readonly pkcs8: Uint8Array;
 }
 export const clusterCaCodec: wire.MessageCodec<ClusterCa> = wire.message({
@@ -140,14 +140,14 @@ export const clusterCaCodec: wire.MessageCodec<ClusterCa> = wire.message({
   pkcs8: wire.bytes(2),
 });
 
-/** One node may join with it. */
+/** Creates an invitation that lets one node join the cluster. */
 export interface Invite {
   /** Random, in hexadecimal. */
   readonly id: string;
-  /** Derived from the secret in the token; a newcomer's request is authenticated with it. */
+  /** Key that authenticates the join request, derived from the secret in the join token. */
   readonly key: Uint8Array;
   readonly note: string;
-  /** The node is to vote, once it has caught up. */
+  /** Whether the node becomes a voter once it has caught up. */
   readonly isVoter: boolean;
   readonly createdMs: number;
   readonly expiresMs: number;
@@ -173,7 +173,7 @@ export const inviteUsedCodec: wire.MessageCodec<InviteUsed> = wire.message({
   pin: wire.text(3),
 });
 
-/** They were revoked, or are over. */
+/** Deletes revoked or expired invitations. */
 export interface InvitesDeleted {
   readonly ids: readonly string[];
 }
@@ -185,7 +185,7 @@ export const invitesDeletedCodec: wire.MessageCodec<InvitesDeleted> = wire.messa
 export interface MemberIntent {
   readonly node: number;
   readonly isVoter: boolean;
-  /** It is a member no more. */
+  /** Whether the node was removed from the cluster. */
   readonly isRemoved: boolean;
 }
 export const memberIntentCodec: wire.MessageCodec<MemberIntent> = wire.message({
@@ -194,7 +194,7 @@ export const memberIntentCodec: wire.MessageCodec<MemberIntent> = wire.message({
   isRemoved: wire.bool(3),
 });
 
-/** Times in seconds. */
+/** Autopilot configuration. Durations are in seconds. */
 export interface AutopilotSettings {
   readonly cleansUpDeadServers: boolean;
   readonly deadServerLastContactSeconds: number;
@@ -213,7 +213,7 @@ export const autopilotSettingsCodec: wire.MessageCodec<AutopilotSettings> = wire
   serverStabilizationSeconds: wire.uint(6),
 });
 
-/** No request reaches it any more. */
+/** Starts an unmount. The mount receives no more requests. */
 export interface MountClosed {
   readonly id: string;
 }
@@ -221,19 +221,19 @@ export const mountClosedCodec: wire.MessageCodec<MountClosed> = wire.message({
   id: wire.text(1),
 });
 
-/** A bound on requests, or on leases. */
+/** A rate limit or lease count quota. */
 export interface Quota {
   /** `rate-limit` or `lease-count`. */
   readonly kind: string;
   readonly name: string;
   /** Empty for a global quota. */
   readonly path: string;
-  /** Requests of one address in an interval, in thousandths. */
+  /** Allowed requests per client address and interval, multiplied by 1,000. */
   readonly milliRate: number;
   readonly intervalSeconds: number;
   readonly blockSeconds: number;
   readonly leasesMax: number;
-  /** Only logins by this role of the mount; empty for all. */
+  /** Login role to which the quota applies. Empty for all roles. */
   readonly role: string;
 }
 export const quotaCodec: wire.MessageCodec<Quota> = wire.message({
@@ -256,7 +256,7 @@ export const quotaRemovedCodec: wire.MessageCodec<QuotaRemoved> = wire.message({
   name: wire.text(2),
 });
 
-/** What it holds is kept by its id, and stays as it is. */
+/** Changes a mount's path. Its data is keyed by mount ID and does not move. */
 export interface MountMoved {
   readonly id: string;
   readonly path: string;
@@ -268,7 +268,7 @@ export const mountMovedCodec: wire.MessageCodec<MountMoved> = wire.message({
   migration: wire.text(3),
 });
 
-/** Nothing is left that it gave out under its former path. */
+/** Completes a remount after all leases under the previous path are revoked. */
 export interface RemountCompleted {
   readonly id: string;
 }
@@ -276,14 +276,14 @@ export const remountCompletedCodec: wire.MessageCodec<RemountCompleted> = wire.m
   id: wire.text(1),
 });
 
-/** A database's plugin, as operators allow it on every node. */
+/** A database plugin in the cluster-wide catalog. */
 export interface RegisteredPlugin {
   readonly name: string;
   /** Such as `v1.2.3`. Empty for the plugin that is used when no version is requested. */
   readonly version: string;
-  /** A file's name in the plugin directory of each node. */
+  /** File name within each node's plugin directory. */
   readonly command: string;
-  /** Hex, of the file. */
+  /** SHA-256 of the plugin file, in hex. */
   readonly sha256: string;
   readonly args: readonly string[];
   /** `NAME=value`. May contain secrets. */
@@ -307,7 +307,7 @@ export const pluginDeregisteredCodec: wire.MessageCodec<PluginDeregistered> = wi
   version: wire.text(2),
 });
 
-/** Each node starts it anew. */
+/** Restarts a plugin on every node. */
 export interface PluginReloaded {
   readonly name: string;
 }
@@ -316,7 +316,7 @@ export const pluginReloadedCodec: wire.MessageCodec<PluginReloaded> = wire.messa
 });
 
 export interface BackedUpShare {
-  /** Of the holder's PGP key. */
+  /** Fingerprint of the holder's PGP key. */
   readonly fingerprint: string;
   readonly encrypted: Uint8Array;
 }
@@ -325,9 +325,9 @@ export const backedUpShareCodec: wire.MessageCodec<BackedUpShare> = wire.message
   encrypted: wire.bytes(2),
 });
 
-/** Key shares that nobody but their holders can read. */
+/** A backup of key shares, each encrypted with its holder's PGP key. */
 export interface ShareBackup {
-  /** Of the rekey that made them. */
+  /** Nonce of the rekey operation that generated the shares. */
   readonly nonce: string;
   readonly shares: readonly BackedUpShare[];
 }
@@ -341,7 +341,7 @@ export interface ShareBackupDeleted {
 export const shareBackupDeletedCodec: wire.MessageCodec<ShareBackupDeleted> = wire.message({
 });
 
-/** What is not counted towards any quota. */
+/** Paths that are exempt from quotas. */
 export interface QuotaSettings {
   readonly exemptPaths: readonly string[];
 }
@@ -349,7 +349,10 @@ export const quotaSettingsCodec: wire.MessageCodec<QuotaSettings> = wire.message
   exemptPaths: wire.repeatedText(1),
 });
 
-/** Nothing is left that it gave out; what other systems do too late for it can still be taken back. */
+/**
+ * Records that an unmounted engine has no leases left. It can still revoke credentials that an external system creates
+ * late.
+ */
 export interface MountDetached {
   readonly id: string;
 }
@@ -424,10 +427,10 @@ export const storedQuotasCodec: wire.MessageCodec<StoredQuotas> = wire.message({
   quotas: wire.repeatedEmbed(1, quotaCodec),
 });
 
-/** What is stored of one of them. */
+/** State record of a registered plugin. */
 export interface StoredPlugin {
   readonly registered: RegisteredPlugin | undefined;
-  /** Counts the orders to start it anew. */
+  /** Number of times that a reload was requested. */
   readonly reloads: number;
 }
 export const storedPluginCodec: wire.MessageCodec<StoredPlugin> = wire.message({
@@ -444,14 +447,14 @@ export const storedPluginsCodec: wire.MessageCodec<StoredPlugins> = wire.message
 
 /** Stored at `mounts`. */
 export interface StoredMounts {
-  /** By path. A mount is kept as it was enabled, with what it was tuned to since. */
+  /** Mounts sorted by path, with any later tuning applied. */
   readonly mounts: readonly MountRecord[];
 }
 export const storedMountsCodec: wire.MessageCodec<StoredMounts> = wire.message({
   mounts: wire.repeatedEmbed(1, mountRecordCodec),
 });
 
-/** A mount that was unmounted a moment ago. */
+/** A recently unmounted mount. */
 export interface StoredDetachedMount {
   readonly mount: MountRecord | undefined;
   readonly detachedMs: number;
@@ -470,7 +473,7 @@ export const inviteUseCodec: wire.MessageCodec<InviteUse> = wire.message({
   pin: wire.text(2),
 });
 
-/** Kept until it is over, used or not, so that the node that used it may come again. */
+/** A join invitation. It is retained until expiry even after use, so that the same node can retry. */
 export interface StoredInvite {
   readonly id: string;
   readonly key: Uint8Array;
@@ -478,7 +481,7 @@ export interface StoredInvite {
   readonly isVoter: boolean;
   readonly createdMs: number;
   readonly expiresMs: number;
-  /** Absent as long as nobody has joined with it. */
+  /** The node that used the invitation. Absent if it is unused. */
   readonly use: InviteUse | undefined;
 }
 export const storedInviteCodec: wire.MessageCodec<StoredInvite> = wire.message({
@@ -501,7 +504,7 @@ export const leaderVersionCodec: wire.MessageCodec<LeaderVersion> = wire.message
   sinceMs: wire.uint(2),
 });
 
-/** The versions of Lockstep that have led, in that order. */
+/** The Lockstep versions that leaders have run, oldest first. */
 export interface LeaderVersions {
   readonly versions: readonly LeaderVersion[];
 }

@@ -1,15 +1,15 @@
 import type { MountRecord } from './facts.generated.ts';
 
-/** Stored so that clients read back what they wrote. Built-in engines use their protocols' headers without these lists. */
+/** Vault mount settings that are stored only for clients to read back. Built-in engines ignore the header lists. */
 export type StatedSettings = Pick<MountRecord, 'isHidden' | 'requestHeaders' | 'responseHeaders'>;
 
-/** When a mount for logins locks somebody out; 0 is Vault's default. */
+/** An auth mount's user lockout settings. A value of 0 selects Vault's default. */
 export type LockoutSettings = Pick<
   MountRecord,
   'lockoutThreshold' | 'lockoutSeconds' | 'lockoutResetSeconds' | 'isLockoutOff'
 >;
 
-/** What a `MountRecord` says where nothing was said. */
+/** Defaults for the optional settings of a `MountRecord`. */
 export const plainMount: LockoutSettings &
   StatedSettings &
   Pick<MountRecord, 'isClosing' | 'tokenKind' | 'movedFrom' | 'migration' | 'isMoving' | 'isLocal' | 'isSealWrapped'> =

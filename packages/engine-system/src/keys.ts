@@ -1,37 +1,37 @@
-/** The whole mount table, in one value: a request's mount is found in a table that is parsed once for each change. */
+/** Key of the mount table. It is one value, so that routing can use a table that is parsed once per change. */
 export const mountsKey = 'mounts';
-/** The settings of `auth/token`, once it was tuned. */
+/** Key of the `auth/token` settings. Absent until that mount is tuned. */
 export const tokenSettingsKey = 'token-settings';
-/** A counter: the fact version in force. */
+/** Key of the active fact version, stored as a counter. */
 export const factVersionKey = 'fact-version';
-/** The versions of Lockstep that have led, in one value. */
+/** Key of the history of Lockstep versions that have led the cluster. */
 export const versionsKey = 'versions';
-/** Each time that the cluster went on by force; control entries bring it. */
+/** Key of the history of forced recoveries, which control entries update. */
 export const recoveriesKey = 'recoveries';
-/** All quotas, in one value. */
+/** Key of the list of quotas. */
 export const quotasKey = 'quotas';
-/** The catalog of plugins, in one value. */
+/** Key of the plugin catalog. */
 export const pluginsKey = 'plugins';
 export const quotaSettingsKey = 'quota-settings';
-/** Encrypted key shares, where a rekey was asked to keep them. */
+/** Key of the encrypted key shares. Present only if a rekey requested a backup. */
 export const shareBackupKey = 'share-backup';
 export const disabledPrefix = 'disabled/';
-/** Mounts that were unmounted a moment ago. */
+/** Key prefix of recently unmounted mounts, which are retained for late revocations. */
 export const leftPrefix = 'left/';
 
-/** The cluster's own certificate authority. */
+/** Key of the cluster's CA. */
 export const authorityKey = 'cluster/authority';
-/** Autopilot's settings; its defaults where it is not there. */
+/** Key of the autopilot settings. The defaults apply if it is absent. */
 export const autopilotKey = 'cluster/autopilot';
 export const invitePrefix = 'cluster/invite/';
 export const intentPrefix = 'cluster/intent/';
 
-/** An invitation, used or not. */
+/** Returns the key of an invitation, whether used or unused. */
 export function inviteKey(id: string): string {
   return `${invitePrefix}${id}`;
 }
 
-/** Whether a member is to vote. */
+/** Returns the key of a member's desired role (voter or non-voter). */
 export function intentKey(node: number): string {
   return `${intentPrefix}${node}`;
 }
@@ -40,7 +40,7 @@ export function leftKey(id: string): string {
   return `${leftPrefix}${id}`;
 }
 
-/** A mount whose contents the sweeper has still to remove; empty value. */
+/** Returns the marker key of a disabled mount whose data the sweeper has not deleted yet. */
 export function disabledKey(id: string): string {
   return `${disabledPrefix}${id}`;
 }

@@ -1,14 +1,14 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { MountOption, MountRecord } from './facts.generated.ts';
 
-/** As in Vault, secrets have no versions unless the mount's options say so. */
+/** Returns the KV version in a mount's options. The default is 1, as in Vault. */
 export function kvVersion(options: readonly MountOption[]): 1 | 2 {
   return options.some(({ key, value }) => key === 'version' && value === '2') ? 2 : 1;
 }
 
 type GivenOptions = { readonly [key: string]: string };
 
-/** Of a new mount: `kv-v1` and `kv-v2` say it in their names, and that counts. */
+/** Validates and returns the options of a new mount. The types `kv-v1` and `kv-v2` override the `version` option. */
 export function newMountOptions(type: string, given: GivenOptions): readonly MountOption[] {
   const named = /^kv-v([12])$/.exec(type)?.[1];
   const options = named === undefined ? given : { ...given, version: named };
@@ -16,7 +16,7 @@ export function newMountOptions(type: string, given: GivenOptions): readonly Mou
   return Object.entries(options).map(([key, value]) => ({ key, value }));
 }
 
-/** Of a mount that is tuned: secrets may get versions, and never lose them. */
+/** Returns a mount's options after tuning. A KV mount can be upgraded to version 2, but never downgraded. */
 export function tunedOptions(mount: MountRecord, given: GivenOptions): readonly MountOption[] {
   requireKnown(mount.kind === 'kv', given);
   const version = given['version'];

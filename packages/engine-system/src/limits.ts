@@ -1,43 +1,52 @@
-/** The mount table is one value of the state, read with every request and rewritten with every change: a thousand mounts are 300 KB. */
+/**
+ * Maximum number of mounts. The table is one value (300 KB at this limit), read on every request and rewritten on every
+ * change.
+ */
 export const mountsMax = 1_000;
-/** Longer than any path in use; together with a secret's own path it stays below a state key's bound. */
+/** Maximum length of a mount path. Together with a secret's path, it stays below the state key limit. */
 export const mountPathLengthMax = 256;
-/** A state key has room for the owner's id besides. */
+/** Maximum length of a cubbyhole path, which leaves room for the token id in the state key. */
 export const cubbyholePathLengthMax = 512;
-/** Values that a list of a cubbyhole looks at: it is for a few. */
+/** Maximum keys read to list a cubbyhole, which is intended for only a few values. */
 export const cubbyholeListMax = 10_000;
-/** Quotas are read with every request. */
+/** Maximum number of quotas. Every request is checked against them. */
 export const quotasMax = 1_000;
-/** Looked through with each request. */
+/** Maximum number of paths exempt from rate limits. Every request is checked against them. */
 export const exemptPathsMax = 100;
-/** For people to read. */
+/** Maximum length of a mount's description. */
 export const descriptionLengthMax = 1_024;
-/** Vault's default and largest lease: 768 hours. */
+/** System default and maximum lease TTL: 768 hours, as in Vault. */
 export const defaultTtlSeconds: number = 768 * 3_600;
-/** Members tell about themselves each second, and an election takes two: below a second nobody would be healthy for long. */
+/**
+ * Minimum `last_contact_threshold`. Members report once a second and an election takes two, so no member would stay
+ * healthy with less.
+ */
 export const autopilotContactSecondsMin = 1;
-/** Vault's least: a restart, or a host that starts anew, must not cost a member its place. */
+/** Minimum `dead_server_last_contact_threshold`, as in Vault. A restart or reboot must not get a member removed. */
 export const autopilotDeadSecondsMin = 60;
-/** Vault's least where the dead are removed: of three voters, two are a quorum still when one more is lost. */
+/** Minimum `min_quorum` with dead server cleanup, as in Vault. Three voters still tolerate one more failure. */
 export const autopilotQuorumMinForCleanup = 3;
-/** As many as there may be members (core's rosterMembersMax). */
+/** Maximum `min_quorum`, equal to the maximum number of members in `core`. */
 export const autopilotQuorumMax = 256;
-/** Chains of audit lines whose heads are kept of each node: one for each start and device, so that months of files can be proven. */
+/**
+ * Maximum audit chain heads retained per node. Each restart begins one chain per device, so this covers months of logs.
+ */
 export const chainsKept = 128;
-/** Nodes whose heads are told: more than a cluster ever had. */
+/** Maximum number of nodes in a `sys/audit-heads` response. Far more than any real cluster has had. */
 export const toldNodesMax = 1_000;
-/** Every request is looked at for them. */
+/** Maximum number of audited headers. Every request is checked for them. */
 export const shownHeadersMax = 100;
-/** Every line goes to each. */
+/** Maximum number of audit devices. Every audit line is written to each. */
 export const devicesMax = 16;
-/** Plugins in the catalog, each version for itself: it is one value of the state. */
+/** Maximum plugin catalog entries, counting each version separately. The catalog is stored as one value. */
 export const pluginsMax = 200;
-/** Arguments of a plugin, and settings of its environment. */
+/** Maximum number of arguments, and of environment variables, per plugin. */
 export const pluginSettingsMax = 64;
-/** Characters of each. */
+/** Maximum length of a plugin argument or environment variable. */
 export const pluginSettingLengthMax = 4_096;
-/** Versions that led, of which `sys/version-history` tells: the newest ones. */
+/** Maximum entries in `sys/version-history`. The oldest are dropped. */
 export const versionsRememberedMax = 200;
-/** Names in each of a mount's two header lists, and characters of one name: all mounts share one stored value. */
+/** Maximum names in each of a mount's two header lists. It is small because all mounts share one stored value. */
 export const mountHeadersMax = 16;
+/** Maximum length of a name in a mount's header lists. */
 export const mountHeaderLengthMax = 64;

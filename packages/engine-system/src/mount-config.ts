@@ -12,13 +12,13 @@ export interface MountConfig {
   readonly maxLeaseTtlSeconds: number | undefined;
   readonly isListed: boolean | undefined;
   readonly tokenKind: string | undefined;
-  /** What of it was given. */
+  /** The lockout settings that the request specified. */
   readonly lockout: Partial<LockoutSettings>;
   readonly stated: Partial<StatedSettings>;
 }
 
 export const headersField: FieldSpec<readonly string[] | undefined> = listField({
-  description: "Only stored: built-in engines always use their protocols' headers",
+  description: 'Stored but has no effect: built-in engines always use their protocols\' headers',
   max: mountHeadersMax,
   elementMax: mountHeaderLengthMax,
 });
@@ -35,7 +35,7 @@ const known: readonly string[] = [
 
 const tokenKinds: readonly string[] = ['default-service', 'default-batch', 'service', 'batch'];
 
-/** Settings that Vault has and that change nothing here when they are at their default. */
+/** Unsupported Vault settings that are accepted only with their default values. */
 const ignoredAtDefault: { readonly [name: string]: readonly unknown[] } = {
   force_no_cache: [false],
   external_entropy_access: [false],
@@ -43,13 +43,16 @@ const ignoredAtDefault: { readonly [name: string]: readonly unknown[] } = {
   plugin_name: [''],
 };
 
-/** Reads a mount's `config`, or the fields of `tune`. What isn't offered is refused by name, never ignored. */
+/**
+ * Parses a mount's `config` or the fields of `tune`. Throws `invalid-input` for unsupported settings instead of
+ * ignoring them.
+ */
 export function parseMountConfig(raw: JsonObject): MountConfig {
   for (const [name, value] of Object.entries(raw)) {
     if (known.includes(name) || value === null || value === undefined) continue;
     const isDefault =
       ignoredAtDefault[name]?.includes(value) === true || (Array.isArray(value) && value.every((one) => one === ''));
-    if (!isDefault) throw new LockstepError('invalid-input', `${name} is not offered for mounts`);
+    if (!isDefault) throw new LockstepError('invalid-input', `${name} is not supported for mounts`);
   }
   const ttl = (name: string): number | undefined => {
     const given = raw[name];
@@ -80,7 +83,7 @@ function parseStated(raw: JsonObject): Partial<StatedSettings> {
   };
 }
 
-/** Refuses settings that a mount of another kind would not go by. */
+/** Throws `invalid-input` if a setting does not apply to this type of mount. */
 export function requireFit(mount: Pick<MountRecord, 'kind' | 'path'>, config: MountConfig): void {
   const isAuth = mount.path.startsWith('auth/');
   if (config.tokenKind !== undefined && !isAuth)
@@ -100,7 +103,7 @@ function tokenKind(given: JsonObject[string]): string | undefined {
   throw new LockstepError('invalid-input', `token_type must be one of ${tokenKinds.join(', ')}`);
 }
 
-/** Refuses a default that is longer than the largest, where 0 is the system's. */
+/** Throws `invalid-input` if the default TTL exceeds the maximum. A maximum of 0 means the system maximum. */
 export function requireTtlOrder(mount: {
   readonly defaultLeaseTtlSeconds: number;
   readonly maxLeaseTtlSeconds: number;

@@ -4,17 +4,17 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { type Lockout, usualLockout } from '@lockstep/contract/lockout';
 import type { LockoutSettings } from './facts.ts';
 
-/** Kinds of mounts that count wrong passwords. */
+/** Auth methods that support user lockout. */
 export const lockoutKinds: readonly string[] = ['ldap', 'userpass'];
 
 const fields = {
-  lockout_threshold: integerField({ description: 'Wrong passwords in a row', min: 1, max: 2 ** 31 - 1 }),
-  lockout_duration: durationField({ description: 'For how long somebody is locked out' }),
-  lockout_counter_reset_duration: durationField({ description: 'When the count begins anew' }),
-  lockout_disable: booleanField({ description: 'Lock nobody out' }),
+  lockout_threshold: integerField({ description: 'Number of consecutive failed logins that triggers a lockout', min: 1, max: 2 ** 31 - 1 }),
+  lockout_duration: durationField({ description: 'Duration of a lockout' }),
+  lockout_counter_reset_duration: durationField({ description: 'Time without a failed login after which the failure count resets' }),
+  lockout_disable: booleanField({ description: 'Disable user lockout' }),
 };
 
-/** Reads `user_lockout_config`: what is given alone, so that the rest stays. */
+/** Parses `user_lockout_config`. Returns only the specified settings, so that the others stay unchanged. */
 export function parseLockout(given: JsonObject[string]): Partial<LockoutSettings> {
   if (given === undefined || given === null) return {};
   if (!isObject(given)) throw new LockstepError('invalid-input', 'user_lockout_config must be an object');
@@ -35,7 +35,7 @@ export function settingsOf(mount: LockoutSettings): LockoutSettings {
   return { lockoutThreshold, lockoutSeconds, lockoutResetSeconds, isLockoutOff };
 }
 
-/** What holds, where 0 is the usual. */
+/** Returns the effective lockout settings, with defaults in place of zero values. */
 export function lockoutOf(mount: LockoutSettings): Lockout {
   return {
     isOff: mount.isLockoutOff,
@@ -45,7 +45,7 @@ export function lockoutOf(mount: LockoutSettings): Lockout {
   };
 }
 
-/** As Vault tells it, once something was set; otherwise nothing. */
+/** Formats lockout settings as in Vault's response. Returns undefined if none are set. */
 export function lockoutReply(mount: LockoutSettings): JsonObject | undefined {
   const settings = settingsOf(mount);
   if (Object.values(settings).every((value) => value === 0 || value === false)) return undefined;

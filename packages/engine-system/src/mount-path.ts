@@ -2,12 +2,12 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { MountTable } from './mount-table.ts';
 import { mountPathLengthMax } from './limits.ts';
 
-/** Paths that belong to the system itself. */
+/** Paths reserved for the system. */
 const reserved: readonly string[] = ['sys/', 'auth/', 'cubbyhole/', 'identity/', 'audit/', 'root/'];
-/** Tokens are always there. */
+/** The token auth method is always mounted. */
 const reservedLogins: readonly string[] = ['auth/token/'];
 
-/** The path with its trailing slash. Refuses what can't be a mount's path. */
+/** Returns a mount path with a trailing slash. Throws `invalid-input` if it is malformed. */
 export function requireMountPath(path: string): string {
   const refuse = (rule: string): never => {
     throw new LockstepError('invalid-input', `mount path ${rule}`);
@@ -16,7 +16,7 @@ export function requireMountPath(path: string): string {
   if (trimmed === '') return refuse('must not be empty');
   if (trimmed.length > mountPathLengthMax) return refuse(`must be at most ${mountPathLengthMax} characters long`);
   if (!/^[A-Za-z0-9._~-]+(\/[A-Za-z0-9._~-]+)*$/.test(trimmed))
-    return refuse('may hold ascii letters, digits, ".", "_", "~", "-" and single slashes only');
+    return refuse('may contain only ascii letters, digits, ".", "_", "~", "-" and single slashes');
   if (trimmed.split('/').some((segment) => segment === '.' || segment === '..'))
     return refuse('must not have dot segments');
   return `${trimmed}/`;
@@ -28,8 +28,8 @@ export function trimTrailingSlashes(path: string): string {
 }
 
 /**
- * Refuses a path that is taken, or that lies within another mount or around one; one that is closing counts. Spellings of one path in upper
- * and lower case count as the same: a policy's deny holds for all of them.
+ * Throws `invalid-input` if `path` overlaps a reserved path or another mount, including one that is closing. The
+ * comparison ignores case, because `deny` rules in policies do too.
  */
 export function requireFreePath(table: MountTable, path: string): void {
   const folded = path.toLowerCase();
@@ -41,7 +41,7 @@ export function requireFreePath(table: MountTable, path: string): void {
   const taken = mount?.path ?? (path.startsWith('auth/') ? reservedLogins : reserved).find(overlaps);
   if (taken === undefined) return;
   const hint = 'the previous mount is closing: it is removed once all its leases are revoked';
-  // Vault's words: scripts match on them.
+  // Scripts match on this message, so it must be the same as Vault's.
   const words = `path is already in use at ${taken.replace(/^auth\/(?=.)/, '')}`;
   throw new LockstepError('invalid-input', words, mount?.isClosing === true ? { hint } : {});
 }

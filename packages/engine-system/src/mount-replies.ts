@@ -4,7 +4,7 @@ import { defaultTtlSeconds } from './limits.ts';
 import { lockoutReply } from './mount-lockout.ts';
 import { classOf } from './mount-table.ts';
 
-/** One mount, with every key that Vault's clients read. */
+/** Formats a mount with all the fields that Vault's clients expect. */
 export function mountReply(mount: MountRecord): JsonObject {
   const lockout = lockoutReply(mount);
   return {
@@ -35,7 +35,7 @@ export function mountReply(mount: MountRecord): JsonObject {
   };
 }
 
-/** The settings in force, which `tune` reads. */
+/** Formats a mount's effective settings for a read of its `tune` endpoint. */
 export function tuneReply(mount: MountRecord): JsonObject {
   const { options } = mountReply(mount);
   return {
@@ -62,7 +62,7 @@ export function mountsReply(mounts: readonly MountRecord[]): JsonObject {
   return Object.fromEntries(mounts.map((mount) => [shownPath(mount), mountReply(mount)]));
 }
 
-/** Auth methods are named without the `auth/` that all of them lie below. */
+/** Returns the path used in mount listings, which omits the `auth/` prefix. */
 function shownPath({ path }: MountRecord): string {
   return path.startsWith('auth/') ? path.slice('auth/'.length) : path;
 }

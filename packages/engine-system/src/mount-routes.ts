@@ -23,33 +23,33 @@ const route = routesOf<SystemFact>();
 const path = textField({ description: 'Path of the mount', required: true });
 const writeFields = {
   path,
-  type: textField({ description: 'The kind of engine: kv (without versions), kv-v2 (with them), pki, …', default: '' }),
-  config: objectField({ description: 'default_lease_ttl, max_lease_ttl, listing_visibility', default: {} }),
-  options: mapField({ description: 'Options of the engine: version "2" for kv', default: {} }),
-  default_lease_ttl: textField({ description: 'Default lease of what the mount gives out' }),
-  max_lease_ttl: textField({ description: 'Longest lease of what the mount gives out' }),
-  listing_visibility: textField({ description: 'unauth shows the mount before a login' }),
+  type: textField({ description: 'Engine type, such as kv (unversioned), kv-v2 (versioned) or pki', default: '' }),
+  config: objectField({ description: 'Mount settings, such as default_lease_ttl, max_lease_ttl and listing_visibility', default: {} }),
+  options: mapField({ description: 'Engine options, such as version "2" for kv', default: {} }),
+  default_lease_ttl: textField({ description: 'Default lease TTL' }),
+  max_lease_ttl: textField({ description: 'Maximum lease TTL' }),
+  listing_visibility: textField({ description: 'Set to unauth to list the mount for unauthenticated clients' }),
   token_type: textField({
-    description: 'What logins give where their role leaves that to the mount; service and batch go before each role',
+    description: 'Token type for roles that specify none; service and batch override every role',
   }),
   user_lockout_config: objectField({
     description:
-      'When wrong passwords lock somebody out: lockout_threshold, lockout_duration, lockout_counter_reset_duration, lockout_disable',
+      'User lockout settings: lockout_threshold, lockout_duration, lockout_counter_reset_duration, lockout_disable',
   }),
-  plugin_version: textField({ description: 'Not offered: engines are built in' }),
-  description: textField({ description: 'For people to read', max: descriptionLengthMax }),
-  local: booleanField({ description: 'Only stored: no mount is replicated to another cluster', default: false }),
-  seal_wrap: booleanField({ description: 'Only stored: every value is encrypted by the barrier', default: false }),
-  external_entropy_access: booleanField({ description: 'Not offered' }),
-  force_no_cache: booleanField({ description: 'Not offered: no read is ever stale' }),
-  plugin_name: textField({ description: 'The kind of engine, where type is "plugin"', default: '' }),
+  plugin_version: textField({ description: 'Not supported: engines are built in' }),
+  description: textField({ description: 'Human-readable description of the mount', max: descriptionLengthMax }),
+  local: booleanField({ description: 'Stored but has no effect: mounts are never replicated to another cluster', default: false }),
+  seal_wrap: booleanField({ description: 'Stored but has no effect: the barrier encrypts every value', default: false }),
+  external_entropy_access: booleanField({ description: 'Not supported' }),
+  force_no_cache: booleanField({ description: 'Not supported: reads are never stale' }),
+  plugin_name: textField({ description: 'Engine type, if type is "plugin"', default: '' }),
   passthrough_request_headers: headersField,
   allowed_response_headers: headersField,
-  audit_non_hmac_request_keys: listField({ description: 'Not offered: the audit hashes every string' }),
-  audit_non_hmac_response_keys: listField({ description: 'Not offered: the audit hashes every string' }),
+  audit_non_hmac_request_keys: listField({ description: 'Not supported: the audit log hashes every string' }),
+  audit_non_hmac_response_keys: listField({ description: 'Not supported: the audit log hashes every string' }),
 };
 
-/** `sys/mounts` for secrets, `sys/auth` for logins. */
+/** Creates the routes under `sys/mounts`, `sys/auth` and `sys/remount`. */
 export function mountRoutes(offered: readonly OfferedEngine[], gone: MountGone): readonly Route<SystemFact>[] {
   return [...routesFor('secret', offered, gone), ...routesFor('auth', offered, gone), ...moveRoutes];
 }
@@ -57,13 +57,13 @@ export function mountRoutes(offered: readonly OfferedEngine[], gone: MountGone):
 function routesFor(of: EngineClass, offered: readonly OfferedEngine[], gone: MountGone): readonly Route<SystemFact>[] {
   const at = of === 'auth' ? 'auth' : 'mounts';
   const what = of === 'auth' ? 'auth method' : 'engine';
-  // As in Vault: who may log in, and how, is for those who may do anything there.
+  // Managing auth methods requires sudo, as in Vault.
   const needsSudo = of === 'auth';
   return [
     route({
       operation: 'read',
       path: at,
-      summary: `List the ${what}s that are mounted`,
+      summary: `List the mounted ${what}s`,
       fields: {},
       handle: (call) => {
         const mounted = [...builtInMounts(call.state), ...readMountTable(call.state).all];
@@ -73,7 +73,7 @@ function routesFor(of: EngineClass, offered: readonly OfferedEngine[], gone: Mou
     route({
       operation: 'read',
       path: `${at}/:path*`,
-      summary: `Read an ${what}'s mount, or (with /tune at the end) its settings in force`,
+      summary: `Read an ${what}'s mount, or its effective settings if the path ends in /tune`,
       needsSudo,
       fields: { path },
       handle: (call, fields) => ({ reply: { data: readMount(call, placeOf(of, fields.path)) } }),
@@ -81,7 +81,7 @@ function routesFor(of: EngineClass, offered: readonly OfferedEngine[], gone: Mou
     route({
       operation: 'write',
       path: `${at}/:path*`,
-      summary: `Mount an ${what}, or (with /tune at the end) change its settings`,
+      summary: `Mount an ${what}, or update its settings if the path ends in /tune`,
       needsSudo,
       fields: writeFields,
       handle: (call, fields) => writeMount(call, placeOf(of, fields.path), { fields, offered }),
@@ -89,7 +89,7 @@ function routesFor(of: EngineClass, offered: readonly OfferedEngine[], gone: Mou
     route({
       operation: 'delete',
       path: `${at}/:path*`,
-      summary: `Unmount an ${what}, with all that it holds and gave out`,
+      summary: `Unmount an ${what}, revoke its credentials and delete its data`,
       needsSudo,
       onRepeat: 'supersede',
       fields: { path },
@@ -109,7 +109,7 @@ interface Place {
   readonly isTune: boolean;
 }
 
-/** The settings of auth methods are reached below `mounts/auth/` too, as Vault's clients do. */
+/** Parses the path of a mount request. Vault's clients also tune auth methods through `mounts/auth/<path>/tune`. */
 function placeOf(of: EngineClass, at: string): Place {
   const tuned = tunePath(at);
   const isAuth = of === 'auth' || tuned?.startsWith('auth/') === true;

@@ -8,11 +8,11 @@ import { defaultTtlSeconds } from './limits.ts';
 import { lockoutOf } from './mount-lockout.ts';
 import { type MountRecord, storedDetachedMountCodec, storedMountsCodec } from './facts.generated.ts';
 
-/** The mount table, ready to be looked up. */
+/** The parsed mount table, indexed by path and by id. */
 export interface MountTable {
-  /** Those that are open, in order of path. */
+  /** Active mounts, sorted by path. */
   readonly mounts: readonly MountRecord[];
-  /** With those that are closing. */
+  /** All mounts, including those that are closing. */
   readonly all: readonly MountRecord[];
   readonly byPath: ReadonlyMap<string, MountRecord>;
   readonly byId: ReadonlyMap<string, MountRecord>;
@@ -33,25 +33,25 @@ const parseTable = memoise((bytes): MountTable => {
   };
 });
 
-/** Parsed once for as long as the table is unchanged. */
+/** Returns the mount table. The result is cached until the table changes. */
 export function readMountTable(state: TableState): MountTable {
   const stored = state.get(mountsKey);
   return stored === undefined ? emptyTable : parseTable(stored);
 }
 
-/** Mounts below `auth/` are for logins. */
+/** Returns `auth` for mounts under `auth/`, and `secret` for all others. */
 export function classOf(mount: Pick<MountRecord, 'path'>): EngineClass {
   return mount.path.startsWith('auth/') ? 'auth' : 'secret';
 }
 
 export interface FoundMount {
   readonly class: EngineClass;
-  /** Of the engine that serves it. */
+  /** Kind of the engine that serves the mount. */
   readonly kind: string;
   readonly view: MountView;
 }
 
-/** The mount that a request's path (`pki/issue/web`, or `pki` itself) lies in; mounts never lie within each other. */
+/** Returns the active mount that contains a request path, such as `pki/issue/web` or `pki`. Mounts never overlap. */
 export function mountAt(state: TableState, path: string): FoundMount | undefined {
   const mount = mountRecordAt(state, path);
   return mount === undefined ? undefined : foundMount(mount);
@@ -67,13 +67,16 @@ export function mountRecordAt(state: TableState, path: string): MountRecord | un
   }
 }
 
-/** By its id, closing or not; undefined once it is disabled. */
+/** Returns the active or closing mount with this id, or undefined once it is removed. */
 export function mountOf(state: TableState, id: string): FoundMount | undefined {
   const mount = readMountTable(state).byId.get(id);
   return mount === undefined ? undefined : foundMount(mount);
 }
 
-/** A mount that was unmounted a moment ago: nobody sees it, but what comes too late can be taken back by it. */
+/**
+ * Returns a recently unmounted mount. It is hidden from clients, but can still revoke credentials that were created
+ * late.
+ */
 export function leftMountOf(state: TableState, id: string): (FoundMount & { readonly leftMs: number }) | undefined {
   const stored = state.get(leftKey(id));
   if (stored === undefined) return undefined;
@@ -87,7 +90,7 @@ function foundMount(mount: MountRecord): FoundMount {
   return { class: classOf(mount), kind: engineKind(mount), view: viewOf(mount) };
 }
 
-/** One type for users, two engines: `kv` is without versions until its options say otherwise. */
+/** Returns the kind of engine that serves a mount. The type `kv` maps to `kv-v1` unless its `version` option is 2. */
 export function engineKind(mount: MountRecord): string {
   return mount.kind === 'kv' && kvVersion(mount.options) === 1 ? 'kv-v1' : mount.kind;
 }

@@ -21,10 +21,10 @@ async function withMounts(...paths: readonly string[]): Promise<TriedEngine> {
   return tried;
 }
 
-describe('refusals', () => {
+describe('validation', () => {
   it.each<[Operation, string, { readonly [name: string]: unknown }, string, string]>([
-    ['write', 'mounts/a', { ...kv, external_entropy_access: true }, 'invalid-input', 'is not offered for mounts'],
-    ['write', 'auth/token/tune', { audit_non_hmac_request_keys: 'id' }, 'invalid-input', 'is not offered for mounts'],
+    ['write', 'mounts/a', { ...kv, external_entropy_access: true }, 'invalid-input', 'is not supported for mounts'],
+    ['write', 'auth/token/tune', { audit_non_hmac_request_keys: 'id' }, 'invalid-input', 'is not supported for mounts'],
     ['write', 'auth/token/tune', { seal_wrap: true }, 'invalid-input', 'can only be set when'],
     ['write', 'auth/token/tune', { allowed_response_headers: 'a'.repeat(65) }, 'invalid-input', 'at most 64'],
     [
@@ -32,7 +32,7 @@ describe('refusals', () => {
       'mounts/a',
       { ...kv, config: { plugin_version: 'v1' } },
       'invalid-input',
-      'plugin_version is not offered',
+      'plugin_version is not supported',
     ],
     [
       'write',
@@ -41,9 +41,9 @@ describe('refusals', () => {
       'invalid-input',
       'default_lease_ttl must not be longer',
     ],
-    ['write', 'mounts/ａ', kv, 'invalid-input', 'mount path may hold ascii letters'],
+    ['write', 'mounts/ａ', kv, 'invalid-input', 'mount path may contain only ascii letters'],
     ['write', 'mounts/a/../b', kv, 'invalid-input', 'mount path must not have dot segments'],
-    ['write', 'mounts/a//b', kv, 'invalid-input', 'mount path may hold'],
+    ['write', 'mounts/a//b', kv, 'invalid-input', 'mount path may contain only'],
     ['write', 'mounts/Sys', kv, 'invalid-input', 'path is already in use at sys/'],
     ['write', 'mounts/auth/token', kv, 'invalid-input', 'path is already in use at token/'],
     ['write', 'mounts/root', kv, 'invalid-input', 'path is already in use at root/'],
@@ -57,7 +57,7 @@ describe('refusals', () => {
       'auth/userpass',
       { type: 'radius' },
       'invalid-input',
-      'type must be one of approle; "radius" is not offered',
+      'type must be one of approle; "radius" is not supported',
     ],
     ['delete', 'auth/token', {}, 'failed-precondition', 'auth/token cannot be disabled'],
     ['write', 'auth/token', { type: 'approle' }, 'invalid-input', 'path is already in use at token/'],
@@ -85,7 +85,7 @@ describe('refusals', () => {
     expect(tried.state.size).toBe(0);
   });
 
-  it('a path or a description one past its limit, and not at it', async () => {
+  it('enforces the path and description length limits', async () => {
     const mount = (path: string, description = '') =>
       system().request('write', `mounts/${path}`, { ...kv, description });
     await expect(mount('a'.repeat(mountPathLengthMax))).resolves.toEqual({});
@@ -95,7 +95,7 @@ describe('refusals', () => {
   });
 
   it.each(['secret', 'Secret', 'SECRET/x', 'team', 'Team/KV/y'])(
-    'a mount at %s beside secret/ and team/kv/',
+    'rejects a mount at %s if secret/ and team/kv/ exist',
     async (path) => {
       const tried = await withMounts('secret', 'team/kv');
       await expect(tried.request('write', `mounts/${path}`, kv)).rejects.toThrow(
@@ -104,7 +104,7 @@ describe('refusals', () => {
     },
   );
 
-  it('a tune that would put the default above the largest, or change options', async () => {
+  it('rejects tuning that lowers the maximum TTL below the default or downgrades kv', async () => {
     const tried = await withMounts('a');
     await tried.request('write', 'mounts/a/tune', { max_lease_ttl: '2h', default_lease_ttl: '1h' });
     await expect(tried.request('write', 'mounts/a/tune', { max_lease_ttl: '59m' })).rejects.toThrow(
@@ -124,19 +124,19 @@ describe('refusals', () => {
   });
 });
 
-describe('what clients ask for', () => {
-  it('the kv commands: which mount a path lies in, and its version', async () => {
+describe('client compatibility', () => {
+  it('returns the mount path and version for the kv preflight request', async () => {
     const tried = await withMounts('team/kv');
     const { data } = await tried.request('read', 'internal/ui/mounts/team/kv/a/b');
     expect(data).toMatchObject({ path: 'team/kv/', type: 'kv', options: { version: '2' } });
   });
 
-  it('consoles: both tables', async () => {
+  it('lists secrets engines and auth methods for web consoles', async () => {
     const { data } = await (await withMounts('a')).request('read', 'internal/ui/mounts');
     expect(data).toMatchObject({ auth: { 'token/': { type: 'token' } }, secret: { 'a/': { type: 'kv' } } });
   });
 
-  it('Terraform: the token method and its settings in force', async () => {
+  it('returns the token auth method and its effective settings for Terraform', async () => {
     const tried = system();
     expect((await tried.request('read', 'auth')).data).toMatchObject({
       'token/': { accessor: tokenMountRecord.accessor },
@@ -148,7 +148,7 @@ describe('what clients ask for', () => {
     expect((await tried.request('read', 'mounts/sys')).data).toMatchObject({ type: 'system' });
   });
 
-  it('scripts that look for what is always there: identity and cubbyhole are listed, and stay', async () => {
+  it('lists built-in mounts and does not allow disabling them', async () => {
     const tried = system();
     const listed = {
       'identity/': { type: 'identity' },
@@ -159,7 +159,7 @@ describe('what clients ask for', () => {
     await expect(tried.request('delete', 'mounts/identity')).rejects.toThrow('identity cannot be disabled');
   });
 
-  it('the CLI: what it sends with its defaults mounts an engine', async () => {
+  it('accepts the default mount request of the Vault CLI', async () => {
     const tried = system();
     await tried.request('write', 'mounts/pki_int', {
       type: 'pki',
@@ -181,7 +181,7 @@ describe('what clients ask for', () => {
 });
 
 describe('auth methods', () => {
-  it('are mounted below auth/, listed without it, and found there', async () => {
+  it('are mounted under auth/ and listed without that prefix', async () => {
     const tried = await withMounts('approle');
     await tried.request('write', 'auth/approle', { type: 'approle', config: { max_lease_ttl: '1h' } });
     const { data = {} } = await tried.request('read', 'auth');
@@ -197,7 +197,7 @@ describe('auth methods', () => {
 });
 
 describe('the fact version', () => {
-  it('is 1 at first, goes up, and never down', () => {
+  it('starts at 1 and never decreases', () => {
     const state = new MemoryState();
     const versions = [3, 2, 3, 4].map((version, at) => {
       state.transact(at + 1, (writable) =>
@@ -259,7 +259,7 @@ describe('apply and lookup', () => {
     return state;
   };
 
-  it('any facts in any order end the same on every node', () => {
+  it('apply is deterministic for any fact sequence', () => {
     fc.assert(
       fc.property(fc.array(fact, { maxLength: 15 }), (facts) => {
         expect(fold(facts).entries()).toEqual(fold(facts).entries());
@@ -267,11 +267,11 @@ describe('apply and lookup', () => {
     );
   });
 
-  it('a mount is found by exactly the paths that begin with its own', async () => {
+  it('a mount matches exactly the paths under it', async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(anyPath, { maxLength: 5 }), anyPath, async (paths, asked) => {
         const tried = system();
-        // Some lie within others and are refused; those that were taken are the table.
+        // Overlapping paths are rejected, so read back the mounts that were created.
         for (const path of paths) await tried.request('write', `mounts/${path}`, kv).catch(() => undefined);
         const table = readMountTable(tried.state.readable).mounts.map((each) => each.path);
         const expected = table.filter((path) => `${asked}/`.startsWith(path));
@@ -291,7 +291,7 @@ describe('before an upgrade to fact version 3 is finished', () => {
     ['mounts/a', { ...kv, seal_wrap: true }],
     ['mounts/a', { ...kv, allowed_response_headers: 'Link' }],
     ['auth/token/tune', { max_lease_ttl: '1h' }],
-  ])('%s %j is refused', async (path, body) => {
+  ])('rejects %s %j', async (path, body) => {
     await expect(older().request('write', path, body)).rejects.toThrow('needs a finished upgrade');
   });
 

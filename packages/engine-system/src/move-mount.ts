@@ -12,8 +12,9 @@ import { readMountTable } from './mount-table.ts';
 const route = routesOf<SystemFact>();
 
 /**
- * Gives a mount another path. What it holds is kept by its id, so that one fact moves it; what it gave out under its former path is taken back
- * by the leader, as in Vault. Logins stay logins: their engines are found below `auth/`.
+ * Moves a mount to another path. Its data is keyed by mount id, so one fact is enough. As in Vault, the leader then
+ * revokes the leases issued under the old path. Auth mounts must stay under `auth/`, because the prefix determines the
+ * engine class.
  */
 function moveMount(call: Call, asked: { readonly from: string; readonly to: string }): Decision<SystemFact> {
   if (asked.from === '' || asked.to === '')
@@ -42,13 +43,13 @@ function moveMount(call: Call, asked: { readonly from: string; readonly to: stri
     reply: {
       data: { migration_id: migration },
       warnings: [
-        `The mount is at its new path. What it gave out under the former one is being taken back: see sys/remount/status/${migration}`,
+        `The mount is at its new path. Leases issued under the old path are being revoked: see sys/remount/status/${migration}`,
       ],
     },
   };
 }
 
-/** The last move of each mount is known. */
+/** Returns the status of a remount. Only the latest remount of each mount is recorded. */
 function moveStatus(call: Call, migration: string): Decision<SystemFact> {
   const mount = readMountTable(call.state).all.find((one) => one.migration !== '' && one.migration === migration);
   if (mount === undefined) throw new LockstepError('not-found', '');
@@ -62,19 +63,19 @@ export const moveRoutes: readonly Route<SystemFact>[] = [
   route({
     operation: 'write',
     path: 'remount',
-    summary: 'Move a mount to another path, with all that it holds',
+    summary: 'Move a mount and its data to another path',
     needsSudo: true,
     fields: {
-      from: withCanonicalForm(textField({ description: 'Its path', default: '' }), trimTrailingSlashes),
-      to: withCanonicalForm(textField({ description: 'The path that it gets', default: '' }), trimTrailingSlashes),
+      from: withCanonicalForm(textField({ description: 'Current mount path', default: '' }), trimTrailingSlashes),
+      to: withCanonicalForm(textField({ description: 'New mount path', default: '' }), trimTrailingSlashes),
     },
     handle: moveMount,
   }),
   route({
     operation: 'read',
     path: 'remount/status/:migration_id',
-    summary: 'Whether a move is done',
-    fields: { migration_id: textField({ description: 'As the move has answered', required: true }) },
+    summary: 'Read the status of a remount',
+    fields: { migration_id: textField({ description: 'Migration id returned by sys/remount', required: true }) },
     handle: (call, fields) => moveStatus(call, fields.migration_id),
   }),
 ];

@@ -12,7 +12,7 @@ const parse = memoise((bytes) =>
     .plugins.flatMap(({ registered, reloads }) => (registered === undefined ? [] : [{ registered, reloads }])),
 );
 
-/** What operators have registered, in the order of names and versions. The same list until it changes. */
+/** Returns the plugin catalog, sorted by name and version. The same array is returned until it changes. */
 export function readPlugins(state: Pick<ReadableState, 'get'>): readonly CatalogedPlugin[] {
   const stored = state.get(pluginsKey);
   return stored === undefined ? none : parse(stored);

@@ -5,14 +5,14 @@ import { shareBackupKey } from './keys.ts';
 
 const route = routesOf<SystemFact>();
 
-/** Vault's two places, and OpenBao's: there is one set of shares, and so one backup. */
+/** Vault's and OpenBao's backup paths. Lockstep has one set of shares, so they all refer to the same backup. */
 const places = ['rekey/backup', 'rekey/recovery-key-backup', 'rotate/root/backup', 'rotate/recovery/backup'];
 
 export const shareBackupRoutes: readonly Route<SystemFact>[] = places.flatMap((path) => [
   route({
     operation: 'read',
     path,
-    summary: 'The encrypted key shares that the last rekey was asked to keep',
+    summary: 'Read the backup of the encrypted key shares',
     needsSudo: true,
     fields: {},
     handle: ({ state }) => {
@@ -25,7 +25,7 @@ export const shareBackupRoutes: readonly Route<SystemFact>[] = places.flatMap((p
   route({
     operation: 'delete',
     path,
-    summary: 'Forget the encrypted key shares',
+    summary: 'Delete the backup of the encrypted key shares',
     needsSudo: true,
     fields: {},
     handle: ({ state }) => ({
@@ -35,7 +35,7 @@ export const shareBackupRoutes: readonly Route<SystemFact>[] = places.flatMap((p
   }),
 ]);
 
-/** One key may hold several shares. */
+/** Groups shares by PGP fingerprint. Several shares may be encrypted with the same key. */
 function by(
   shares: readonly { readonly fingerprint: string; readonly encrypted: Uint8Array }[],
   encoding: 'hex' | 'base64',

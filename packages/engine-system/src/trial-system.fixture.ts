@@ -1,7 +1,7 @@
 import type { Engine } from '@lockstep/contract/engine';
 import { systemEngineOf } from './engine.ts';
 
-/** The system's engine of a build with a few engines to mount. */
+/** A system engine for tests that can mount kv, pki and approle. */
 export const systemEngine: Engine = systemEngineOf([
   { class: 'secret', kind: 'kv' },
   { class: 'secret', kind: 'pki' },

@@ -6,7 +6,7 @@ import { versionsRememberedMax } from './limits.ts';
 import { systemEngine } from './trial-system.fixture.ts';
 import { versionLedFact } from './version-history.ts';
 
-it('a version is remembered since it first led, with the one before', async () => {
+it('records when each version first became leader, and its predecessor', async () => {
   const tried = tryEngine(systemEngine, { random: randomBytes, mountPath: 'sys/' });
   expect((await tried.request('list', 'version-history')).data).toEqual({ keys: [], key_info: {} });
   const lead = (version: string, seconds: number): void =>
@@ -15,7 +15,7 @@ it('a version is remembered since it first led, with the one before', async () =
     );
   lead('1.2.0', 0);
   lead('1.10.0', 60);
-  // It was gone back to for a while.
+  // Simulate a temporary downgrade.
   lead('1.2.0', 120);
   expect((await tried.request('list', 'version-history')).data).toEqual({
     keys: ['1.2.0', '1.10.0'],

@@ -5,19 +5,19 @@ import { type LeaderVersion, leaderVersionsCodec, type SystemFact, systemFacts }
 import { versionsKey } from './keys.ts';
 import { versionsRememberedMax } from './limits.ts';
 
-/** In the order in which they led. */
+/** Returns the version history, oldest first. */
 function readVersions(state: Pick<ReadableState, 'get'>): readonly LeaderVersion[] {
   const stored = state.get(versionsKey);
   return stored === undefined ? [] : leaderVersionsCodec.decode(stored).versions;
 }
 
-/** The fact that this version leads, for the host to record; undefined where that is known. */
+/** Encodes the fact that adds the leader's version to the history. Returns undefined if it is already recorded. */
 export function versionLedFact(state: Pick<ReadableState, 'get'>, version: string): Buffer | undefined {
   if (readVersions(state).some((known) => known.version === version)) return undefined;
   return systemFacts.encode({ type: 'leaderVersionRecorded', version });
 }
 
-/** Remembers the first time only. */
+/** Appends a version to the history unless it is already recorded. */
 export function rememberVersion(state: WritableState, led: LeaderVersion): undefined {
   const known = readVersions(state);
   if (known.some(({ version }) => version === led.version)) return;
@@ -30,7 +30,7 @@ export const versionRoutes: readonly Route<SystemFact>[] = [
   route({
     operation: 'list',
     path: 'version-history',
-    summary: 'Which versions the cluster has run, and since when',
+    summary: 'List the versions that the cluster has run, with their installation times',
     fields: {},
     handle: (call) => {
       const versions = readVersions(call.state);

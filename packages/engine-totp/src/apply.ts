@@ -4,7 +4,7 @@ import { failuresCodec, type TotpFact, totpKeyCodec, usedCodesCodec } from './fa
 import { failuresKey, totpKeyKey, usedKey } from './keys.ts';
 import { readUsed } from './records.ts';
 
-/** Periods that are remembered behind a used code: with the largest skew, none that is older can be asked for. */
+/** Number of periods for which used codes are retained. Older codes are invalid even with the maximum skew. */
 const rememberedPeriods = 3;
 
 export function apply(state: WritableState, fact: TotpFact): JsonObject | undefined {

@@ -1,8 +1,10 @@
-// A PNG (ISO/IEC 15948) of a QR code: black and white, one bit for each pixel.
+// Renders QR codes as 1-bit grayscale PNG images (ISO/IEC 15948).
 import { crc32, deflateSync } from 'node:zlib';
 import encodeQr from 'qr';
 
-/** At most `pixels` wide, and as near to that as whole pixels allow; smaller ones get one pixel for each module. */
+/**
+ * Renders `text` as a QR code at the largest integer scale that fits in `pixels`, and at least one pixel per module.
+ */
 export function barcode(text: string, pixels: number): Buffer {
   const modules = encodeQr(text, 'raw', { ecc: 'medium', border: 4 });
   const scale = Math.max(1, Math.floor(pixels / modules.length));
@@ -20,7 +22,7 @@ export function barcode(text: string, pixels: number): Buffer {
   ]);
 }
 
-/** Without a filter, which the first byte says. A set bit is white. */
+/** Encodes one PNG scanline. The leading zero byte selects no filter, and a set bit is white. */
 function rowOf(modules: readonly boolean[], scale: number): Buffer {
   const row = Buffer.alloc(1 + Math.ceil((modules.length * scale) / 8));
   for (let at = 0; at < modules.length * scale; at++) {

@@ -1,6 +1,6 @@
 const alphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ234567';
 
-/** RFC 4648 §6, without padding, as authenticators take it. */
+/** Encodes base32 (RFC 4648 §6) without padding, as authenticator apps expect. */
 export function encodeBase32(bytes: Uint8Array): string {
   let [text, bits, held] = ['', 0, 0];
   for (const byte of bytes) {
@@ -11,7 +11,9 @@ export function encodeBase32(bytes: Uint8Array): string {
   return bits === 0 ? text : text + alphabet[(held << (5 - bits)) & 31];
 }
 
-/** Small letters, spaces and padding are taken, since people type it. Undefined for anything else. */
+/**
+ * Decodes base32, tolerating lower case, spaces, dashes and padding in hand-typed keys. Returns undefined if invalid.
+ */
 export function decodeBase32(text: string): Buffer | undefined {
   const plain = text.toUpperCase().replaceAll(/[\s-]/g, '').replace(/=+$/, '');
   const bytes: number[] = [];

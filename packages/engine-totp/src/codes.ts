@@ -8,7 +8,7 @@ import { failuresKey, totpKeyKey, usedKey } from './keys.ts';
 import { failuresMax, lockoutMsFirst, lockoutMsMax } from './limits.ts';
 import { readFailures, readKey, readUsed } from './records.ts';
 
-/** The code of one period (RFC 6238, RFC 4226 §5.3). */
+/** Computes the code for time step `counter` (RFC 6238, RFC 4226 §5.3). */
 export function codeAt({ secret, algorithm, digits }: TotpKey, counter: number): string {
   const moving = Buffer.alloc(8);
   moving.writeBigUInt64BE(BigInt(counter));

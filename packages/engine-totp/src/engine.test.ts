@@ -26,7 +26,7 @@ test.each([
   [1_234_567_890, '89005924', '91819424', '93441116'],
   [2_000_000_000, '69279037', '90698825', '38618901'],
   [20_000_000_000, '65353130', '77737706', '47863826'],
-])('the codes at %i are those of the standard', (seconds, ...codes) => {
+])('matches the RFC 6238 test vectors at time %i', (seconds, ...codes) => {
   const made = [
     ['SHA1', 20],
     ['SHA256', 32],
@@ -64,14 +64,14 @@ it.each<[Operation, string, Body, string]>([
   ['write', 'keys/a', { key: 'AAAA', period: 0 }, 'must be greater than zero'],
   ['write', 'keys/a', { key: 'AAAA', period: periodSecondsMax + 1 }, `at most ${periodSecondsMax} seconds`],
   ['write', 'keys/a', { key: 'AAAA', skew: 2 }, 'must be 0 or 1'],
-  ['write', 'keys/a b', { key: 'AAAA' }, 'name may hold letters'],
+  ['write', 'keys/a b', { key: 'AAAA' }, 'name may contain letters'],
   ['write', 'keys/a', { url: 'https://example.com' }, 'must begin with otpauth://totp/'],
   ['write', 'keys/a', { url: 'otpauth://totp/%ff?secret=AAAA' }, 'cannot be decoded'],
   ['write', 'keys/a', { url: 'otpauth://totp/a?secret=AAAA&digits=x' }, 'parsing digits value in url'],
   ['read', 'code/none', {}, 'unknown key: none'],
   ['write', 'code/known', {}, 'the code value is required'],
   ['write', 'code/known', { code: '12345' }, 'invalid number of digits'],
-])('%s %s %j is refused and changes nothing: %s', async (operation, path, body, says) => {
+])('rejects %s %s %j without changing state: %s', async (operation, path, body, says) => {
   const engine = mount();
   await engine.request('write', 'keys/known', { key: 'JBSWY3DPEHPK3PXP' });
   const before = engine.state.entries();
@@ -80,7 +80,7 @@ it.each<[Operation, string, Body, string]>([
   expect(engine.state.entries()).toEqual(before);
 });
 
-test('a code is good once, in its own period and those beside it', async () => {
+test('accepts a code once, within one period of skew', async () => {
   const engine = mount();
   await engine.request('write', 'keys/ada', { generate: true, ...ada });
   const shown = async (): Promise<string> => textOf((await engine.request('read', 'code/ada')).data?.['code']);
@@ -96,7 +96,7 @@ test('a code is good once, in its own period and those beside it', async () => {
   expect(await check(third)).toEqual({ valid: false });
 });
 
-test('the barcode says what the URL says, and both give the same codes elsewhere', async () => {
+test('the QR code encodes the URL, and importing the URL gives the same codes', async () => {
   const engine = mount();
   const { data } = await engine.request('write', 'keys/a', { generate: true, ...ada, algorithm: 'SHA256', digits: 8 });
   expect(readBarcode(Buffer.from(textOf(data?.['barcode']), 'base64'))).toBe(data?.['url']);
@@ -105,7 +105,7 @@ test('the barcode says what the URL says, and both give the same codes elsewhere
   expect((await engine.request('read', 'code/b')).data).toEqual((await engine.request('read', 'code/a')).data);
 });
 
-/** Of a picture with one bit for each pixel, in one piece. */
+/** Decodes the QR code in a 1-bit PNG with a single IDAT chunk. */
 function readBarcode(png: Buffer): string {
   const size = png.readUInt32BE(16);
   const rows = inflateSync(png.subarray(41, 41 + png.readUInt32BE(33)));
@@ -119,7 +119,7 @@ function readBarcode(png: Buffer): string {
   return decodeQR({ width: size, height: size, data: pixels });
 }
 
-test('base32 comes back as it went', () => {
+test('round-trips base32', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 64 }), (bytes) => {
       expect(decodeBase32(encodeBase32(bytes))).toEqual(Buffer.from(bytes));
@@ -139,7 +139,7 @@ test('a used code stays used when the same key is written again', async () => {
   await expect(engine.request('write', 'code/ada@example.com', data)).rejects.toThrow('already used');
 });
 
-test('names that do not fit in a barcode are refused', async () => {
+test('rejects names that do not fit in a QR code', async () => {
   const long = '€'.repeat(128);
   await expect(
     mount().request('write', 'keys/a', { generate: true, issuer: long, account_name: long }),

@@ -1,4 +1,5 @@
-// START HERE: one row for each route. One-time passwords by the clock (Vault's totp): made for people's accounts elsewhere, or checked for ours.
+// Routes of the TOTP engine (RFC 6238). As in Vault, it generates codes for external accounts and validates codes from
+// authenticator apps.
 import { defineEngine, type Engine, routesOf } from '@lockstep/contract/engine';
 import { textField } from '@lockstep/contract/fields';
 import { listPage, listPageFields } from '@lockstep/contract/list-page';
@@ -30,7 +31,7 @@ export const totp: Engine = defineEngine<TotpFact>({
     route({
       operation: 'read',
       path: 'keys/:name',
-      summary: 'Read all of a key but the key itself',
+      summary: 'Read the parameters of a key, without its secret',
       fields: name,
       handle: (call, asked) => {
         const key = readKey(call.state, asked.name);
@@ -42,7 +43,7 @@ export const totp: Engine = defineEngine<TotpFact>({
     route({
       operation: 'write',
       path: 'keys/:name',
-      summary: 'Make or submit a key',
+      summary: 'Generate or import a key',
       fields: keyFields,
       handle: writeKey,
     }),
@@ -56,15 +57,15 @@ export const totp: Engine = defineEngine<TotpFact>({
     route({
       operation: 'read',
       path: 'code/:name',
-      summary: 'Read the code of this moment',
+      summary: 'Generate the current code',
       fields: name,
       handle: readCode,
     }),
     route({
       operation: 'write',
       path: 'code/:name',
-      summary: 'Check a code',
-      fields: { ...name, code: textField({ description: 'What somebody typed', default: '' }) },
+      summary: 'Validate a code',
+      fields: { ...name, code: textField({ description: 'Code to validate', default: '' }) },
       // Replaying the first response would accept a one-time password twice.
       onRepeat: 'supersede',
       handle: checkCode,

@@ -5,11 +5,11 @@ export interface KeyWritten {
   readonly secret: Uint8Array;
   readonly issuer: string;
   readonly accountName: string;
-  /** SHA1, SHA256 or SHA512. */
+  /** Hash algorithm: SHA1, SHA256 or SHA512. */
   readonly algorithm: string;
   readonly digits: number;
   readonly periodSeconds: number;
-  /** Periods before and after the present one whose codes are taken too. */
+  /** Number of periods before and after the current one whose codes are also accepted. */
   readonly skew: number;
   readonly name: string;
 }
@@ -31,7 +31,7 @@ export const keyDeletedCodec: wire.MessageCodec<KeyDeleted> = wire.message({
   name: wire.text(1),
 });
 
-/** The code of one period was accepted: it is not again. */
+/** Marks the code of one period as used, to prevent replay. */
 export interface CodeUsed {
   readonly name: string;
   readonly counter: number;
@@ -65,7 +65,7 @@ export const totpFacts: wire.Codec<TotpFact> = wire.facts({
   codeRejected: [4, codeRejectedCodec],
 });
 
-/** What is stored of a key. */
+/** State record of a TOTP key. */
 export interface TotpKey {
   readonly secret: Uint8Array;
   readonly issuer: string;
@@ -87,7 +87,7 @@ export const totpKeyCodec: wire.MessageCodec<TotpKey> = wire.message({
   skew: wire.uint(7),
 });
 
-/** What is stored of the codes that were accepted lately. */
+/** State record of the time steps whose codes were recently accepted. */
 export interface UsedCodes {
   readonly counters: readonly number[];
 }

@@ -4,7 +4,7 @@ export function totpKeyKey(name: string): string {
   return `${keyPrefix}${name}`;
 }
 
-/** Which of a key's latest codes were accepted. */
+/** Returns the state key of a TOTP key's recently used time steps. */
 export function usedKey(name: string): string {
   return `used/${name}`;
 }

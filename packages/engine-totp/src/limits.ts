@@ -1,16 +1,16 @@
-/** Characters of a key's name, and of what an authenticator shows beside the code. */
+/** Maximum length of a key name, issuer or account name. */
 export const nameLengthMax = 128;
-/** Characters of a URL with a key in it. */
+/** Maximum length of an `otpauth://` URL. */
 export const urlLengthMax = 2_048;
-/** Bytes of a key that is made: more than any hash takes as it is. */
+/** Maximum size of a generated key: the largest HMAC block size. Longer keys would be hashed first. */
 export const keyBytesMax = 128;
-/** Seconds that a code may live: longer is no one-time password. */
+/** Maximum period. A longer one would defeat the purpose of a one-time password. */
 export const periodSecondsMax = 3_600;
-/** Pixels of a barcode's side: a large screen. */
+/** Maximum width and height of a QR code image, enough for a large screen. */
 export const barcodePixelsMax = 1_000;
-/** Keys of one list. More are refused, since a list that was cut would look like a whole one. */
+/** Maximum keys in a list response. Longer lists must be paginated, because a truncated list would look complete. */
 export const listedMax = 20_000;
-/** Consecutive wrong codes that lock a key. Vault's login MFA allows as many. */
+/** Number of consecutive wrong codes that locks a key, as in Vault's login MFA. */
 export const failuresMax = 5;
 /** Duration of the first lockout: one default period. Each further wrong code doubles it. */
 export const lockoutMsFirst = 30_000;

@@ -38,18 +38,18 @@ export const nameField: FieldSpec<string> = textField({
 const anyInteger = { min: Number.MIN_SAFE_INTEGER };
 export const keyFields: FieldsOf<KeyRequest> = {
   name: nameField,
-  generate: booleanField({ description: 'Make the key here, for an authenticator', default: false }),
-  exported: booleanField({ description: 'Answer with what an authenticator takes', default: true }),
-  key_size: integerField({ description: 'Bytes of a key that is made', default: 20, ...anyInteger }),
-  qr_size: integerField({ description: 'Pixels of the barcode; 0 is none', default: 200, ...anyInteger }),
-  url: textField({ description: 'otpauth://totp/…, in place of what follows', default: '', max: urlLengthMax }),
-  key: textField({ description: 'Base32, of an account elsewhere', default: '', max: urlLengthMax }),
-  issuer: textField({ description: 'Whose account it is', default: '', max: nameLengthMax }),
+  generate: booleanField({ description: 'Generate the key instead of importing one', default: false }),
+  exported: booleanField({ description: 'Return the URL and QR code of a generated key', default: true }),
+  key_size: integerField({ description: 'Size of a generated key in bytes', default: 20, ...anyInteger }),
+  qr_size: integerField({ description: 'Size of the QR code in pixels; 0 omits it', default: 200, ...anyInteger }),
+  url: textField({ description: 'An otpauth://totp/ URL to import instead of the individual fields', default: '', max: urlLengthMax }),
+  key: textField({ description: 'Base32-encoded key to import', default: '', max: urlLengthMax }),
+  issuer: textField({ description: 'Name of the issuing organization', default: '', max: nameLengthMax }),
   account_name: textField({ description: 'Name of the account', default: '', max: nameLengthMax }),
-  algorithm: textField({ description: 'SHA1, SHA256 or SHA512', default: 'SHA1' }),
-  digits: integerField({ description: '6 or 8', default: 6 }),
-  period: durationField({ description: 'How long a code lives', default: 30 }),
-  skew: integerField({ description: '1 takes the code before and after as well, 0 does not', default: 1 }),
+  algorithm: textField({ description: 'Hash algorithm: SHA1, SHA256 or SHA512', default: 'SHA1' }),
+  digits: integerField({ description: 'Number of digits in a code: 6 or 8', default: 6 }),
+  period: durationField({ description: 'Validity period of each code', default: 30 }),
+  skew: integerField({ description: 'Allowed clock skew in periods: 0 or 1', default: 1 }),
 };
 
 type Parameters = Pick<KeyRequest, 'key' | 'issuer' | 'account_name' | 'algorithm' | 'digits' | 'period'>;
@@ -58,10 +58,10 @@ function refuse(rule: string): never {
   throw new LockstepError('invalid-input', rule);
 }
 
-/** Replaces a key of that name. */
+/** Generates or imports a key, replacing any key with the same name. */
 export function writeKey(call: Call, asked: KeyRequest): Decision<TotpFact> {
   if (!/^\w([\w.@-]*\w)?$/.test(asked.name))
-    refuse('name may hold letters, digits, "_", and between them ".", "@" and "-"');
+    refuse('name may contain letters, digits, "_", and between them ".", "@" and "-"');
   const made = asked.generate ? generated(call, asked) : undefined;
   const parameters = asked.url === '' ? asked : ofUrl(asked);
   const key = { ...requireParameters(parameters, asked.skew), secret: made ?? secretOf(parameters.key) };
@@ -112,7 +112,7 @@ function requireParameters(given: Parameters, skew: number): Omit<TotpKey, 'secr
   return { issuer, accountName, algorithm, digits, periodSeconds, skew };
 }
 
-/** What the URL doesn't say is as in the request. */
+/** Parses an `otpauth://` URL. The algorithm, digits and period default to the request's values. */
 function ofUrl(asked: KeyRequest): Parameters {
   const url = URL.parse(asked.url);
   if (url === null || url.protocol !== 'otpauth:' || url.host !== 'totp')
@@ -133,7 +133,7 @@ function ofUrl(asked: KeyRequest): Parameters {
   };
 }
 
-/** `Issuer:account`, or the account alone. */
+/** Parses the URL's label, which is `issuer:account` or only `account`. */
 function labelOf({ pathname }: URL): { readonly issuer: string; readonly accountName: string } {
   let label: string;
   try {

@@ -54,7 +54,7 @@ function configure(state: WritableState, name: string, settings: KeySettings): u
   );
 }
 
-/** Those below `below`. */
+/** Deletes the key's versions whose number is less than `below`. */
 function removeVersions(state: WritableState, name: string, below: number): void {
   const settings = readSettings(state, name);
   if (settings === undefined) return;

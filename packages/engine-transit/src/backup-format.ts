@@ -1,4 +1,5 @@
-// A backup as Vault and OpenBao write it, so that keys can move in both directions: JSON in base64, with Go's big numbers in it.
+// Encodes and decodes the key backup format of Vault and OpenBao: base64-encoded JSON with arbitrary-precision
+// integers.
 import type { KeyObject } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
@@ -26,7 +27,7 @@ export interface KeyBackup {
 type Read = { readonly [name: string]: unknown };
 
 declare global {
-  /** What V8 can do with the source text of JSON, and TypeScript doesn't know yet. */
+  /** JSON source text access, which V8 implements but TypeScript does not declare yet. */
   interface JSON {
     rawJSON(text: string): unknown;
     parse(text: string, revive: (key: string, value: unknown, at: { readonly source?: string }) => unknown): unknown;
@@ -43,7 +44,7 @@ export async function encodeBackup(signal: AbortSignal, { name, settings, versio
     await mapInTurns(signal, versions, (version) => [version.number, versionJson(type, version)] as const),
   );
   const current = [...written].filter(([number]) => number >= settings.minDecryptionVersion);
-  // The archive's place n holds version n, counted from the oldest that is kept.
+  // The archive is indexed by version number minus `minAvailableVersion`.
   const archived = Array.from(
     { length: settings.latestVersion + 1 - settings.minAvailableVersion },
     (_, at) => written.get(at + settings.minAvailableVersion) ?? noVersion,
@@ -125,7 +126,10 @@ function numbersOf(key: KeyObject): object {
 const base64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64');
 const iso = (ms: number): string => new Date(ms).toISOString();
 
-/** Refuses what is no backup, or one of a key that can't be used here. Numbers in it are bounded before anything is done by them. */
+/**
+ * Parses a key backup, checking numeric bounds before use. Throws `invalid-input` if it is malformed or the key is
+ * unsupported.
+ */
 export async function decodeBackup(signal: AbortSignal, text: string): Promise<KeyBackup> {
   const { policy, archived_keys: archive } = objectOf(parsed(text), 'must hold a JSON object');
   const key = objectOf(policy, 'has no policy');
@@ -167,17 +171,17 @@ function objectOf(value: unknown, rule: string): Read {
 
 function typeOfBackup(key: Read): KeyType {
   const number = numberOf(key['type']);
-  // Vault counts HMAC as 11, which is XChaCha20 in OpenBao; only the one has a size.
+  // Type 11 is HMAC in Vault but XChaCha20 in OpenBao. Only HMAC keys have a `key_size`.
   const type = number === 11 && numberOf(key['key_size']) > 0 ? findKeyType('hmac') : keyTypeOfNumber(number);
-  return type ?? refuse(`is of a key type that is not supported (${number})`);
+  return type ?? refuse(`has an unsupported key type (${number})`);
 }
 
 function settingsOf(key: Read, type: KeyType): KeySettings {
   const isDerived = key['derived'] === true;
   const isConvergent = key['convergent_encryption'] === true;
   if (isDerived && (numberOf(key['kdf']) !== 1 || !type.canDerive))
-    refuse('is of a key whose derivation is not supported');
-  if (isConvergent && (!isDerived || !type.canEncrypt)) refuse('is of a convergent key without derivation');
+    refuse('uses an unsupported key derivation mode');
+  if (isConvergent && (!isDerived || !type.canEncrypt)) refuse('has a convergent key without derivation');
   if ((key['version_template'] ?? '') !== '') refuse('has a version_template, which is not supported');
   return {
     keyType: type.name,
@@ -212,7 +216,7 @@ function numberOf(value: unknown): number {
     : refuse('has an invalid number');
 }
 
-/** Go's durations are 63 bits of nanoseconds. Above 104 days they are parsed as a bigint. */
+/** Converts a Go duration (int64 nanoseconds) to seconds. Values above 104 days arrive as a bigint. */
 function secondsOf(value: unknown): number {
   if (typeof value === 'bigint' && value < 2n ** 63n) return Number(value / 1_000_000_000n);
   return Math.floor(numberOf(value) / 1e9);
@@ -285,9 +289,9 @@ function materialOf(type: KeyType, read: Read): Material {
   }
 }
 
-/** Base64url of the number's bytes, at least `size` of them. */
+/** Encodes an integer as big-endian base64url, zero-padded to at least `size` bytes. */
 function numberText(value: unknown, size: number): string {
-  const number = typeof value === 'bigint' || typeof value === 'number' ? value : refuse('has a key without a number');
+  const number = typeof value === 'bigint' || typeof value === 'number' ? value : refuse('has a key with a missing numeric component');
   const hex = number.toString(16);
   const whole = hex.length % 2 === 0 ? hex : `0${hex}`;
   return Buffer.from(whole.padStart(size * 2, '0'), 'hex').toString('base64url');

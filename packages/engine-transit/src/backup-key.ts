@@ -14,7 +14,7 @@ import { keptVersions } from './read-key.ts';
 import { firstVersion, readSettings } from './records.ts';
 import { requireNotDeleted, typeOf } from './usable-key.ts';
 
-/** The whole key in plain, for whoever may have it. That it left is recorded. */
+/** Returns a plaintext backup of all versions of a key and records the backup's time in the key's settings. */
 export async function backupKey(call: Call, { name }: { readonly name: string }): Promise<Decision<TransitFact>> {
   const { settings, expects } = requireKey(call, name, `key "${name}" not found`);
   requireNotDeleted(settings);
@@ -36,9 +36,9 @@ export interface RestoreRequest {
   readonly force: boolean;
 }
 export const restoreFields: FieldsOf<RestoreRequest> = {
-  name: textField({ description: 'Another name than it had', default: '', max: nameLengthMax }),
-  backup: inputField('What a backup answered, here or in another store'),
-  force: booleanField({ description: 'In place of a key with that name', default: false }),
+  name: textField({ description: 'Name of the restored key; defaults to the name in the backup', default: '', max: nameLengthMax }),
+  backup: inputField('Key backup from Lockstep, Vault or OpenBao'),
+  force: booleanField({ description: 'Overwrite an existing key with the same name', default: false }),
 };
 
 export async function restoreKey(call: Call, asked: RestoreRequest): Promise<Decision<TransitFact>> {
@@ -49,7 +49,7 @@ export async function restoreKey(call: Call, asked: RestoreRequest): Promise<Dec
   const name = requireKeyName(asked.name === '' ? backup.name : asked.name);
   const isTaken = readSettings(call.state, name) !== undefined;
   if (isTaken && !asked.force) throw new LockstepError('invalid-input', `key "${name}" already exists`);
-  // Checking every version could outlast the request. Older versions are checked whenever they sign.
+  // Checking every version could exceed the request deadline. Older versions are checked each time they sign.
   for (const latest of versions.slice(-1)) await requireMatchingHalves(call, typeOf(settings), latest);
   const restored = { ...settings, restore: { atMs: call.now, version: settings.latestVersion } };
   return {

@@ -1,8 +1,8 @@
 import { LockstepError } from '@lockstep/contract/errors';
 
 /**
- * Strict base64, as Go's standard decoder has it: line ends are passed over, padding is needed. Node's own decoder skips what it doesn't
- * know, so a shorter result tells that there was something.
+ * Decodes base64 like Go's standard decoder: newlines are ignored and padding is required. Returns undefined for
+ * invalid input. Node.js silently skips invalid characters, so they are detected by the result's length.
  */
 export function decodeBase64(text: string): Buffer | undefined {
   const plain = /[\r\n]/.test(text) ? text.replaceAll(/[\r\n]/g, '') : text;
@@ -12,7 +12,7 @@ export function decodeBase64(text: string): Buffer | undefined {
   return bytes.length === (plain.length / 4) * 3 - padding ? bytes : undefined;
 }
 
-/** Refuses with the place, in the words of Go's decoder, which clients show. */
+/** Decodes base64, or throws `invalid-input` with Go's error message, which includes the offset of the invalid byte. */
 export function requireBase64(text: string, before: string = ''): Buffer {
   const bytes = decodeBase64(text);
   if (bytes !== undefined) return bytes;
@@ -20,7 +20,7 @@ export function requireBase64(text: string, before: string = ''): Buffer {
   throw new LockstepError('invalid-input', `${before}illegal base64 data at input byte ${at}`);
 }
 
-/** As in JWS: the URL's alphabet, without padding. */
+/** Decodes unpadded base64url, as used in JWS. Returns undefined for invalid input. */
 export function decodeBase64Url(text: string): Buffer | undefined {
   if (!/^[A-Za-z0-9_-]*$/.test(text) || text.length % 4 === 1) return undefined;
   return Buffer.from(text, 'base64url');

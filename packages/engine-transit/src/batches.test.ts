@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { runBatch } from './batches.ts';
 
-test('a batch ends with its caller', async () => {
+test('stops a batch when the request is aborted', async () => {
   const gone = new AbortController();
   let done = 0;
   const one = (): {} => {

@@ -18,10 +18,10 @@ import { batchItemsMax } from './limits.ts';
 type RawItem = { readonly [name: string]: unknown };
 export type Batch = readonly RawItem[];
 
-/** Beside a route's own fields: many inputs in one request. */
+/** The `batch_input` field, which carries multiple inputs in one request. */
 export const batchField: FieldSpec<Batch | undefined> = {
   type: 'list',
-  description: 'Items, each with the fields of a single request; those beside it are not looked at then',
+  description: 'List of items with the fields of a single request; the corresponding top-level fields are ignored',
   isRequired: false,
   initial: undefined,
   itemFields: {},
@@ -36,7 +36,7 @@ export const batchField: FieldSpec<Batch | undefined> = {
   },
 };
 
-/** Of the operations that tell a batch's failures by their status. */
+/** Common fields of operations that report batch failures in the HTTP status. */
 export interface BatchRequest {
   readonly name: string;
   readonly batch_input: Batch | undefined;
@@ -46,24 +46,24 @@ export const batchFields: FieldsOf<BatchRequest> = {
   name: nameField,
   batch_input: batchField,
   partial_failure_response_code: integerField({
-    description: 'HTTP status when some items of a batch fail and others do not; 0 is 400',
+    description: 'HTTP status to return if only some batch items fail; 0 selects 400',
     default: 0,
     max: 599,
   }),
 };
 
 export const referenceField: FieldSpec<string> = textField({
-  description: 'Given back with the result of an item',
+  description: 'Client-supplied string that is echoed in the item\'s result',
   default: '',
 });
 
 export interface BatchWork<S extends Fields> {
-  /** Of the caller: once he has gone nothing more is worked on. */
+  /** The request's abort signal. Processing stops once it is aborted. */
   readonly signal: AbortSignal;
   readonly items: Batch;
   readonly fields: S;
   readonly one: (item: FieldValues<S>) => JsonObject | Promise<JsonObject>;
-  /** What stands beside the error of an item that failed. */
+  /** Additional fields to include in the result of a failed item. */
   readonly failed?: JsonObject;
 }
 
@@ -72,7 +72,7 @@ export interface BatchResults {
   readonly failures: number;
 }
 
-/** Each item has a result of its own; what is wrong with one is told there. */
+/** Processes a batch in order. An invalid item produces an error in its own result and does not stop the batch. */
 export async function runBatch<S extends Fields>(work: BatchWork<S>): Promise<BatchResults> {
   let failures = 0;
   const results = await mapInTurns(work.signal, work.items, async (item): Promise<JsonObject> => {
@@ -92,7 +92,10 @@ function isItemsOwn({ code }: LockstepError): boolean {
   return code === 'invalid-input' || code === 'failed-precondition';
 }
 
-/** As Vault answers: 400 as soon as one failed, or what the caller wants where others did not. */
+/**
+ * Builds a batch response as Vault does: status 400 if any item failed, or `failureCode` if it is set and some items
+ * succeeded.
+ */
 export function batchReply({ results, failures }: BatchResults, failureCode: number): Reply {
   const data = { batch_results: results };
   if (failures === 0) return { data };

@@ -20,15 +20,15 @@ export interface ByokExportRequest {
 }
 export const byokExportFields: FieldsOf<ByokExportRequest> = {
   destination: textField({
-    description: 'An RSA key here: the wrapping key of where the other one goes',
+    description: 'Name of the RSA key in this mount that holds the destination\'s wrapping key',
     required: true,
   }),
-  source: textField({ description: 'The key that goes there', required: true }),
+  source: textField({ description: 'Name of the key to export', required: true }),
   version: exportVersionField,
   hash: textField({ description: 'SHA1, SHA224, SHA256, SHA384 or SHA512', default: 'SHA256' }),
 };
 
-/** Encrypts a key for another store, in the form that its `import` takes. */
+/** Wraps a key in the format that another cluster's `import` endpoint accepts (bring your own key). */
 export async function byokExport(call: Call, asked: ByokExportRequest): Promise<Decision<TransitFact>> {
   const destination = requireUsableKey(call, asked.destination, 'no such destination key to export to');
   const source = requireUsableKey(call, asked.source, 'no such source key for export');

@@ -1,4 +1,4 @@
-// A signing key can request a certificate, and store the chain that it receives.
+// Routes that create a CSR for a signing key and store the resulting certificate chain.
 import { type Call, type Decision, type Route, routesOf, unchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
@@ -42,7 +42,7 @@ export const certificateRoutes: readonly Route<TransitFact>[] = [
     fields: {
       ...keyFields,
       certificate_chain: textField({
-        description: "PEM, with the key's own certificate first",
+        description: 'Certificate chain in PEM, leaf first',
         required: true,
         max: chainLengthMax,
       }),

@@ -1,4 +1,4 @@
-// The only place where callers' plaintext is encrypted. A sealed text is nonce, ciphertext and tag, as Vault has it.
+// AEAD ciphers and key wrapping for transit. As in Vault, AEAD output is the nonce, ciphertext and tag, concatenated.
 import { createCipheriv, createDecipheriv, type KeyObject } from 'node:crypto';
 
 export type AeadName = 'aes256-gcm96' | 'aes128-gcm96' | 'chacha20-poly1305' | 'xchacha20-poly1305';
@@ -34,7 +34,9 @@ export function seal(plaintext: Buffer, nonce: Buffer, { name, key, associatedDa
   return Buffer.concat([nonce, body, end, cipher.getAuthTag()]);
 }
 
-/** Undefined where it is not what this key sealed with this associated data, or was changed; `short` where it can't be at all. */
+/**
+ * Decrypts an AEAD message. Returns `short` if it cannot hold a nonce and a tag, or undefined if authentication fails.
+ */
 export function open(sealed: Buffer, { name, key, associatedData }: Sealing): Buffer | 'short' | undefined {
   const size = nonceBytes(name);
   if (sealed.length < size + tagBytes) return 'short';
@@ -52,12 +54,15 @@ export function open(sealed: Buffer, { name, key, associatedData }: Sealing): Bu
   }
 }
 
-// Node types its three AEAD modes apart, though their calls are the same.
+// Node.js declares separate overloads for these ciphers although their APIs are identical, hence the cast.
 function cipherOf(name: AeadName): 'chacha20-poly1305' {
   return ciphers[name].node as 'chacha20-poly1305';
 }
 
-/** XChaCha20 (draft-irtf-cfrg-xchacha §2.3) is ChaCha20 under a key that the first 16 bytes of the nonce choose. */
+/**
+ * Returns the key and nonce to pass to Node.js. XChaCha20 is ChaCha20 with a subkey derived from the first 16 nonce
+ * bytes (draft-irtf-cfrg-xchacha §2.3).
+ */
 function innerKey(name: AeadName, key: AeadKey, nonce: Buffer): { readonly key: AeadKey; readonly nonce: Buffer } {
   if (name !== 'xchacha20-poly1305') return { key, nonce };
   return {
@@ -69,8 +74,8 @@ function innerKey(name: AeadName, key: AeadKey, nonce: Buffer): { readonly key: 
 const chaChaConstants = Buffer.from('expand 32-byte k', 'latin1');
 
 /**
- * HChaCha20 is ChaCha20's block without the last addition of what went into it. OpenSSL gives the whole block, as key stream; so what was
- * added is taken away again from its first and last row.
+ * Computes HChaCha20, which is the ChaCha20 block function without the final addition of the input state. OpenSSL
+ * exposes only the full block, so the input is subtracted from its first and last rows.
  */
 export function hChaCha20(key: Buffer, input: Buffer): Buffer {
   const block = createCipheriv('chacha20', key, input).update(Buffer.alloc(64));
@@ -90,7 +95,7 @@ export function wrapKey(key: Buffer, wrapping: Buffer): Buffer {
   return Buffer.concat([cipher.update(key), cipher.final()]);
 }
 
-/** Undefined where it was not wrapped by this key. */
+/** Unwraps a key (RFC 5649). Returns undefined if the integrity check fails. */
 export function unwrapKey(wrapped: Buffer, wrapping: Buffer): Buffer | undefined {
   try {
     const decipher = createDecipheriv('id-aes256-wrap-pad', wrapping, wrapIv);

@@ -1,4 +1,4 @@
-// What changes a key without using it.
+// Handlers that configure, rotate, trim and delete transit keys.
 import { type Call, type Decision, type Expect, unchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { KeySettings, NumberedVersion, TransitFact } from './facts.generated.ts';
@@ -22,7 +22,7 @@ export function requireKey(call: Call, name: string, missing: string): FoundKey 
   return { name, settings, expects: [unchanged(call.state, settingsKey(name))] };
 }
 
-/** Records new settings, and answers with the key as it is then. */
+/** Records the new settings and responds with the updated key metadata. */
 async function configured(
   call: Call,
   { name, expects }: FoundKey,
@@ -47,7 +47,10 @@ export interface ConfigRequest {
   readonly auto_rotate_period: number | undefined;
 }
 
-/** Changes what is given. What once may leave the mount, may for ever: it could have left already. */
+/**
+ * Updates the specified settings. Export and backup cannot be disabled again, because the key may already have been
+ * copied.
+ */
 export async function configureKey(call: Call, asked: ConfigRequest): Promise<Decision<TransitFact>> {
   const key = requireKey(call, asked.name, `no existing key named ${asked.name} could be found`);
   const { settings } = key;
@@ -86,7 +89,7 @@ function minVersion(what: 'encryption' | 'decryption', asked: number | undefined
   return asked;
 }
 
-/** Removes the versions below one for good. */
+/** Permanently deletes the versions below `min_available_version`. */
 export async function trimKey(
   call: Call,
   asked: { readonly name: string; readonly min_available_version: number | undefined },
@@ -125,7 +128,7 @@ export function deleteKey(call: Call, { name }: { readonly name: string }): Deci
   return { facts: [{ type: 'keyDeleted', name }], expects, reply: {} };
 }
 
-/** Makes the next version, with which everything new is encrypted and signed. */
+/** Generates a new key version, which becomes the default for encryption and signing. */
 export async function rotateKey(call: Call, { name }: { readonly name: string }): Promise<Decision<TransitFact>> {
   const key = requireKey(call, name, 'key not found');
   if (key.settings.isImported && !key.settings.mayRotateImported)
@@ -152,11 +155,11 @@ export function requireRoom(settings: KeySettings): void {
   if (settings.latestVersion + 1 - firstVersion(settings) >= keyVersionsMax)
     throw new LockstepError(
       'failed-precondition',
-      `a key has at most ${keyVersionsMax} versions; trim those that nothing needs any more`,
+      `a key can have at most ${keyVersionsMax} versions; trim unused versions`,
     );
 }
 
-/** The time for a rotation has come. A key that can't be rotated now is left alone until its settings change. */
+/** Performs a scheduled rotation. A key that cannot be rotated is skipped until its settings change. */
 export async function rotateDueKey(call: Call, key: string): Promise<Decision<TransitFact>> {
   const name = key.slice(settingsKey('').length);
   const settings = readSettings(call.state, name);

@@ -1,9 +1,9 @@
-// Convergent encryption: the same plaintext in the same context gives the same ciphertext, so that it can be looked up. The nonce is a MAC
-// of the plaintext, under a key that is derived beside the one that encrypts.
+// Convergent encryption produces the same ciphertext for the same plaintext and context, which allows equality lookups.
+// The nonce is an HMAC of the plaintext, under a key derived together with the encryption key.
 import type { KeyVersion } from './facts.generated.ts';
 import { derive, hmacOf } from './usable-key.ts';
 
-/** Vault's third, which new keys get. */
+/** Version of Vault's convergent encryption scheme that new keys use. */
 export const convergentVersion = 3;
 
 export interface ConvergentInput {
@@ -19,8 +19,9 @@ export function convergentNonce(
 ): Buffer {
   const isOlder = version.convergentVersion < convergentVersion;
   const key = isOlder ? context : derive(version.secret, context, bytes.key + 32).subarray(bytes.key);
-  // Vault takes the plaintext alone. Then texts that differ in their associated data only would share a nonce, which gives GCM's
-  // authentication key away. Whoever decrypts takes the nonce as it comes, so this one may depend on more.
+  // Vault derives the nonce from the plaintext only, so messages that differ only in associated data share a nonce,
+  // which leaks GCM's authentication key. Mixing in the associated data stays compatible, because decryption reads the
+  // nonce from the ciphertext.
   const own = associatedData.length === 0 ? key : hmacOf('sha256', key, associatedData);
   return hmacOf('sha256', own, plaintext).subarray(0, bytes.nonce);
 }

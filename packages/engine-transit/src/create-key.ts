@@ -22,7 +22,7 @@ export interface CreateRequest {
   readonly external_key_ref: string;
 }
 
-/** Generates a key. One that is there stays as it is, whatever is asked for, as in Vault. */
+/** Creates a key. As in Vault, an existing key is returned unchanged regardless of the requested settings. */
 export async function createKey(call: Call, asked: CreateRequest): Promise<Decision<TransitFact>> {
   refuseExternalKey(asked.external_key_ref);
   const type = requireKeyType(asked.type);
@@ -61,7 +61,7 @@ export function requireKeySize(type: KeyType, bytes: number): number {
   return bytes;
 }
 
-/** Of a key with one version, with everything forbidden that a key can allow. */
+/** Returns the settings for a new key: one version, with export, backup and deletion disabled. */
 export function newSettings(kind: {
   readonly type: KeyType;
   readonly isDerived: boolean;
@@ -105,7 +105,7 @@ interface CreatedKey {
   readonly decision: Pick<Decision<TransitFact>, 'facts' | 'expects'>;
 }
 
-/** Its first version, ready to be used by the request that makes it. */
+/** Generates a key's first version and the facts that store it. The current request can use the key immediately. */
 export async function createdKey(call: Call, name: string, settings: KeySettings): Promise<CreatedKey> {
   requireKeyName(name);
   const type = requireKeyType(settings.keyType);
@@ -122,11 +122,11 @@ export async function createdKey(call: Call, name: string, settings: KeySettings
   };
 }
 
-/** Vault's form of a name, so that every key could live there too. */
+/** Validates a key name against Vault's rules, so that every key can be migrated to Vault. */
 export function requireKeyName(name: string): string {
   if (name.length > nameLengthMax)
     throw new LockstepError('invalid-input', `name must be at most ${nameLengthMax} characters long`);
   if (!/^\w([\w.-]*\w)?$/.test(name))
-    throw new LockstepError('invalid-input', 'name may hold letters, digits, "_", and between them "." and "-"');
+    throw new LockstepError('invalid-input', 'name may contain letters, digits and "_", and also "." and "-" except at either end');
   return name;
 }

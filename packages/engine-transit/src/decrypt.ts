@@ -27,7 +27,7 @@ interface CiphertextItem {
   readonly associated_data: string;
 }
 const ciphertextFields: FieldsOf<CiphertextItem> = {
-  ciphertext: inputField('What an encryption answered'),
+  ciphertext: inputField('Ciphertext returned by the encrypt endpoint'),
   context: contextField,
   associated_data: associatedDataField,
 };
@@ -56,7 +56,7 @@ export async function decrypt(call: Call, asked: DecryptRequest): Promise<Decisi
   };
 }
 
-/** Decrypts and encrypts anew with the latest version, without telling the plaintext. */
+/** Re-encrypts a ciphertext with the latest or requested key version, without revealing the plaintext. */
 export async function rewrap(call: Call, asked: RewrapRequest): Promise<Decision<TransitFact>> {
   const key = requireUsableKey(call, asked.name);
   const one = async (item: RewrapItem): Promise<JsonObject> =>
@@ -82,7 +82,7 @@ async function decrypted(call: Call, key: UsableKey, item: CiphertextItem): Prom
     refuseAssociatedData(type.name, associatedData);
     return await openRsa(call, type, { version, sealed });
   }
-  if (type.family !== 'aead') throw new Error(`invariant broken: ${type.name} encrypts`);
+  if (type.family !== 'aead') throw new Error(`invariant broken: no cipher for key type ${type.name}`);
   const secret = settings.isDerived ? derive(version.secret, context, type.bytes) : symmetricKeyOf(version.secret);
   const plaintext = open(sealed, { name: type.name, key: secret, associatedData });
   if (plaintext === 'short') throw new LockstepError('invalid-input', 'invalid ciphertext length');

@@ -26,14 +26,17 @@ export const deriveFields: FieldsOf<DeriveRequest> = {
   base_key_version: keyVersionField,
   peer_public_key: textField({ description: "The other party's public key in PEM", required: true }),
   derived_key_type: textField({ description: 'A symmetric key type', default: 'aes256-gcm96' }),
-  key_derivation_algorithm: textField({ description: 'Only ecdh', default: 'ecdh', oneOf: ['ecdh'] }),
+  key_derivation_algorithm: textField({ description: 'Key agreement algorithm; only ecdh is supported', default: 'ecdh', oneOf: ['ecdh'] }),
 };
 
 function refuse(rule: string): never {
   throw new LockstepError('invalid-input', rule);
 }
 
-/** ECDH, then HKDF-SHA256 without salt or info, as in OpenBao. The new key counts as imported. */
+/**
+ * Derives a symmetric key with ECDH and HKDF-SHA256 (no salt or info), as OpenBao does. The new key is marked as
+ * imported.
+ */
 export function deriveKey(call: Call, asked: DeriveRequest): Decision<TransitFact> {
   const name = requireKeyName(asked.name);
   if (readSettings(call.state, name) !== undefined) refuse(`key "${name}" already exists`);

@@ -31,7 +31,7 @@ interface PlaintextItem {
   readonly key_version: number;
 }
 const plaintextFields: FieldsOf<PlaintextItem> = {
-  plaintext: inputField('Base64 of what to encrypt'),
+  plaintext: inputField('Base64-encoded plaintext'),
   context: contextField,
   associated_data: associatedDataField,
   key_version: keyVersionField,
@@ -44,11 +44,11 @@ export interface EncryptRequest extends PlaintextItem, BatchRequest {
 export const encryptFields: FieldsOf<EncryptRequest> = {
   ...plaintextFields,
   ...batchFields,
-  type: textField({ description: 'Of the key that is made where there is none', default: 'aes256-gcm96' }),
-  convergent_encryption: booleanField({ description: 'Of the key that is made where there is none', default: false }),
+  type: textField({ description: 'Key type to create if the key does not exist', default: 'aes256-gcm96' }),
+  convergent_encryption: booleanField({ description: 'Enable convergent encryption if this request creates the key', default: false }),
 };
 
-/** Encrypts one plaintext, or a batch. A key that isn't there is made, unless the mount's settings forbid it. */
+/** Encrypts a plaintext or a batch. Creates the key if it does not exist, unless `disable_upsert` is set. */
 export async function encrypt(call: Call, asked: EncryptRequest): Promise<Decision<TransitFact>> {
   const known = findUsableKey(call, asked.name);
   const made = known === undefined ? await upsertedKey(call, asked) : undefined;
@@ -136,7 +136,7 @@ function sealWith(call: Call, { type, settings }: UsableKey, { version }: Chosen
   }
 }
 
-/** RSA cannot authenticate associated data. */
+/** Throws `invalid-input` if associated data is present, because RSA cannot authenticate it. */
 export function refuseAssociatedData(typeName: string, associatedData: Buffer): void {
   if (associatedData.length > 0)
     throw new LockstepError('invalid-input', `associated_data is not supported for key type ${typeName}`);

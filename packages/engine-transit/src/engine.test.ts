@@ -27,12 +27,11 @@ async function ask(engine: TriedEngine, path: string, body: Body = {}): Promise<
   return (await engine.request('write', path, body)).data ?? {};
 }
 
-/** What a reply's member says, which is a text. */
 function textOf(member: unknown): string {
   return typeof member === 'string' ? member : '';
 }
 
-describe('what is refused changes nothing', () => {
+describe('rejects invalid requests without changing state', () => {
   it.each<[Operation, string, Body, string]>([
     ['write', 'keys/new', { type: 'nope' }, 'unknown key type nope'],
     ['write', 'keys/new', { convergent_encryption: true }, 'requires derivation to be enabled'],
@@ -41,7 +40,7 @@ describe('what is refused changes nothing', () => {
     ['write', 'keys/new', { type: 'hmac', key_size: hmacKeyBytesMax + 1 }, 'invalid key_size 513'],
     ['write', 'keys/new', { key_size: 32 }, 'key_size is not valid for algorithm aes256-gcm96'],
     ['write', 'keys/new', { auto_rotate_period: '59m' }, 'at least an hour'],
-    ['write', 'keys/a b', {}, 'name may hold letters'],
+    ['write', 'keys/a b', {}, 'name may contain letters'],
     ['write', `keys/${'n'.repeat(nameLengthMax + 1)}`, {}, `name must be at most ${nameLengthMax} characters`],
     ['write', 'encrypt/app', {}, 'missing plaintext to encrypt'],
     ['write', 'encrypt/app', { plaintext: 'not base64!' }, 'illegal base64 data at input byte 3'],
@@ -108,7 +107,7 @@ describe('what is refused changes nothing', () => {
     ['write', 'restore', {}, "'backup' must be supplied"],
     ['write', 'restore', { backup: '!' }, 'backup must be base64'],
     ['write', 'restore', { backup: base64('x') }, 'backup must hold JSON'],
-    // The real one breaks off at this.
+    // The reference implementation aborts on this input.
     ['write', 'restore', { backup: base64('{}') }, 'backup has no policy'],
     [
       'write',
@@ -132,7 +131,7 @@ describe('what is refused changes nothing', () => {
 });
 
 test.each(['aes128-gcm96', 'aes256-gcm96', 'chacha20-poly1305', 'xchacha20-poly1305', 'rsa-2048'])(
-  '%s encrypts so that only the same key decrypts, and writes nothing on its way',
+  '%s ciphertext decrypts only with the same key, without changing state',
   async (type) => {
     const engine = await mount(['app', { type }], ['other', { type }]);
     const before = engine.state.entries();
@@ -143,7 +142,7 @@ test.each(['aes128-gcm96', 'aes256-gcm96', 'chacha20-poly1305', 'xchacha20-poly1
   },
 );
 
-test('a text keeps its associated data: decrypting needs the same', async () => {
+test('requires the same associated data for decryption', async () => {
   const engine = await mount(['app', {}]);
   const { ciphertext } = await ask(engine, 'encrypt/app', { plaintext: hello, associated_data: base64('row 1') });
   expect(await ask(engine, 'decrypt/app', { ciphertext, associated_data: base64('row 1') })).toEqual({
@@ -158,7 +157,7 @@ describe('convergent encryption', () => {
   const encrypt = async (engine: TriedEngine, more: Body): Promise<string> =>
     textOf((await ask(engine, 'encrypt/app', { plaintext: hello, context: base64('a'), ...more }))['ciphertext']);
 
-  it('gives the same text for the same input, and another for any other', async () => {
+  it('produces identical ciphertext only for identical input', async () => {
     const engine = await mount(['app', derived]);
     const first = await encrypt(engine, {});
     expect(await encrypt(engine, {})).toBe(first);
@@ -166,7 +165,7 @@ describe('convergent encryption', () => {
     for (const other of others) expect(await encrypt(engine, other)).not.toBe(first);
   });
 
-  it('never uses a nonce for two texts that differ in their associated data', async () => {
+  it('uses different nonces for different associated data', async () => {
     const engine = await mount(['app', derived]);
     const nonces = new Set<string>();
     for (const row of ['', 'a', 'b', 'c']) {
@@ -181,7 +180,7 @@ describe('convergent encryption', () => {
 });
 
 describe('a batch', () => {
-  it('has a result for each item, in order, with its reference; failures stand beside the others', async () => {
+  it('returns ordered results with references and per-item errors', async () => {
     const engine = await mount(['app', {}]);
     const batch_input = [{ plaintext: hello, reference: 'one' }, { plaintext: '!' }, { plaintext: base64('b') }];
     const reply = await engine.request('write', 'encrypt/app', { batch_input });
@@ -201,7 +200,7 @@ describe('a batch', () => {
     expect((await engine.request('write', 'encrypt/app', allWrong)).http?.status).toBe(400);
   });
 
-  it('decrypts, rewraps, signs, verifies and authenticates as single requests do', async () => {
+  it('supports decrypt, rewrap, sign, verify and hmac', async () => {
     const engine = await mount(['app', {}], ['curve', { type: 'ecdsa-p256' }]);
     const results = async (path: string, batch_input: readonly object[]): Promise<readonly JsonObject[]> =>
       (await ask(engine, path, { batch_input }))['batch_results'] as readonly JsonObject[];
@@ -224,7 +223,7 @@ describe('a batch', () => {
 });
 
 describe('versions', () => {
-  it('are used as the settings say, and are gone once they are trimmed', async () => {
+  it('respect the minimum version settings and are deleted by trim', async () => {
     const engine = await mount(['app', {}]);
     const { ciphertext } = await ask(engine, 'encrypt/app', { plaintext: hello });
     await ask(engine, 'keys/app/rotate');
@@ -245,7 +244,7 @@ describe('versions', () => {
     );
   });
 
-  it('are made by themselves when their time has come', async () => {
+  it('rotate automatically after auto_rotate_period', async () => {
     const engine = await mount(['app', { auto_rotate_period: '24h' }], ['still', {}]);
     engine.advance(23 * 3_600_000);
     expect(await engine.runDue()).toEqual([]);
@@ -262,7 +261,7 @@ describe('versions', () => {
   });
 });
 
-test('a key that is deleted softly serves nobody until it is restored; one that may be deleted is gone with all versions', async () => {
+test('disables a soft-deleted key until it is restored, and removes all versions on deletion', async () => {
   const engine = await mount(['app', {}]);
   await engine.request('delete', 'keys/app/soft-delete');
   await expect(ask(engine, 'encrypt/app', { plaintext: hello })).rejects.toThrow('refusing to use soft-deleted key');
@@ -274,7 +273,7 @@ test('a key that is deleted softly serves nobody until it is restored; one that 
   expect(engine.state.size).toBe(0);
 });
 
-test('encrypting makes the key where there is none, unless the mount forbids that', async () => {
+test('creates a missing key on encryption unless disable_upsert is set', async () => {
   const engine = await mount();
   await ask(engine, 'encrypt/new', { plaintext: hello, context: base64('a') });
   expect((await engine.request('read', 'keys/new')).data).toMatchObject({ type: 'aes256-gcm96', derived: true });
@@ -288,7 +287,7 @@ describe('signatures', () => {
     return (data['keys'] as { readonly 1: { readonly public_key: string } })[1].public_key;
   };
 
-  it.each(['ecdsa-p256', 'ecdsa-p384', 'ecdsa-p521', 'rsa-2048'])('of %s are what Node verifies', async (type) => {
+  it.each(['ecdsa-p256', 'ecdsa-p384', 'ecdsa-p521', 'rsa-2048'])('from %s keys verify with node:crypto', async (type) => {
     const engine = await mount(['app', { type }]);
     const key = createPublicKey(await publicKeyIn(engine));
     const { signature } = await ask(engine, 'sign/app/sha2-384', { input: hello, signature_algorithm: 'pkcs1v15' });
@@ -306,7 +305,7 @@ describe('signatures', () => {
     ['rsa-2048', { signature_algorithm: 'pss', salt_length: 'hash' }],
     ['rsa-2048', { signature_algorithm: 'pss', salt_length: '0' }],
     ['rsa-2048', { signature_algorithm: 'pss', salt_length: '7' }],
-  ])('of %s over a hash (%j) are those over what was hashed', async (type, scheme) => {
+  ])('from %s keys (%j) are interchangeable between prehashed and plain input', async (type, scheme) => {
     const engine = await mount(['app', { type }]);
     const digest = createHash('sha512').update('hello').digest('base64');
     const hashed = { ...scheme, input: digest, prehashed: true, hash_algorithm: 'sha2-512' };
@@ -319,15 +318,15 @@ describe('signatures', () => {
       expect(await ask(engine, 'verify/app', { ...checked, signature })).toEqual({ valid: true });
     }
     if (type === 'rsa-2048')
-      await expect(ask(engine, 'sign/app', { ...hashed, input: hello })).rejects.toThrow('cannot be signed so');
+      await expect(ask(engine, 'sign/app', { ...hashed, input: hello })).rejects.toThrow('cannot be signed with these parameters');
   });
 
-  it('are refused where the salt has no room', async () => {
+  it('fail if the salt is too long for the key', async () => {
     const engine = await mount(['app', { type: 'rsa-2048' }]);
-    await expect(ask(engine, 'sign/app', { input: hello, salt_length: '1000' })).rejects.toThrow('cannot be signed so');
+    await expect(ask(engine, 'sign/app', { input: hello, salt_length: '1000' })).rejects.toThrow('cannot be signed with these parameters');
   });
 
-  it('are checked by a public key alone, which signs nothing until its private key comes', async () => {
+  it('can be verified but not created with an imported public key', async () => {
     const engine = await mount();
     const { publicKey, privateKey } = generateKeyPairSync('ed25519');
     const public_key = publicKey.export({ format: 'pem', type: 'spki' });
@@ -339,7 +338,7 @@ describe('signatures', () => {
   });
 });
 
-test('a key goes from one store to another encrypted, and does there what it did here', async () => {
+test('transfers a key between mounts with BYOK export and import', async () => {
   const [here, there] = [await mount(['app', { exportable: true }]), await mount()];
   const { data: wrapping } = await there.request('read', 'wrapping_key');
   expect((await there.request('read', 'wrapping_key')).data).toEqual(wrapping);
@@ -353,7 +352,7 @@ test('a key goes from one store to another encrypted, and does there what it did
   );
 });
 
-test('a data key is told in plain only where that was asked for', async () => {
+test('returns a plaintext data key only if requested', async () => {
   const engine = await mount(['app', {}]);
   const { plaintext, ciphertext } = await ask(engine, 'datakey/plaintext/app', { bits: 512 });
   expect(Buffer.from(textOf(plaintext), 'base64')).toHaveLength(64);

@@ -1,4 +1,4 @@
-// START HERE: one row for each route. Callers have texts encrypted, signed and authenticated by keys that they never see (Vault's transit).
+// Route table of the transit engine, which encrypts, signs and authenticates data without exposing keys to clients.
 import { type Decision, defineEngine, type Engine, type Route, routesOf } from '@lockstep/contract/engine';
 import { booleanField, durationField, type FieldSpec, integerField, textField } from '@lockstep/contract/fields';
 import { listPage, listPageFields } from '@lockstep/contract/list-page';
@@ -32,7 +32,7 @@ const route = routesOf<TransitFact>();
 const minVersion = (description: string): FieldSpec<number | undefined> =>
   integerField({ description, min: Number.MIN_SAFE_INTEGER });
 
-const externalKeyField = textField({ description: 'Not supported: keys are kept here', default: '' });
+const externalKeyField = textField({ description: 'Not supported; keys are always stored in Lockstep', default: '' });
 
 const keys: readonly Route<TransitFact>[] = [
   route({
@@ -47,7 +47,7 @@ const keys: readonly Route<TransitFact>[] = [
   route({
     operation: 'read',
     path: 'keys/:name',
-    summary: 'Read what may be told of a key',
+    summary: 'Read a key\'s metadata and public keys',
     fields: { name: nameField, context: contextField },
     handle: async (call, asked) => {
       const data = await readKeyReply(call, asked);
@@ -57,16 +57,16 @@ const keys: readonly Route<TransitFact>[] = [
   route({
     operation: 'write',
     path: 'keys/:name',
-    summary: 'Generate a key; one that is there stays as it is',
+    summary: 'Create a key if it does not exist',
     fields: {
       name: nameField,
       type: textField({ description: 'Type of the key', default: 'aes256-gcm96' }),
-      derived: booleanField({ description: 'A key for each context is derived', default: false }),
-      convergent_encryption: booleanField({ description: 'The same text gives the same ciphertext', default: false }),
-      exportable: booleanField({ description: 'The key may be read', default: false }),
-      allow_plaintext_backup: booleanField({ description: 'The key may be backed up', default: false }),
-      auto_rotate_period: durationField({ description: 'Rotate after this time; 0 is never', default: 0 }),
-      key_size: integerField({ description: 'Bytes, for the type hmac', default: 0 }),
+      derived: booleanField({ description: 'Derive a separate key for each context', default: false }),
+      convergent_encryption: booleanField({ description: 'Produce the same ciphertext for the same plaintext and context', default: false }),
+      exportable: booleanField({ description: 'Allow the key to be exported', default: false }),
+      allow_plaintext_backup: booleanField({ description: 'Allow plaintext backups of the key', default: false }),
+      auto_rotate_period: durationField({ description: 'Automatic rotation interval; 0 disables it', default: 0 }),
+      key_size: integerField({ description: 'Key size in bytes, for hmac keys only', default: 0 }),
       context: contextField,
       external_key_ref: externalKeyField,
     },
@@ -75,7 +75,7 @@ const keys: readonly Route<TransitFact>[] = [
   route({
     operation: 'delete',
     path: 'keys/:name',
-    summary: 'Delete a key with all its versions for good, where its settings allow that',
+    summary: 'Permanently delete a key and all its versions; requires deletion_allowed',
     fields: { name: nameField },
     handle: deleteKey,
   }),
@@ -85,19 +85,19 @@ const keys: readonly Route<TransitFact>[] = [
     summary: "Change a key's settings",
     fields: {
       name: nameField,
-      min_decryption_version: minVersion('Nothing older is decrypted or verified'),
-      min_encryption_version: minVersion('Nothing older encrypts or signs; 0 is the latest'),
-      deletion_allowed: booleanField({ description: 'The key may be deleted' }),
-      exportable: booleanField({ description: 'The key may be read; once it may, it always may' }),
-      allow_plaintext_backup: booleanField({ description: 'As exportable, for backups' }),
-      auto_rotate_period: durationField({ description: 'Rotate after this time; 0 is never' }),
+      min_decryption_version: minVersion('Minimum version allowed for decryption and verification'),
+      min_encryption_version: minVersion('Minimum version allowed for encryption and signing; 0 sets no minimum'),
+      deletion_allowed: booleanField({ description: 'Allow the key to be deleted' }),
+      exportable: booleanField({ description: 'Allow the key to be exported; cannot be disabled later' }),
+      allow_plaintext_backup: booleanField({ description: 'Allow plaintext backups of the key; cannot be disabled later' }),
+      auto_rotate_period: durationField({ description: 'Automatic rotation interval; 0 disables it' }),
     },
     handle: configureKey,
   }),
   route({
     operation: 'write',
     path: 'keys/:name/rotate',
-    summary: 'Make the next version of a key',
+    summary: 'Rotate a key',
     fields: { name: nameField, external_key_ref: externalKeyField },
     handle: (call, asked) => {
       refuseExternalKey(asked.external_key_ref);
@@ -107,21 +107,21 @@ const keys: readonly Route<TransitFact>[] = [
   route({
     operation: 'write',
     path: 'keys/:name/trim',
-    summary: 'Remove old versions for good',
-    fields: { name: nameField, min_available_version: minVersion('The oldest that stays') },
+    summary: 'Permanently delete old key versions',
+    fields: { name: nameField, min_available_version: minVersion('Oldest version to retain') },
     handle: trimKey,
   }),
   route({
     operation: 'delete',
     path: 'keys/:name/soft-delete',
-    summary: 'Let nobody use a key until it is restored',
+    summary: 'Soft-delete a key, disabling it until it is restored',
     fields: { name: nameField },
     handle: (call, { name }) => softDeleteKey(call, name, true),
   }),
   route({
     operation: 'write',
     path: 'keys/:name/soft-delete-restore',
-    summary: 'Let a key be used again',
+    summary: 'Restore a soft-deleted key',
     fields: { name: nameField },
     handle: (call, { name }) => softDeleteKey(call, name, false),
   }),
@@ -131,7 +131,7 @@ const moves: readonly Route<TransitFact>[] = [
   route({
     operation: 'read',
     path: 'wrapping_key',
-    summary: 'Read the public key that imports are encrypted for',
+    summary: 'Read the public wrapping key for imports',
     fields: {},
     handle: readWrappingKeyReply,
   }),
@@ -157,13 +157,13 @@ const moves: readonly Route<TransitFact>[] = [
     handle: deriveKey,
   }),
   ...(['export/:type/:name', 'export/:type/:name/:version'] as const).map((path) =>
-    route({ operation: 'read', path, summary: 'Read a key itself', fields: exportFields, handle: exportKey }),
+    route({ operation: 'read', path, summary: 'Export a key', fields: exportFields, handle: exportKey }),
   ),
   ...(['byok-export/:destination/:source', 'byok-export/:destination/:source/:version'] as const).map((path) =>
     route({
       operation: 'read',
       path,
-      summary: "Encrypt a key for another store's import",
+      summary: 'Export a wrapped key for import into another cluster',
       fields: byokExportFields,
       handle: byokExport,
     }),
@@ -171,7 +171,7 @@ const moves: readonly Route<TransitFact>[] = [
   route({
     operation: 'read',
     path: 'backup/:name',
-    summary: 'Read a whole key, to restore it elsewhere',
+    summary: 'Back up a key in plaintext',
     fields: { name: nameField },
     handle: backupKey,
   }),
@@ -179,7 +179,7 @@ const moves: readonly Route<TransitFact>[] = [
     route({
       operation: 'write',
       path,
-      summary: "Restore a key from a backup of this store's or another's",
+      summary: 'Restore a key from a backup',
       fields: restoreFields,
       handle: restoreKey,
     }),
@@ -190,9 +190,9 @@ const withData: readonly Route<TransitFact>[] = [
   route({
     operation: 'write',
     path: 'encrypt/:name',
-    summary: 'Encrypt; makes the key where there is none',
+    summary: 'Encrypt data, creating the key if it does not exist',
     fields: encryptFields,
-    // Who may only use keys must not make one.
+    // The existence check prevents a caller without the `create` capability from creating a key.
     exists: (call, { name }) => readSettings(call.state, name) !== undefined,
     handle: encrypt,
   }),
@@ -200,14 +200,14 @@ const withData: readonly Route<TransitFact>[] = [
   route({
     operation: 'write',
     path: 'rewrap/:name',
-    summary: 'Encrypt a ciphertext anew with the latest version',
+    summary: 'Re-encrypt a ciphertext with the latest key version',
     fields: rewrapFields,
     handle: rewrap,
   }),
   route({
     operation: 'write',
     path: 'datakey/:plaintext/:name',
-    summary: "Make a key for the caller's own encryption",
+    summary: 'Generate a data key for envelope encryption',
     fields: dataKeyFields,
     handle: makeDataKey,
   }),
@@ -215,20 +215,20 @@ const withData: readonly Route<TransitFact>[] = [
     route({ operation: 'write', path, summary: 'Sign', fields: signFields, handle: sign }),
   ),
   ...withAlgorithm('verify/:name', (path) =>
-    route({ operation: 'write', path, summary: 'Check a signature or a MAC', fields: verifyFields, handle: verify }),
+    route({ operation: 'write', path, summary: 'Verify a signature or an HMAC', fields: verifyFields, handle: verify }),
   ),
   ...withAlgorithm('hmac/:name', (path) =>
-    route({ operation: 'write', path, summary: 'Make a MAC', fields: macFields, handle: makeMac }),
+    route({ operation: 'write', path, summary: 'Generate an HMAC', fields: macFields, handle: makeMac }),
   ),
   ...withAlgorithm('hash', (path) =>
     route({ operation: 'write', path, summary: 'Hash', fields: hashFields, handle: hashInput }),
   ),
   ...['random', 'random/:urlbytes', 'random/:source/:urlbytes'].map((path) =>
-    route({ operation: 'write', path, summary: 'Draw random bytes', fields: randomFields, handle: drawRandom }),
+    route({ operation: 'write', path, summary: 'Generate random bytes', fields: randomFields, handle: drawRandom }),
   ),
 ];
 
-/** The algorithm may stand in the path. */
+/** Builds a route twice: with and without the hash algorithm as the last path segment. */
 function withAlgorithm<R>(path: string, make: (path: string) => R): readonly R[] {
   return [make(path), make(`${path}/:urlalgorithm`)];
 }

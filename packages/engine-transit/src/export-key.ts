@@ -23,10 +23,10 @@ export const exportFields: FieldsOf<ExportRequest> = {
     required: true,
   }),
   version: exportVersionField,
-  format: textField({ description: 'raw, der or pem; what the type usually has unless given', default: '' }),
+  format: textField({ description: 'Output format: raw, der or pem; the default depends on the key type', default: '' }),
 };
 
-/** Undefined data where there is no such key. */
+/** Exports key material. Returns an empty reply if the key does not exist. */
 export async function exportKey(call: Call, asked: ExportRequest): Promise<Decision<TransitFact>> {
   const refuse = (rule: string): never => {
     throw new LockstepError('invalid-input', rule);
@@ -47,7 +47,10 @@ export async function exportKey(call: Call, asked: ExportRequest): Promise<Decis
   return { reply: { data: { keys, name: asked.name, type: type.name } } };
 }
 
-/** X25519 and X448 count, because their only use is to derive encryption keys. */
+/**
+ * Reports whether the type can be exported as `encryption-key`. Includes X25519 and X448, which only derive encryption
+ * keys.
+ */
 const hasEncryptionKey = (type: KeyType): boolean => type.canEncrypt || (canAgree(type) && !type.canSign);
 
 export function askedVersions(
@@ -83,18 +86,18 @@ function exported(
 
 function symmetric(key: Uint8Array, format: string): string {
   if (format === 'der' || format === 'pem')
-    throw new LockstepError('invalid-input', 'a symmetric key has no such format: leave it out, or ask for raw');
+    throw new LockstepError('invalid-input', 'symmetric keys support only the raw format');
   return Buffer.from(key).toString('base64');
 }
 
 const hasRawFormat = ({ family }: KeyType): boolean => family === 'ed25519' || family === 'mldsa' || family === 'raw';
 
-/** OpenBao ends the PEM of RSA keys with a newline, and no other. */
+/** Ends the text with a newline for RSA keys only, matching OpenBao. */
 const ended = ({ family }: KeyType, text: string): string => `${text.trimEnd()}${family === 'rsa' ? '\n' : ''}`;
 
 function requireNoRaw(type: KeyType, format: string): void {
   if (format === 'raw' && !hasRawFormat(type))
-    throw new LockstepError('invalid-input', `${type.name} has no raw format: ask for der or pem`);
+    throw new LockstepError('invalid-input', `${type.name} has no raw format; use der or pem`);
 }
 
 function publicPart(type: KeyType, { publicKey }: KeyVersion, format: string): string {
@@ -108,7 +111,7 @@ function publicPart(type: KeyType, { publicKey }: KeyVersion, format: string): s
 function privatePart(type: KeyType, version: KeyVersion, format: string): string {
   const key = privateKeyOf(type, version);
   if (key === undefined)
-    throw new LockstepError('invalid-input', 'this version has only a public key, which public-key exports');
+    throw new LockstepError('invalid-input', 'this version has only a public key; use export type public-key');
   requireNoRaw(type, format);
   const pkcs8 = (): Buffer =>
     type.family === 'mldsa' ? mlDsaPkcs8(type, version.secret) : key.export({ format: 'der', type: 'pkcs8' });

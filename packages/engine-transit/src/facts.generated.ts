@@ -13,14 +13,17 @@ export const backupRecordCodec: wire.MessageCodec<BackupRecord> = wire.message({
 
 export interface NumberedVersion {
   readonly createdMs: number;
-  /** A symmetric key as it is, Ed25519 as seed and public key, others in PKCS #8. Empty where only the public key is here. */
+  /**
+   * Key material: raw bytes for symmetric keys, seed and public key for Ed25519, otherwise PKCS #8. Empty if only the
+   * public key is stored.
+   */
   readonly secret: Uint8Array;
   /** SubjectPublicKeyInfo; empty for symmetric keys. */
   readonly publicKey: Uint8Array;
   readonly hmacKey: Uint8Array;
-  /** How nonces are made where encryption is convergent; 0 otherwise. */
+  /** Version of the nonce derivation scheme for convergent encryption, or 0 for other keys. */
   readonly convergentVersion: number;
-  /** DER, the leaf first. */
+  /** DER certificate chain, leaf first. */
   readonly certificateChain: readonly Uint8Array[];
   readonly number: number;
 }
@@ -34,7 +37,7 @@ export const numberedVersionCodec: wire.MessageCodec<NumberedVersion> = wire.mes
   number: wire.uint(7),
 });
 
-/** Generated, imported, or restored in the place of what had that name. */
+/** Stores a generated, imported or restored key, replacing any key with the same name. */
 export interface KeyCreated {
   readonly keyType: string;
   readonly isDerived: boolean;
@@ -42,18 +45,18 @@ export interface KeyCreated {
   readonly isExportable: boolean;
   readonly allowsBackup: boolean;
   readonly allowsDeletion: boolean;
-  /** 0 is the latest. */
+  /** Oldest version allowed for encryption, or 0 for the latest version. */
   readonly minEncryptionVersion: number;
   readonly minDecryptionVersion: number;
-  /** Older ones are gone for good; 0 while none is. */
+  /** Oldest version that has not been permanently trimmed, or 0 if none was trimmed. */
   readonly minAvailableVersion: number;
   readonly latestVersion: number;
-  /** 0 is never. */
+  /** Automatic rotation period, or 0 to disable automatic rotation. */
   readonly autoRotateSeconds: number;
   readonly isImported: boolean;
   readonly mayRotateImported: boolean;
   readonly isSoftDeleted: boolean;
-  /** Of the type hmac. */
+  /** Key size in bytes, for keys of type `hmac`. */
   readonly hmacKeyBytes: number;
   readonly backup: BackupRecord | undefined;
   readonly restore: BackupRecord | undefined;
@@ -82,17 +85,20 @@ export const keyCreatedCodec: wire.MessageCodec<KeyCreated> = wire.message({
   versions: wire.repeatedEmbed(19, numberedVersionCodec),
 });
 
-/** The next one, or one that was there and has more now. */
+/** Adds the next key version or updates an existing one. */
 export interface VersionWritten {
   readonly createdMs: number;
-  /** A symmetric key as it is, Ed25519 as seed and public key, others in PKCS #8. Empty where only the public key is here. */
+  /**
+   * Key material: raw bytes for symmetric keys, seed and public key for Ed25519, otherwise PKCS #8. Empty if only the
+   * public key is stored.
+   */
   readonly secret: Uint8Array;
   /** SubjectPublicKeyInfo; empty for symmetric keys. */
   readonly publicKey: Uint8Array;
   readonly hmacKey: Uint8Array;
-  /** How nonces are made where encryption is convergent; 0 otherwise. */
+  /** Version of the nonce derivation scheme for convergent encryption, or 0 for other keys. */
   readonly convergentVersion: number;
-  /** DER, the leaf first. */
+  /** DER certificate chain, leaf first. */
   readonly certificateChain: readonly Uint8Array[];
   readonly number: number;
   readonly name: string;
@@ -108,7 +114,7 @@ export const versionWrittenCodec: wire.MessageCodec<VersionWritten> = wire.messa
   name: wire.text(8),
 });
 
-/** With it go the versions that are not available any more. */
+/** Updates a key's settings and deletes versions below the minimum available version. */
 export interface KeyConfigured {
   readonly keyType: string;
   readonly isDerived: boolean;
@@ -116,18 +122,18 @@ export interface KeyConfigured {
   readonly isExportable: boolean;
   readonly allowsBackup: boolean;
   readonly allowsDeletion: boolean;
-  /** 0 is the latest. */
+  /** Oldest version allowed for encryption, or 0 for the latest version. */
   readonly minEncryptionVersion: number;
   readonly minDecryptionVersion: number;
-  /** Older ones are gone for good; 0 while none is. */
+  /** Oldest version that has not been permanently trimmed, or 0 if none was trimmed. */
   readonly minAvailableVersion: number;
   readonly latestVersion: number;
-  /** 0 is never. */
+  /** Automatic rotation period, or 0 to disable automatic rotation. */
   readonly autoRotateSeconds: number;
   readonly isImported: boolean;
   readonly mayRotateImported: boolean;
   readonly isSoftDeleted: boolean;
-  /** Of the type hmac. */
+  /** Key size in bytes, for keys of type `hmac`. */
   readonly hmacKeyBytes: number;
   readonly backup: BackupRecord | undefined;
   readonly restore: BackupRecord | undefined;
@@ -162,7 +168,7 @@ export const keyDeletedCodec: wire.MessageCodec<KeyDeleted> = wire.message({
 });
 
 export interface MountSettings {
-  /** Encrypting with a key that is not there makes none. */
+  /** Whether encrypting with an unknown key fails instead of creating the key. */
   readonly disableUpsert: boolean;
 }
 export const mountSettingsCodec: wire.MessageCodec<MountSettings> = wire.message({
@@ -193,7 +199,7 @@ export const transitFacts: wire.Codec<TransitFact> = wire.facts({
   wrappingKeyGenerated: [6, wrappingKeyGeneratedCodec],
 });
 
-/** All of a key but what is secret. Also what is stored. */
+/** State record of a transit key's settings, without key material. */
 export interface KeySettings {
   readonly keyType: string;
   readonly isDerived: boolean;
@@ -201,19 +207,19 @@ export interface KeySettings {
   readonly isExportable: boolean;
   readonly allowsBackup: boolean;
   readonly allowsDeletion: boolean;
-  /** 0 is the latest. */
+  /** Oldest version allowed for encryption, or 0 for the latest version. */
   readonly minEncryptionVersion: number;
   readonly minDecryptionVersion: number;
-  /** Older ones are gone for good; 0 while none is. */
+  /** Oldest version that has not been permanently trimmed, or 0 if none was trimmed. */
   readonly minAvailableVersion: number;
   readonly latestVersion: number;
-  /** 0 is never. */
+  /** Automatic rotation period, or 0 to disable automatic rotation. */
   readonly autoRotateSeconds: number;
   readonly isImported: boolean;
   readonly mayRotateImported: boolean;
   /** The key is retained, but cannot be used until it is restored. */
   readonly isSoftDeleted: boolean;
-  /** Of the type hmac. */
+  /** Key size in bytes, for keys of type `hmac`. */
   readonly hmacKeyBytes: number;
   readonly backup: BackupRecord | undefined;
   readonly restore: BackupRecord | undefined;
@@ -238,17 +244,20 @@ export const keySettingsCodec: wire.MessageCodec<KeySettings> = wire.message({
   restore: wire.embed(17, backupRecordCodec),
 });
 
-/** Also what is stored. */
+/** State record of one version of a transit key. */
 export interface KeyVersion {
   readonly createdMs: number;
-  /** A symmetric key as it is, Ed25519 as seed and public key, others in PKCS #8. Empty where only the public key is here. */
+  /**
+   * Key material: raw bytes for symmetric keys, seed and public key for Ed25519, otherwise PKCS #8. Empty if only the
+   * public key is stored.
+   */
   readonly secret: Uint8Array;
   /** SubjectPublicKeyInfo; empty for symmetric keys. */
   readonly publicKey: Uint8Array;
   readonly hmacKey: Uint8Array;
-  /** How nonces are made where encryption is convergent; 0 otherwise. */
+  /** Version of the nonce derivation scheme for convergent encryption, or 0 for other keys. */
   readonly convergentVersion: number;
-  /** DER, the leaf first. */
+  /** DER certificate chain, leaf first. */
   readonly certificateChain: readonly Uint8Array[];
 }
 export const keyVersionCodec: wire.MessageCodec<KeyVersion> = wire.message({

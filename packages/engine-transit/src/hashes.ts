@@ -1,6 +1,6 @@
 import { LockstepError } from '@lockstep/contract/errors';
 
-/** By Vault's names, as Node calls them. */
+/** Maps Vault's hash names to Node.js hash names. */
 const hashes: { readonly [name: string]: string } = {
   'sha2-224': 'sha224',
   'sha2-256': 'sha256',
@@ -12,7 +12,9 @@ const hashes: { readonly [name: string]: string } = {
   'sha3-512': 'sha3-512',
 };
 
-/** SHA-1 is for signatures and MACs that others still ask for, and for nothing new. */
+/**
+ * Returns the Node.js name of a hash, or throws `invalid-input`. SHA-1 is allowed only for legacy signatures and HMACs.
+ */
 export function requireHash(name: string, allowed: { readonly sha1: boolean }): string {
   const found = Object.hasOwn(hashes, name) ? hashes[name] : undefined;
   if (found !== undefined) return found;

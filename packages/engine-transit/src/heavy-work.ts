@@ -1,17 +1,18 @@
-// What takes milliseconds, as functions that a thread of its own can run: arguments and results can be cloned, and nothing is thrown
-// that a caller should hear of.
+// CPU-intensive operations that can run in a worker thread. Arguments and results are cloneable, and invalid input is
+// reported through return values instead of exceptions.
 import { constants, generateKeyPairSync, type KeyObject, privateDecrypt, sign, verify } from 'node:crypto';
 import type { KeyVersion } from './facts.generated.ts';
 import { isSlhDsa } from './key-types.ts';
 import { checkDigest, signDigest, withLowS } from './sign-digest.ts';
 import type { SignatureWork } from './signature-work.ts';
 
-/** Undefined where the input can't be signed so. */
+/** Signs the input. Returns undefined if it cannot be signed with the given key and parameters. */
 export function makeSignature(work: SignatureWork): Uint8Array | undefined {
   try {
     const signature = work.isPrehashed ? signDigest(work) : sign(work.hash, work.input, nodeKey(work));
     if (signature === undefined) return undefined;
-    // OpenSSL signs with an SLH-DSA key whose halves do not match. Verifying costs a small fraction of signing.
+    // OpenSSL signs with an SLH-DSA key even if its public and private parts do not match. Verification detects this
+    // cheaply.
     if (isSlhDsa(work.key.asymmetricKeyType) && !checkSignature({ ...work, signature })) return undefined;
     return work.key.asymmetricKeyDetails?.namedCurve === 'secp256k1' ? withLowS(work, signature) : signature;
   } catch {
@@ -38,7 +39,7 @@ function nodeKey({ key, rsaPadding, saltBytes, encoding }: SignatureWork) {
   };
 }
 
-/** OAEP. Undefined where it was not encrypted for this key. */
+/** Decrypts with RSA-OAEP. Returns undefined if decryption fails. */
 export function decryptRsa(work: {
   readonly key: KeyObject;
   readonly hash: string;
@@ -54,12 +55,12 @@ export function decryptRsa(work: {
   }
 }
 
-/** Takes Node's names. */
+/** Generates a DER-encoded key pair. `type` and `curve` are Node.js names. */
 export function generatePair(work: {
   readonly type: string;
   readonly curve?: string;
 }): Pick<KeyVersion, 'secret' | 'publicKey'> {
-  // Node declares one overload for each type. Types without a curve ignore it.
+  // The cast selects one of Node's per-type overloads. Key types without a curve ignore `namedCurve`.
   const { privateKey, publicKey } = generateKeyPairSync(work.type as 'ec', {
     namedCurve: work.curve ?? '',
     privateKeyEncoding: { format: 'der', type: 'pkcs8' },

@@ -1,4 +1,4 @@
-// Requests from a client that has a token and means harm.
+// Tests malicious requests from an authenticated client.
 import { createPublicKey, randomBytes } from 'node:crypto';
 import { type TriedEngine, tryEngine } from '@lockstep/contract/try-engine';
 import { pem } from '@lockstep/x509/pem';
@@ -32,11 +32,11 @@ test.each<[string, Body, RegExp, string]>([
   ['has a name that no route accepts', {}, /"name":"app"/, `"name":"${'n'.repeat(129)}"`],
   ['has its own ciphertext prefix', {}, /"version_template":""/, '"version_template":"x{{version}}"'],
   ['has an RSA key of another size', rsa, /"type":3/, '"type":4'],
-  ['has an RSA prime that is no factor', rsa, /"Primes":\[/, '"Primes":[9'],
+  ['has an RSA prime that does not divide the modulus', rsa, /"Primes":\[/, '"Primes":[9'],
   ['has an EC key whose halves do not match', { type: 'ecdsa-p256' }, /"ec_d":\d+/, '"ec_d":7'],
   ['has an Ed25519 key whose halves do not match', { type: 'ed25519' }, /"key":".{8}/, '"key":"AAAAAAAA'],
   ["has another type under ML-DSA's number", {}, /"type":0/, '"type":13'],
-])('a backup that %s is refused', async (_, key, from, to) => {
+])('rejects a backup that %s', async (_, key, from, to) => {
   const engine = await mount(key);
   const backup = btoa((await backupOf(engine)).replace(from, to));
   await expect(engine.request('write', 'restore', { backup, force: true })).rejects.toMatchObject(refused);

@@ -1,4 +1,5 @@
-// Keys that were made elsewhere. They come encrypted for the mount's wrapping key, or are public keys alone.
+// Imports externally generated keys. Secret keys arrive encrypted with the mount's wrapping key, and public keys as
+// PEM.
 import type { KeyObject } from 'node:crypto';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
@@ -31,10 +32,10 @@ interface MaterialRequest {
 }
 const materialFields: FieldsOf<MaterialRequest> = {
   name: nameField,
-  ciphertext: inputField('Base64: an AES-256 key encrypted for the wrapping key, and the key wrapped by that'),
-  public_key: textField({ description: 'PEM, to import a public key alone', default: '' }),
+  ciphertext: inputField('Base64 of an ephemeral AES-256 key encrypted with the wrapping key, followed by the key wrapped with that AES key'),
+  public_key: textField({ description: 'Public key in PEM, to import without a private key', default: '' }),
   hash_function: textField({
-    description: 'Of the encryption: SHA1, SHA224, SHA256, SHA384, SHA512',
+    description: 'RSA-OAEP hash function: SHA1, SHA224, SHA256, SHA384 or SHA512',
     default: 'SHA256',
   }),
 };
@@ -51,25 +52,25 @@ export interface ImportRequest extends MaterialRequest {
 export const importFields: FieldsOf<ImportRequest> = {
   ...materialFields,
   type: textField({ description: 'Type of the key', default: 'aes256-gcm96' }),
-  allow_rotation: booleanField({ description: 'Later versions may be made here', default: false }),
-  derived: booleanField({ description: 'A key for each context is derived', default: false }),
+  allow_rotation: booleanField({ description: 'Allow Lockstep to rotate the imported key', default: false }),
+  derived: booleanField({ description: 'Derive a separate key for each context', default: false }),
   convergent_encryption: booleanField({ description: 'Not supported for imported keys', default: false }),
   context: { ...contextField, description: 'Has no effect on an import, as in Vault' },
-  exportable: booleanField({ description: 'The key may be read', default: false }),
-  allow_plaintext_backup: booleanField({ description: 'The key may be backed up', default: false }),
-  auto_rotate_period: durationField({ description: 'Rotate after this time; 0 is never', default: 0 }),
+  exportable: booleanField({ description: 'Allow the key to be exported', default: false }),
+  allow_plaintext_backup: booleanField({ description: 'Allow plaintext backups of the key', default: false }),
+  auto_rotate_period: durationField({ description: 'Automatic rotation interval; 0 disables it', default: 0 }),
 };
 export interface ImportVersionRequest extends MaterialRequest {
   readonly version: number;
 }
 export const importVersionFields: FieldsOf<ImportVersionRequest> = {
   ...materialFields,
-  version: integerField({ description: 'The one that gets its private key; a new one unless given', default: 0 }),
+  version: integerField({ description: 'Existing version to add the private key to; omit to create a new version', default: 0 }),
 };
 
 const wrappingBits = 4096;
 
-/** The public key that imports are encrypted for. It is made when it is first asked for. */
+/** Returns the public wrapping key for imports, generating the key pair on first use. */
 export async function readWrappingKeyReply(call: Call): Promise<Decision<TransitFact>> {
   const known = readWrappingKey(call.state);
   const made = known === undefined ? await generateKey(call, { type: 'rsa', bits: wrappingBits }) : undefined;
@@ -135,7 +136,7 @@ export function importedVersion(call: Call, type: KeyType, material: Material, i
   };
 }
 
-/** The next version, or the private key of one that had none. */
+/** Imports a new key version, or adds the private key to a version that has only a public key. */
 export async function importVersion(call: Call, asked: ImportVersionRequest): Promise<Decision<TransitFact>> {
   const { name } = asked;
   const key = requireKey(call, name, `no key found with name ${name}; to import a new key, use the import/ endpoint`);
@@ -157,7 +158,7 @@ export async function importVersion(call: Call, asked: ImportVersionRequest): Pr
   if (asked.version > 0)
     throw new LockstepError(
       'invalid-input',
-      'only a version without its private key can be given that, and only its own',
+      'an existing version can be updated only if it has no private key and the imported key matches its public key',
     );
   requireRoom(settings);
   const version = importedVersion(call, type, material, settings.isConvergent);
@@ -174,7 +175,10 @@ async function importedMaterial(call: Call, type: KeyType, asked: MaterialReques
   return material;
 }
 
-/** An SLH-DSA private key contains its public key. Node can show that they match only by a trial signature. */
+/**
+ * Checks that an SLH-DSA private key matches its embedded public key. Node.js can detect a mismatch only through a test
+ * signature.
+ */
 export async function requireMatchingHalves(call: Call, type: KeyType, { secret }: Material): Promise<void> {
   if (!isSlhDsa(type.name)) return;
   const work = { ...plainScheme, key: loadStoredPrivateKey(secret), input: Buffer.of(0), hash: undefined };
@@ -255,5 +259,5 @@ export function requireTypeOf(key: KeyObject, type: KeyType): void {
       : type.family === 'ec'
         ? key.asymmetricKeyType === 'ec' && namedCurve === type.curve
         : key.asymmetricKeyType === (type.family === 'mldsa' ? type.nodeName : type.name);
-  if (!fits) throw new LockstepError('invalid-input', `the key is none of type ${type.name}`);
+  if (!fits) throw new LockstepError('invalid-input', `the key is not of type ${type.name}`);
 }

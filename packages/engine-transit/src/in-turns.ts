@@ -2,7 +2,10 @@ import { setImmediate } from 'node:timers/promises';
 import { LockstepError } from '@lockstep/contract/errors';
 import { batchMsMax, loopMicrosecondsMax } from './limits.ts';
 
-/** Maps batch items or key versions in order and yields to the event loop between them. Stops when the client has gone or time is up. */
+/**
+ * Maps items in order, periodically yielding to the event loop. Throws `deadline-exceeded` on abort or after
+ * `batchMsMax`.
+ */
 export async function mapInTurns<T, R>(
   signal: AbortSignal,
   items: readonly T[],
@@ -16,7 +19,7 @@ export async function mapInTurns<T, R>(
     if (signal.aborted || nowMs - startedMs > batchMsMax)
       throw new LockstepError(
         'deadline-exceeded',
-        `the request was given up after ${results.length} items: ask for fewer at once`,
+        `the request was aborted after ${results.length} items; send a smaller batch`,
       );
     if ((nowMs - turnStartedMs) * 1_000 > loopMicrosecondsMax) {
       await setImmediate();

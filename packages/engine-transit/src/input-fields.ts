@@ -1,4 +1,4 @@
-// Fields that several operations on data have.
+// Request fields shared by the transit operations.
 import { type FieldSpec, integerField, textField } from '@lockstep/contract/fields';
 import { withCanonicalForm } from '@lockstep/contract/canonical';
 import { inputLengthMax, nameLengthMax } from './limits.ts';
@@ -9,7 +9,7 @@ export const nameField: FieldSpec<string> = textField({
   max: nameLengthMax,
 });
 export const contextField: FieldSpec<string> = textField({
-  description: 'Base64; of a derived key, what the key for this request is derived by',
+  description: 'Base64-encoded key derivation context; required for derived keys',
   default: '',
   max: inputLengthMax,
 });
@@ -19,18 +19,18 @@ export const keyVersionField: FieldSpec<number> = integerField({
   min: Number.MIN_SAFE_INTEGER,
 });
 export const associatedDataField: FieldSpec<string> = textField({
-  description: 'Base64; is not encrypted, and must be the same to decrypt',
+  description: 'Base64-encoded data that is authenticated but not encrypted; must match on decryption',
   default: '',
   max: inputLengthMax,
 });
 
-/** Undefined where it isn't given, since an empty one is an input too. */
+/** Defines an input field with no default, so that a missing value can be distinguished from an empty one. */
 export function inputField(description: string): FieldSpec<string | undefined> {
   return textField({ description, max: inputLengthMax });
 }
 
-/** `1`, `01` and `v1` name the same version. */
+/** Version selector for exports. `1`, `01` and `v1` are equivalent. */
 export const exportVersionField: FieldSpec<string> = withCanonicalForm(
-  textField({ description: 'A number or latest; all unless given', default: '' }),
+  textField({ description: 'Version number or latest; defaults to all versions', default: '' }),
   (text) => text.replace(/^v?0*(?=\d)/, ''),
 );

@@ -17,7 +17,7 @@ async function publicKey(engine: TriedEngine, name: string): Promise<string> {
 }
 
 test.each(['mldsa-44', 'mldsa-65', 'mldsa-87'])(
-  'a %s key signs, and moves only to an upgraded cluster',
+  'a %s key signs, and can be restored or imported only after the upgrade',
   async (type) => {
     const engine = mount();
     await engine.request('write', 'keys/a', { type, ...movable });
@@ -40,7 +40,7 @@ test.each(['mldsa-44', 'mldsa-65', 'mldsa-87'])(
   },
 );
 
-test('two parties derive the same key, and never replace one', async () => {
+test('two parties derive the same key, and derivation never overwrites a key', async () => {
   const engine = mount();
   for (const name of ['a', 'b']) await engine.request('write', `keys/${name}`, { type: 'ecdsa-p256' });
   await engine.request('write', 'keys/c', { type: 'ecdsa-p384' });
@@ -54,7 +54,7 @@ test('two parties derive the same key, and never replace one', async () => {
   const { data } = await engine.request('write', 'encrypt/ab', { plaintext: input });
   expect((await engine.request('write', 'decrypt/ba', data)).data).toEqual({ plaintext: input });
   await expect(derive('a', 'b')).rejects.toThrow('already exists');
-  await expect(derive('a', 'c')).rejects.toThrow('none of type ecdsa-p256');
+  await expect(derive('a', 'c')).rejects.toThrow('not of type ecdsa-p256');
 });
 
 test("a key signs its certificate request, and refuses another key's certificate", async () => {

@@ -16,5 +16,5 @@ export function requireTypeInForce(call: Call, type: KeyType): void {
 
 export function refuseExternalKey(reference: string): void {
   if (reference !== '')
-    throw new LockstepError('invalid-input', 'external_key_ref is not supported: keys are kept here');
+    throw new LockstepError('invalid-input', 'external_key_ref is not supported: keys are always stored in Lockstep');
 }

@@ -1,4 +1,4 @@
-// The key types that OpenBao does not have.
+// Tests the key types that OpenBao does not support.
 import {
   createPrivateKey,
   createPublicKey,
@@ -191,5 +191,5 @@ test('an SLH-DSA key whose halves do not match is refused', async () => {
 
 test('a key of another curve with the same size is refused', async () => {
   const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
-  await expect(importKey('other', 'ecdsa-secp256k1', privateKey)).rejects.toThrow('none of type');
+  await expect(importKey('other', 'ecdsa-secp256k1', privateKey)).rejects.toThrow('not of type');
 });

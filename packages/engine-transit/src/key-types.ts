@@ -1,16 +1,16 @@
-// What each type of key is and can do.
+// Transit key types and their capabilities.
 import type { AeadName } from './ciphers.ts';
 
 interface Traits {
   readonly canEncrypt: boolean;
   readonly canSign: boolean;
-  /** A key for each context can be derived from it. */
+  /** Whether the type supports per-context key derivation. */
   readonly canDerive: boolean;
-  /** In a backup. */
+  /** Numeric type identifier in the backup format. */
   readonly number: number;
-  /** In a reply about its versions. */
+  /** Name reported for each version when the key is read. */
   readonly label: string;
-  /** The fact version that introduced it. Older nodes could store such a key, but not use it. */
+  /** Fact version that introduced the type. Older nodes could store such a key but not use it. */
   readonly since?: number;
 }
 
@@ -20,24 +20,24 @@ export type KeyType =
   | (Traits & {
       readonly family: 'ec';
       readonly name: string;
-      /** Node's name of the curve. */
+      /** Curve name in Node.js. */
       readonly curve: string;
       readonly bits: number;
-      /** What a signature, or its check, takes about. */
+      /** Approximate time to create or verify one signature. */
       readonly microseconds: number;
     })
   | (Traits & {
       readonly family: 'rsa';
       readonly name: string;
       readonly bits: number;
-      /** What the private key's part takes about. */
+      /** Approximate time of one private key operation. */
       readonly microseconds: number;
     })
   | MlDsaType
   | RawType
   | (Traits & { readonly family: 'hmac'; readonly name: 'hmac' });
 
-/** The post-quantum signatures of FIPS 204. */
+/** An ML-DSA post-quantum signature key type (FIPS 204). */
 export interface MlDsaType extends Traits {
   readonly family: 'mldsa';
   readonly name: string;
@@ -48,19 +48,19 @@ export interface MlDsaType extends Traits {
   readonly signatureBytes: number;
 }
 
-/** A key pair that has no parameters, and whose halves are byte strings: Ed448, X25519, X448 and SLH-DSA. */
+/** A key type whose public and private keys are plain byte strings: Ed448, X25519, X448 and SLH-DSA. */
 interface RawType extends Traits {
   readonly family: 'raw';
-  /** Also Node's name. */
+  /** Key type name, identical in the API and in Node.js. */
   readonly name: string;
   readonly oid: string;
   /** The approximate time of one signature. */
   readonly microseconds: number;
-  /** 0 for a key agreement type. */
+  /** Signature size. 0 for key agreement types. */
   readonly signatureBytes: number;
 }
 
-/** Backup numbers from here on are our own. Vault and OpenBao count up from 0. */
+/** First backup type number for Lockstep-only key types. Vault and OpenBao number theirs from 0. */
 const firstOwnNumber = 1_000;
 
 const encrypts = { canEncrypt: true, canSign: false, canDerive: true } as const;
@@ -104,7 +104,7 @@ function raw(
   return { family: 'raw', name, oid, microseconds, signatureBytes, ...traits };
 }
 
-/** FIPS 205. The name is Vault Enterprise's `parameter_set`. */
+/** Defines an SLH-DSA key type (FIPS 205), named after Vault Enterprise's `parameter_set`. */
 function slhDsa(set: string, arc: number, cost: SignatureCost): KeyType {
   return raw(`slh-dsa-${set}`, firstOwnNumber + arc, `2.16.840.1.101.3.4.3.${arc}`, cost);
 }
@@ -115,7 +115,7 @@ const all: readonly KeyType[] = [
   aead('chacha20-poly1305', 32, 5),
   aead('xchacha20-poly1305', 32, 11),
   { family: 'ed25519', name: 'ed25519', ...signs, canDerive: true, number: 2, label: 'ed25519' },
-  // As OpenSSL does it on a server's core.
+  // Timings are approximate, for OpenSSL on one server core.
   ec(256, 1, 50),
   ec(384, 6, 1_000),
   ec(521, 7, 2_500),
@@ -149,7 +149,7 @@ const all: readonly KeyType[] = [
 
 const byName: ReadonlyMap<string, KeyType> = new Map(all.map((type) => [type.name, type]));
 
-/** Undefined where there is no such type. */
+/** Returns the key type with this name, or undefined if it is unknown. */
 export function findKeyType(name: string): KeyType | undefined {
   return byName.get(name);
 }
@@ -158,17 +158,17 @@ export function keyTypeOfNumber(number: number): KeyType | undefined {
   return all.find((type) => type.number === number);
 }
 
-/** Whether the backup format of Vault and OpenBao has no such type. Its backups hold the key in PKCS #8. */
+/** Reports whether the type is absent from the Vault and OpenBao backup format. Such keys are backed up as PKCS #8. */
 export function isOwnType({ number }: KeyType): boolean {
   return number >= firstOwnNumber;
 }
 
-/** Takes our name of a type, or Node's. */
+/** Reports whether a transit or Node.js key type name is an SLH-DSA variant. */
 export function isSlhDsa(name = ''): boolean {
   return name.startsWith('slh-dsa-');
 }
 
-/** Whether it can be the base key of `derive-key`. */
+/** Reports whether a key of this type can be the base key for `derive-key`. */
 export function canAgree({ family, canSign }: KeyType): boolean {
   return family === 'ec' || (family === 'raw' && !canSign);
 }

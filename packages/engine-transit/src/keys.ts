@@ -1,11 +1,11 @@
-// Layout of a transit mount. A name comes last in each key, so that nothing in it can be taken for something else.
+// State keys of a transit mount. Names come last in each key, so their characters cannot make a key ambiguous.
 
 export const mountSettingsKey = 'config';
 export const wrappingKeyKey = 'wrapping-key';
 
 export const namePrefix = 'key/';
 
-/** A key's settings. It exists while these do. */
+/** Returns the state key of a transit key's settings. The transit key exists as long as this record does. */
 export function settingsKey(name: string): string {
   return `${namePrefix}${name}`;
 }

@@ -1,31 +1,36 @@
 const KiB = 1024;
 
-/** Characters of a key's name. */
+/** Maximum length of a key name, in characters. */
 export const nameLengthMax = 128;
-/** Characters of an input in base64: as much as a request's body may hold. */
+/** Maximum length of a base64 input. Matches the request body limit. */
 export const inputLengthMax: number = 1024 * KiB;
-/** Items of one batch: a body of small ones has room for more, and all are answered at once. */
+/** Maximum items per batch. The body limit alone would allow more small items, and all results go into one response. */
 export const batchItemsMax = 10_000;
-/** For how long one batch is worked on: as long as clients wait for an answer. */
+/** Maximum processing time for a batch. Matches the usual client timeout. */
 export const batchMsMax = 60_000;
-/** The estimated time of one batch of SLH-DSA signatures. A third of a request's deadline leaves room for a slow or busy node. */
+/**
+ * Maximum estimated signing time for an SLH-DSA batch. A third of the request deadline leaves headroom for a busy node.
+ */
 export const batchSigningMicrosecondsMax = 10_000_000;
-/** Bytes of the post-quantum signatures of one batch. In base64 they fit in the 4 MiB that gRPC clients accept by default. */
+/** Maximum total size of post-quantum signatures in a batch. In base64 they fit gRPC's default 4 MiB message limit. */
 export const batchSignatureBytesMax: number = 2048 * KiB;
-/** The highest version number in a backup. Ciphertexts have room for nine digits, and rotation must be able to go on. */
+/** Maximum version number in a backup. Ciphertexts allow nine digits, so this leaves room for further rotations. */
 export const restoredVersionMax = 100_000_000;
-/** Characters of a certificate chain in PEM. Reading a key returns the chain of every version. */
+/** Maximum length of a PEM certificate chain. Reading a key returns the chain of every version. */
 export const chainLengthMax: number = 32 * KiB;
-/** Versions of one key that are kept: one an hour for a year. A key is deleted, trimmed and listed in one go. */
+/**
+ * Maximum stored versions per key, since one operation deletes, trims or lists them all. Allows a year of hourly
+ * rotation.
+ */
 export const keyVersionsMax = 10_000;
-/** Bytes of a key of the type `hmac` (Vault's bounds). */
+/** Minimum and maximum sizes of an `hmac` key, as in Vault. */
 export const hmacKeyBytesMin = 32;
 export const hmacKeyBytesMax = 512;
-/** Vault's least. */
+/** Minimum automatic rotation interval, as in Vault. */
 export const autoRotateSecondsMin = 3_600;
-/** Random bytes of one answer (Vault's bound). */
+/** Maximum random bytes per request, as in Vault. */
 export const randomBytesMax: number = 128 * KiB;
-/** Work that takes longer goes to a thread of its own: a turn of the event loop should stay below some milliseconds. */
+/** Maximum time that an operation may block the event loop. Longer operations run in a worker thread. */
 export const loopMicrosecondsMax = 2_000;
-/** Keys of one list. More are refused with a word on paging, since a list that was cut would look like a whole one. */
+/** Maximum keys in a listing. Larger listings must be paginated, because a truncated list would look complete. */
 export const listedMax = 20_000;

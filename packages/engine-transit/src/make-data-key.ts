@@ -16,14 +16,14 @@ export interface DataKeyRequest {
 }
 export const dataKeyFields: FieldsOf<DataKeyRequest> = {
   name: nameField,
-  plaintext: textField({ description: 'plaintext, or wrapped for the encrypted key alone', required: true }),
-  bits: integerField({ description: '128, 256 or 512', default: 256 }),
+  plaintext: textField({ description: 'plaintext to include the unencrypted key, or wrapped to return only the ciphertext', required: true }),
+  bits: integerField({ description: 'Key size in bits: 128, 256 or 512', default: 256 }),
   context: contextField,
   associated_data: associatedDataField,
   key_version: keyVersionField,
 };
 
-/** A new key for the caller's own encryption, which only this mount's key gives back later. It is stored nowhere. */
+/** Generates a data key for envelope encryption and encrypts it with the named key. The data key is not stored. */
 export function makeDataKey(call: Call, asked: DataKeyRequest): Decision<TransitFact> {
   if (asked.plaintext !== 'plaintext' && asked.plaintext !== 'wrapped')
     throw new LockstepError('invalid-input', "Invalid path, must be 'plaintext' or 'wrapped'");

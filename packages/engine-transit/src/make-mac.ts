@@ -14,7 +14,7 @@ import { versionedText } from './versioned-text.ts';
 interface MacItem {
   readonly input: string | undefined;
 }
-const itemFields: FieldsOf<MacItem> = { input: inputField('Base64 of what to authenticate') };
+const itemFields: FieldsOf<MacItem> = { input: inputField('Base64-encoded input') };
 
 export interface MacRequest extends MacItem {
   readonly algorithm: string;
@@ -25,14 +25,14 @@ export interface MacRequest extends MacItem {
 }
 export const macFields: FieldsOf<MacRequest> = {
   ...itemFields,
-  algorithm: textField({ description: 'sha1, sha2-… or sha3-…', default: 'sha2-256' }),
-  urlalgorithm: aliasField('algorithm', textField({ description: 'The same, in the path' })),
+  algorithm: textField({ description: 'Hash algorithm: sha1, sha2-… or sha3-…', default: 'sha2-256' }),
+  urlalgorithm: aliasField('algorithm', textField({ description: 'Hash algorithm, as a path parameter' })),
   key_version: keyVersionField,
   name: nameField,
   batch_input: batchField,
 };
 
-/** HMAC, by a key that every version of any type has beside its own. */
+/** Computes an HMAC. Works with any key type, because every key version has an HMAC key. */
 export async function makeMac(call: Call, asked: MacRequest): Promise<Decision<TransitFact>> {
   const key = requireUsableKey(call, asked.name);
   const hash = requireHash(asked.urlalgorithm ?? asked.algorithm, { sha1: true });

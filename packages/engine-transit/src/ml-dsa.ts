@@ -7,7 +7,7 @@ import type { MlDsaType } from './key-types.ts';
 
 export const seedBytes = 32;
 
-/** The seed form of RFC 9881 §6. OpenSSL would add the expanded key, which Go refuses. */
+/** Encodes a key as seed-only PKCS #8 (RFC 9881 §6). OpenSSL's export would add the expanded key, which Go rejects. */
 export function mlDsaPkcs8(type: MlDsaType, seed: Uint8Array): Buffer {
   return encode(sequence(integer(0), sequence(oid(type.oid)), octetString(implicit(0, seed))));
 }
@@ -20,7 +20,7 @@ export function mlDsaMaterial(type: MlDsaType, seed: Uint8Array): Pick<KeyVersio
   return { secret: seed, publicKey: extractPublicKey(mlDsaKeyOf(type, seed)).export({ format: 'der', type: 'spki' }) };
 }
 
-/** Undefined for a key that was imported in expanded form only. */
+/** Returns the key's seed, or undefined if the key was imported in expanded form only. */
 export function seedOf(key: KeyObject): Buffer | undefined {
   try {
     const { priv } = key.export({ format: 'jwk' });

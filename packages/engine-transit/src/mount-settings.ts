@@ -19,7 +19,7 @@ export const settingsRoutes: readonly Route<TransitFact>[] = [
     operation: 'write',
     path: 'config/keys',
     summary: "Change the mount's settings",
-    fields: { disable_upsert: booleanField({ description: 'Encrypting makes no keys' }) },
+    fields: { disable_upsert: booleanField({ description: 'Prevent the encrypt endpoint from creating keys' }) },
     handle: (call, asked) => {
       const refusesUpsert = asked.disable_upsert ?? readMountSettings(call.state).disableUpsert;
       return {
@@ -31,25 +31,25 @@ export const settingsRoutes: readonly Route<TransitFact>[] = [
   }),
 ];
 
-/** Vault bounds its cache of keys here. This store has one cache for everything, with a bound of its own. */
+/** Compatibility routes for Vault's key cache size. Lockstep uses one shared, bounded state cache instead. */
 export const cacheRoutes: readonly Route<TransitFact>[] = [
   route({
     operation: 'read',
     path: 'cache-config',
-    summary: 'Keys are cached with everything else: always 0, which is no bound of their own',
+    summary: 'Read the key cache size (always 0)',
     fields: {},
     handle: () => ({ reply: { data: { size: 0 } } }),
   }),
   route({
     operation: 'write',
     path: 'cache-config',
-    summary: 'Takes 0 only',
-    fields: { size: integerField({ description: '0: keys have no cache of their own', default: 0 }) },
+    summary: 'Set the key cache size (only 0 is accepted)',
+    fields: { size: integerField({ description: 'Must be 0; there is no separate key cache', default: 0 }) },
     handle: (_call, { size }) => {
       if (size !== 0)
         throw new LockstepError(
           'invalid-input',
-          'size must be 0: keys are cached with everything else, without a bound of their own',
+          'size must be 0: there is no separate key cache',
         );
       return { reply: { data: { size: 0 } } };
     },

@@ -6,10 +6,10 @@ import { isOwnType, type KeyType } from './key-types.ts';
 import { mlDsaMaterial, seedBytes } from './ml-dsa.ts';
 import { runWork } from './run-work.ts';
 
-/** 256 bits, whatever the type: it serves for MACs with any hash. */
+/** Size of each version's HMAC key: 256 bits, regardless of the key type and hash. */
 const hmacKeyBytes = 32;
 
-/** Draws or generates what the next version of a key holds. */
+/** Generates the key material for a new key version. */
 export async function newVersion(call: Call, type: KeyType, settings: KeySettings): Promise<KeyVersion> {
   const material = await newMaterial(call, type, settings);
   return {

@@ -14,7 +14,7 @@ interface TakenKey {
   readonly hmacs: readonly JsonObject[];
 }
 
-/** Keys of a real OpenBao, and what it made with them. */
+/** Keys, ciphertexts, signatures and HMACs recorded from OpenBao. */
 const taken: {
   readonly plaintext: string;
   readonly context: string;
@@ -24,8 +24,8 @@ const taken: {
 
 const mount = (): TriedEngine => tryEngine(transit, { random: randomBytes });
 
-describe.each(taken.keys)('a key of OpenBao, $name ($type)', ({ name, backup, ciphertexts, signatures, hmacs }) => {
-  it('decrypts, verifies and authenticates what OpenBao made', async () => {
+describe.each(taken.keys)('OpenBao key $name ($type)', ({ name, backup, ciphertexts, signatures, hmacs }) => {
+  it('is compatible with OpenBao ciphertexts, signatures and HMACs', async () => {
     const engine = mount();
     await engine.request('write', 'restore', { backup });
     for (const ciphertext of ciphertexts)
@@ -42,7 +42,7 @@ describe.each(taken.keys)('a key of OpenBao, $name ($type)', ({ name, backup, ci
     }
   });
 
-  it('refuses the same for another input', async () => {
+  it('rejects the signatures and HMACs for a different input', async () => {
     const engine = mount();
     await engine.request('write', 'restore', { backup });
     const other = Buffer.from('another').toString('base64');
@@ -58,7 +58,7 @@ describe.each(taken.keys)('a key of OpenBao, $name ($type)', ({ name, backup, ci
       });
   });
 
-  it('signs so that the same check accepts it', async () => {
+  it('creates signatures that verify with the same parameters', async () => {
     const engine = mount();
     await engine.request('write', 'restore', { backup });
     for (const { signature: _, ...asked } of signatures) {
@@ -71,7 +71,7 @@ describe.each(taken.keys)('a key of OpenBao, $name ($type)', ({ name, backup, ci
     }
   });
 
-  it('goes into a backup that says the same', async () => {
+  it('produces an equivalent backup', async () => {
     const engine = mount();
     await engine.request('write', 'restore', { backup });
     const own = textOf((await engine.request('read', `backup/${name}`)).data?.['backup']);
@@ -84,12 +84,12 @@ describe.each(taken.keys)('a key of OpenBao, $name ($type)', ({ name, backup, ci
   });
 });
 
-/** Go's have nanoseconds. */
+/** Removes timestamps, which have nanosecond precision in Go and do not round-trip. */
 function withoutTimes(value: object): object {
   return JSON.parse(JSON.stringify(value, (key, member: unknown) => (key === 'time' ? undefined : member)));
 }
 
-it('convergent encryption gives what OpenBao gives', async () => {
+it('convergent encryption matches the ciphertext from OpenBao', async () => {
   for (const { name, backup, ciphertexts } of taken.keys.filter((key) => key.name.endsWith('convergent'))) {
     const engine = mount();
     await engine.request('write', 'restore', { backup });
@@ -99,7 +99,7 @@ it('convergent encryption gives what OpenBao gives', async () => {
   }
 });
 
-it('a key whose oldest versions were trimmed comes back with the others', async () => {
+it('restores the remaining versions of a trimmed key', async () => {
   const engine = mount();
   await engine.request('write', 'restore', { backup: taken.trimmed });
   expect((await engine.request('read', 'keys/aes256')).data).toMatchObject({

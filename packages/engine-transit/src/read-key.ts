@@ -13,11 +13,11 @@ export interface ShownKey {
   readonly name: string;
   readonly settings: KeySettings;
   readonly versions: readonly NumberedVersion[];
-  /** Base64: shows the public keys that a derived key has for it. */
+  /** Base64 derivation context, used to compute the public keys of a derived key. */
   readonly context: string;
 }
 
-/** Undefined where there is no such key. */
+/** Returns a key's metadata, or undefined if the key does not exist. */
 export async function readKeyReply(
   call: Call,
   asked: { readonly name: string; readonly context: string },
@@ -32,7 +32,7 @@ export async function readKeyReply(
   });
 }
 
-/** From `oldest` to the latest. */
+/** Returns the stored versions from `oldest` through `latestVersion`. */
 export function keptVersions(
   call: Pick<Call, 'state'>,
   name: string,
@@ -46,7 +46,7 @@ export function keptVersions(
   return versions;
 }
 
-/** All that may be told of a key, in Vault's shape. */
+/** Formats a key's non-secret metadata as Vault returns it. */
 export async function keyReply(call: Call, { name, settings, versions, context }: ShownKey): Promise<JsonObject> {
   const type = typeOf(settings);
   const shown = (version: KeyVersion): Json =>
@@ -73,7 +73,7 @@ export async function keyReply(call: Call, { name, settings, versions, context }
       ? { key_size: settings.hmacKeyBytes }
       : { keys: await byVersion(call, versions, shown) }),
     ...(settings.isDerived ? { kdf: 'hkdf_sha256', convergent_encryption: settings.isConvergent } : {}),
-    // Each version has its own.
+    // -1 means that each key version records its own convergent scheme version.
     ...(settings.isConvergent ? { convergent_encryption_version: -1 } : {}),
     ...(settings.isImported ? { imported_key_allow_rotation: settings.mayRotateImported } : {}),
     ...(settings.backup === undefined ? {} : { backup_info: copiedReply(settings.backup) }),
@@ -81,7 +81,7 @@ export async function keyReply(call: Call, { name, settings, versions, context }
   };
 }
 
-/** The `keys` of a response: one value for each version number. */
+/** Builds a response's `keys` object, which maps each version number to a formatted value. */
 export async function byVersion(
   call: Call,
   versions: readonly NumberedVersion[],
@@ -115,16 +115,16 @@ function publicPart({ type, settings, version, context }: ShownVersion): JsonObj
   };
 }
 
-/** The key for one context, in base64. */
+/** Returns the base64 Ed25519 public key derived for `context`. */
 export function derivedPublicKey(version: KeyVersion, context: Buffer): string {
   const key = extractPublicKey(ed25519KeyOf(derive(version.secret, context, 32)));
   return key.export({ format: 'der', type: 'spki' }).subarray(-32).toString('base64');
 }
 
-/** The bytes of a SubjectPublicKeyInfo before an ML-DSA key itself. */
+/** Length of the SubjectPublicKeyInfo header that precedes a raw ML-DSA key. */
 const mlDsaHeadBytes = 22;
 
-/** ECDSA and RSA in PEM with a line end, others as raw bytes in base64. */
+/** Formats ECDSA and RSA public keys as newline-terminated PEM, and other types as raw bytes in base64. */
 export function publicKeyText(type: KeyType, spki: Uint8Array): string {
   if (type.family === 'raw')
     return publicKeyOf({ publicKey: spki }).export({ format: 'raw-public' }).toString('base64');

@@ -14,19 +14,19 @@ const parseSettings = memoise((bytes) => keySettingsCodec.decode(bytes));
 const parseVersion = memoise((bytes) => keyVersionCodec.decode(bytes));
 const parseMountSettings = memoise((bytes) => mountSettingsCodec.decode(bytes));
 
-/** Undefined where there is no such key. */
+/** Returns a key's settings, or undefined if the key does not exist. */
 export function readSettings(state: PointState, name: string): KeySettings | undefined {
   const stored = state.get(settingsKey(name));
   return stored === undefined ? undefined : parseSettings(stored);
 }
 
-/** Undefined where the version isn't kept any more, or isn't there yet. */
+/** Returns a key version, or undefined if it was trimmed or does not exist. */
 export function readVersion(state: PointState, name: string, number: number): KeyVersion | undefined {
   const stored = state.get(versionKey(name, number));
   return stored === undefined ? undefined : parseVersion(stored);
 }
 
-/** The oldest that is kept. */
+/** Returns the number of the oldest stored version. */
 export function firstVersion(settings: KeySettings): number {
   return Math.max(settings.minAvailableVersion, 1);
 }
@@ -36,7 +36,7 @@ export function readMountSettings(state: PointState): MountSettings {
   return stored === undefined ? mountSettingsCodec.initial : parseMountSettings(stored);
 }
 
-/** PKCS #8; undefined until somebody has asked for it. */
+/** Returns the wrapping key in PKCS #8, or undefined if it has not been generated yet. */
 export function readWrappingKey(state: PointState): Uint8Array | undefined {
   return state.get(wrappingKeyKey);
 }

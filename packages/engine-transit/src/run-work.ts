@@ -11,7 +11,10 @@ interface Works {
 }
 const works: Works = { makeSignature, checkSignature, decryptRsa, generatePair };
 
-/** Here where it is quick, and in a thread of its own where others would wait for it. */
+/**
+ * Runs an operation inline, or in a worker thread if its estimated `microseconds` would block the event loop for too
+ * long.
+ */
 export async function runWork<N extends keyof Works>(
   call: Pick<Call, 'offload'>,
   name: N,
@@ -21,7 +24,7 @@ export async function runWork<N extends keyof Works>(
   const run: (argument: never) => unknown = works[name];
   if (microseconds <= loopMicrosecondsMax) return run(argument as never) as ReturnType<Works[N]>;
   return await call.offload({
-    // Beside this file, whether it runs as it is or compiled.
+    // Reuse this module's extension, so that the path resolves in both source and compiled builds.
     module: new URL(import.meta.url.replace(/run-work(\.[a-z]+)$/, 'heavy-work$1')),
     exportName: name,
     argument,

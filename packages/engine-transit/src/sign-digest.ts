@@ -1,5 +1,5 @@
-// Signatures over a hash that the caller made. Node signs messages only: for curves a library does it, for RSA the padding is written here
-// (RFC 8017) and Node does the rest.
+// Signs and verifies prehashed input, which Node.js does not support directly. ECDSA uses a library. For RSA, this
+// module encodes the message (RFC 8017) and Node.js performs the key operation.
 import {
   constants,
   hash as hashOf,
@@ -55,7 +55,7 @@ export function checkDigest(work: SignatureWork, signature: Uint8Array): boolean
   return isPssOf(encoded, { ...modulusOf(key), hash, digest: input }, work.saltBytes);
 }
 
-// Others take, and make, both of the two signatures that every pair of numbers stands for.
+// Other implementations produce and accept both low-S and high-S signatures.
 const digestOptions = { prehash: false, lowS: false } as const;
 
 function formatOf({ encoding }: SignatureWork): 'der' | 'compact' {
@@ -66,14 +66,14 @@ function curveOf(key: KeyObject) {
   return curves[key.asymmetricKeyDetails?.namedCurve as keyof typeof curves];
 }
 
-/** Returns the equivalent signature with the lower s. Verifiers built on libsecp256k1 refuse the other one. */
+/** Returns the equivalent low-S signature. Verifiers built on libsecp256k1 reject high-S signatures. */
 export function withLowS(work: SignatureWork, signature: Uint8Array): Uint8Array {
   const { Signature, Point } = curveOf(work.key);
   const parsed = Signature.fromBytes(signature, formatOf(work));
   return parsed.hasHighS() ? new Signature(parsed.r, Point.Fn.neg(parsed.s)).toBytes(formatOf(work)) : signature;
 }
 
-/** The last byte of the hash's object identifier below 2.16.840.1.101.3.4.2. */
+/** Final arc of each hash's OID under 2.16.840.1.101.3.4.2. */
 const hashArcs: { readonly [hash: string]: number } = {
   sha256: 1,
   sha384: 2,
@@ -85,7 +85,7 @@ const hashArcs: { readonly [hash: string]: number } = {
   'sha3-512': 10,
 };
 
-/** RFC 8017 §9.2: which hash it is, and the hash. Without a hash's name, the input as it is. */
+/** Encodes a DigestInfo (RFC 8017 §9.2). Returns the digest unchanged if no hash is specified. */
 function digestInfo(hash: string | undefined, digest: Uint8Array): Buffer | undefined {
   if (hash === undefined) return Buffer.from(digest);
   if (digest.length !== hashBytes(hash)) return undefined;
@@ -105,7 +105,7 @@ function hashBytes(hash: string): number {
 interface PssMessage {
   readonly hash: string;
   readonly digest: Uint8Array;
-  /** Of the encoded message: one less than the modulus has. */
+  /** Bit length of the encoded message (emBits), one less than that of the modulus. */
   readonly bits: number;
   readonly modulusBytes: number;
 }
@@ -115,7 +115,7 @@ function modulusOf(key: KeyObject): Pick<PssMessage, 'bits' | 'modulusBytes'> {
   return { bits: length - 1, modulusBytes: Math.ceil(length / 8) };
 }
 
-/** RFC 8017 §9.1.1. Undefined where the salt has no room. */
+/** Implements EMSA-PSS-ENCODE (RFC 8017 §9.1.1). Returns undefined if the salt does not fit. */
 function encodePss(message: PssMessage, saltBytes: SignatureWork['saltBytes']): Buffer | undefined {
   const { hash, digest, bits, modulusBytes } = message;
   const size = Math.ceil(bits / 8);
@@ -131,7 +131,7 @@ function encodePss(message: PssMessage, saltBytes: SignatureWork['saltBytes']): 
   return Buffer.concat([Buffer.alloc(modulusBytes - size), encoded]);
 }
 
-/** RFC 8017 §9.1.2. */
+/** Implements EMSA-PSS-VERIFY (RFC 8017 §9.1.2). */
 function isPssOf(padded: Buffer, message: PssMessage, saltBytes: SignatureWork['saltBytes']): boolean {
   const { hash, digest, bits, modulusBytes } = message;
   const size = Math.ceil(bits / 8);
@@ -150,7 +150,7 @@ function isPssOf(padded: Buffer, message: PssMessage, saltBytes: SignatureWork['
   return salt.length === wanted && timingSafeEqual(expected, check);
 }
 
-/** The block with MGF1 of the seed over it (RFC 8017 §B.2.1). */
+/** XORs `block` with the MGF1 mask generated from `seed` (RFC 8017 §B.2.1). */
 function masking(block: Uint8Array, seed: Uint8Array, hash: string): Buffer {
   const masked = Buffer.from(block);
   const counter = Buffer.alloc(4);

@@ -25,7 +25,7 @@ import {
 } from './usable-key.ts';
 import { versionedText } from './versioned-text.ts';
 
-/** How a signature is made; the same for all items of a batch. */
+/** Signature parameters, shared by all items in a batch. */
 export interface SchemeRequest {
   readonly hash_algorithm: string | undefined;
   readonly algorithm: string | undefined;
@@ -37,19 +37,19 @@ export interface SchemeRequest {
 }
 export const schemeFields: FieldsOf<SchemeRequest> = {
   hash_algorithm: textField({ description: 'sha1, sha2-…, sha3-… or none; only for ECDSA and RSA' }),
-  algorithm: aliasField('hash_algorithm', textField({ description: 'Older name of hash_algorithm' })),
-  urlalgorithm: aliasField('hash_algorithm', textField({ description: 'The same, in the path' })),
-  signature_algorithm: textField({ description: 'For RSA: pss or pkcs1v15', default: '' }),
-  marshaling_algorithm: textField({ description: 'asn1, or jws for what a JWT holds', default: 'asn1' }),
-  salt_length: textField({ description: 'Of PSS: auto, hash, or a number of bytes', default: 'auto' }),
-  prehashed: booleanField({ description: 'The input is a hash already; only for ECDSA and RSA', default: false }),
+  algorithm: aliasField('hash_algorithm', textField({ description: 'Deprecated alias of hash_algorithm' })),
+  urlalgorithm: aliasField('hash_algorithm', textField({ description: 'Hash algorithm, as a path parameter' })),
+  signature_algorithm: textField({ description: 'RSA signature algorithm: pss or pkcs1v15', default: '' }),
+  marshaling_algorithm: textField({ description: 'Signature encoding: asn1, or jws for JWTs', default: 'asn1' }),
+  salt_length: textField({ description: 'PSS salt length: auto, hash or a number of bytes', default: 'auto' }),
+  prehashed: booleanField({ description: 'Treat the input as a digest; ECDSA and RSA only', default: false }),
 };
 
 interface SignItem {
   readonly input: string | undefined;
   readonly context: string;
 }
-const itemFields: FieldsOf<SignItem> = { input: inputField('Base64 of what to sign'), context: contextField };
+const itemFields: FieldsOf<SignItem> = { input: inputField('Base64-encoded input to sign'), context: contextField };
 
 export interface SignRequest extends SchemeRequest, SignItem {
   readonly key_version: number;
@@ -64,7 +64,7 @@ export const signFields: FieldsOf<SignRequest> = {
   batch_input: batchField,
 };
 
-/** As `SignatureWork` has it, without key and input. */
+/** Validated signature parameters, without the key and input. */
 export type Scheme = Omit<SignatureWork, 'key' | 'input'> & { readonly isJws: boolean };
 
 export function requireScheme(type: KeyType, asked: SchemeRequest): Scheme {
@@ -83,7 +83,7 @@ export function requireScheme(type: KeyType, asked: SchemeRequest): Scheme {
     refuse('hash_algorithm=none requires both prehashed=true and signature_algorithm=pkcs1v15');
   const hash = isBare ? undefined : requireHash(name, { sha1: true });
   return {
-    // EdDSA, ML-DSA and SLH-DSA sign the input as a message, whatever hash is named.
+    // EdDSA, ML-DSA and SLH-DSA hash the message internally and ignore the requested hash.
     ...(hashesItself ? { hash: undefined, isPrehashed: false } : { hash, isPrehashed: prehashed }),
     rsaPadding: padding === 'pkcs1v15' ? 'pkcs1v15' : 'pss',
     saltBytes: saltBytes(asked.salt_length.toLowerCase()),
@@ -92,7 +92,7 @@ export function requireScheme(type: KeyType, asked: SchemeRequest): Scheme {
   };
 }
 
-/** Clients send an empty string for a value that was not set. */
+/** Returns the requested hash name, or `sha2-256`. Ignores empty strings, which clients send for unset fields. */
 export function hashNameOf(asked: SchemeRequest): string {
   return (
     [asked.urlalgorithm, asked.hash_algorithm, asked.algorithm].find((name) => name !== undefined && name !== '') ??
@@ -107,7 +107,7 @@ function saltBytes(text: string): SignatureWork['saltBytes'] {
   throw new LockstepError('invalid-input', `salt length must be 'auto', 'hash', or a number of bytes: ${text}`);
 }
 
-/** What others would wait for. Curves in JavaScript, for hashes that come from outside, are slower by far. */
+/** Estimates the CPU time of one signature. Prehashed ECDSA runs in JavaScript and is much slower. */
 export function microsecondsOf(type: KeyType, scheme: Scheme): number {
   if (type.family === 'ec') return scheme.isPrehashed ? type.microseconds + 3_000 : type.microseconds;
   return 'microseconds' in type ? type.microseconds : 0;
@@ -126,7 +126,7 @@ export async function sign(call: Call, asked: SignRequest): Promise<Decision<Tra
     fields: { ...itemFields, reference: referenceField },
     one: async ({ input, context }) => {
       if (input === undefined) throw new LockstepError('invalid-input', 'missing input');
-      // Vault spells this field differently in a batch.
+      // In batch results, Vault names this field `publickey` instead of `public_key`.
       const { public_key: publickey, ...result } = await signed(call, signing, { input, context });
       return publickey === undefined ? result : { ...result, publickey };
     },
@@ -135,7 +135,7 @@ export async function sign(call: Call, asked: SignRequest): Promise<Decision<Tra
   return { reply: { data: { batch_results: results } } };
 }
 
-/** Post-quantum signatures are large or slow, so a batch holds fewer of them. */
+/** Enforces a lower batch size limit for post-quantum signatures, which are large or slow. */
 function requireBatchFits(type: KeyType, { length }: Batch): void {
   if (!('signatureBytes' in type)) return;
   const itemsMax = Math.floor(
@@ -144,7 +144,7 @@ function requireBatchFits(type: KeyType, { length }: Batch): void {
   if (length > itemsMax)
     throw new LockstepError(
       'invalid-input',
-      `key type ${type.name} signs at most ${itemsMax} items in a batch, asked for ${length}`,
+      `key type ${type.name} signs at most ${itemsMax} items in a batch, got ${length}`,
     );
 }
 
@@ -168,7 +168,7 @@ async function signed(
   if (signature === undefined && isSlhDsa(key.type.name))
     throw new LockstepError('invalid-input', `version ${number} is not a valid key: its halves do not match`);
   if (signature === undefined)
-    throw new LockstepError('invalid-input', 'the input cannot be signed so: check its length, the hash and the salt');
+    throw new LockstepError('invalid-input', 'the input cannot be signed with these parameters; check its length, hash_algorithm and salt_length');
   const text = versionedText(number, Buffer.from(signature), scheme.isJws ? 'base64url' : 'base64');
   const own = key.settings.isDerived ? { public_key: derivedPublicKey(version, context) } : {};
   return { signature: text, key_version: number, ...own };

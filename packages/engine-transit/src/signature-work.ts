@@ -1,22 +1,22 @@
 import type { KeyObject } from 'node:crypto';
 
-/** A signature to be made or checked. Can be handed to another thread. */
+/** Parameters for creating or verifying a signature. Can be sent to a worker thread. */
 export interface SignatureWork {
-  /** Private to sign, public to check. */
+  /** Private key for signing, or public key for verification. */
   readonly key: KeyObject;
   readonly input: Uint8Array;
-  /** Node's name; undefined where the type has its own, or (PKCS #1) there is none. */
+  /** Node.js hash name. Undefined if the algorithm hashes internally, or for PKCS #1 without a DigestInfo. */
   readonly hash: string | undefined;
-  /** The input is a hash already. */
+  /** Whether `input` is already a digest. */
   readonly isPrehashed: boolean;
   readonly rsaPadding: 'pss' | 'pkcs1v15';
-  /** Of PSS: `max` is what fits when it signs, and any when it checks. */
+  /** PSS salt length. `max` signs with the longest salt that fits and verifies any length. */
   readonly saltBytes: number | 'max' | 'hash';
-  /** Of ECDSA: both numbers in DER, or one behind the other. */
+  /** ECDSA signature encoding: a DER sequence, or r and s concatenated. */
   readonly encoding: 'der' | 'ieee-p1363';
 }
 
-/** Signs a message as X.509 does. */
+/** Signature parameters used for X.509 certificate requests. */
 export const plainScheme: Omit<SignatureWork, 'key' | 'input' | 'hash'> = {
   isPrehashed: false,
   rsaPadding: 'pkcs1v15',

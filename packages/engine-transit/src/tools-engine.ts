@@ -5,10 +5,10 @@ import { drawRandom, hashFields, hashInput, randomFields } from './tools.ts';
 const route = routesOf<never>();
 
 function neverRecorded(): never {
-  assert(false, 'hashes and random bytes leave no fact');
+  assert(false, 'the tools engine records no facts');
 }
 
-/** Hashes and random bytes below `sys/`, where every cluster has them. */
+/** Engine for `sys/tools/hash` and `sys/tools/random`, available in every cluster. */
 export const toolsEngine: Engine = defineEngine<never>({
   kind: 'tools',
   description: 'hashes and random bytes',
@@ -18,7 +18,7 @@ export const toolsEngine: Engine = defineEngine<never>({
       route({ operation: 'write', path, summary: 'Hash', fields: hashFields, handle: hashInput }),
     ),
     ...['tools/random', 'tools/random/:urlbytes', 'tools/random/:source/:urlbytes'].map((path) =>
-      route({ operation: 'write', path, summary: 'Draw random bytes', fields: randomFields, handle: drawRandom }),
+      route({ operation: 'write', path, summary: 'Generate random bytes', fields: randomFields, handle: drawRandom }),
     ),
   ],
   apply: neverRecorded,

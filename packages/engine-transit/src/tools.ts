@@ -1,4 +1,4 @@
-// Hashes and random bytes, which need no key. The same at sys/tools/.
+// Hash and random byte handlers, shared by the transit engine and `sys/tools/`.
 import { hash as hashOf } from 'node:crypto';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
@@ -16,10 +16,10 @@ export interface HashRequest {
   readonly format: string;
 }
 export const hashFields: FieldsOf<HashRequest> = {
-  input: inputField('Base64 of what to hash'),
-  algorithm: textField({ description: 'sha2-… or sha3-…', default: 'sha2-256' }),
-  urlalgorithm: aliasField('algorithm', textField({ description: 'The same, in the path' })),
-  format: textField({ description: 'hex or base64', default: 'hex' }),
+  input: inputField('Base64-encoded input to hash'),
+  algorithm: textField({ description: 'Hash algorithm: sha2-… or sha3-…', default: 'sha2-256' }),
+  urlalgorithm: aliasField('algorithm', textField({ description: 'Hash algorithm, as a path parameter' })),
+  format: textField({ description: 'Output encoding: hex or base64', default: 'hex' }),
 };
 
 export function hashInput(_call: Call, asked: HashRequest): Decision<never> {
@@ -37,10 +37,10 @@ export interface RandomRequest {
   readonly format: string;
 }
 export const randomFields: FieldsOf<RandomRequest> = {
-  bytes: integerField({ description: 'How many', default: 32 }),
-  urlbytes: aliasField('bytes', textField({ description: 'The same, in the path, or the source' })),
-  source: textField({ description: 'platform, seal or all: it is the same here', default: 'platform' }),
-  format: textField({ description: 'base64 or hex', default: 'base64' }),
+  bytes: integerField({ description: 'Number of bytes to generate', default: 32 }),
+  urlbytes: aliasField('bytes', textField({ description: 'Number of bytes or entropy source, as a path parameter' })),
+  source: textField({ description: 'Entropy source: platform, seal or all; they are equivalent in Lockstep', default: 'platform' }),
+  format: textField({ description: 'Output encoding: base64 or hex', default: 'base64' }),
 };
 
 const sources: readonly string[] = ['platform', 'seal', 'all'];

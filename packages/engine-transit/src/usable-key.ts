@@ -1,4 +1,4 @@
-// A key as the operations on data see it.
+// Loads transit keys and selects their versions for cryptographic operations.
 import { createHmac, createSecretKey, type KeyObject } from 'node:crypto';
 import type { Call } from '@lockstep/contract/engine';
 import { assert, LockstepError } from '@lockstep/contract/errors';
@@ -13,23 +13,23 @@ export interface UsableKey {
   readonly name: string;
   readonly type: KeyType;
   readonly settings: KeySettings;
-  /** Undefined where it isn't kept any more. */
+  /** Returns the given version, or undefined if it is not stored. */
   readonly version: (number: number) => KeyVersion | undefined;
 }
 
 export function typeOf(settings: KeySettings): KeyType {
   const type = findKeyType(settings.keyType);
-  assert(type !== undefined, 'a key that is kept has a type that is known');
+  assert(type !== undefined, 'a stored key must have a known type');
   return type;
 }
 
-/** Undefined where there is none. Refuses one that was deleted softly. */
+/** Returns the named key, or undefined if it does not exist. Throws `failed-precondition` if it is soft-deleted. */
 export function findUsableKey(call: Call, name: string): UsableKey | undefined {
   const settings = readSettings(call.state, name);
   if (settings === undefined) return undefined;
   requireNotDeleted(settings);
   const version = (number: number): KeyVersion | undefined => {
-    // A batch yields between items. Key material must never be used with another type's algorithm.
+    // The key may be replaced while a batch yields. Its material must never be used with another type's algorithm.
     if (readSettings(call.state, name)?.keyType !== settings.keyType)
       throw new LockstepError('contended', `key "${name}" was deleted or replaced during this request; try again`);
     return readVersion(call.state, name, number);
@@ -52,7 +52,7 @@ export interface ChosenVersion {
   readonly version: KeyVersion;
 }
 
-/** For new texts: the version asked for, or (0) the latest. */
+/** Selects the key version for encrypting, signing or computing an HMAC. 0 selects the latest. */
 export function versionForNew({ settings, version }: UsableKey, asked: number): ChosenVersion {
   const refuse = (rule: string): never => {
     throw new LockstepError('invalid-input', `requested version for encryption is ${rule}`);
@@ -66,7 +66,7 @@ export function versionForNew({ settings, version }: UsableKey, asked: number): 
   return { number, version: found };
 }
 
-/** For texts that were made before. `what` is what they are said to be. */
+/** Selects the key version for decryption or verification. `label` names the input in error messages. */
 export function versionOfText({ settings, version }: UsableKey, number: number, what: string): ChosenVersion {
   if (number > settings.latestVersion) throw new LockstepError('invalid-input', `invalid ${what}: version is too new`);
   const found = number < settings.minDecryptionVersion ? undefined : version(number);
@@ -83,7 +83,10 @@ export function requireContext(settings: KeySettings, context: Buffer): void {
     );
 }
 
-/** HKDF-SHA256 without a salt (RFC 5869): the key for one context. Node's `hkdfSync` throws on a context above 1024 bytes. */
+/**
+ * Derives a per-context key with unsalted HKDF-SHA256 (RFC 5869). Avoids `hkdfSync`, which rejects contexts over 1024
+ * bytes.
+ */
 export function derive(secret: Uint8Array, context: Buffer, bytes: number): Buffer {
   const key = createHmac('sha256', Buffer.alloc(32)).update(secret).digest();
   const blocks: Buffer[] = [];
@@ -98,7 +101,7 @@ const pkcs8KeyOf = memoise(loadStoredPrivateKey);
 const seedKeyOf = memoise((secret) => ed25519KeyOf(secret.subarray(0, 32)));
 const spkiKeyOf = memoise(loadStoredPublicKey);
 
-/** Undefined where only the public key is here. */
+/** Returns the version's private key, or undefined if it has only a public key. */
 export function privateKeyOf(type: KeyType, { secret }: KeyVersion): KeyObject | undefined {
   if (secret.length === 0) return undefined;
   if (type.family === 'mldsa') return mlDsaKeyOf(type, secret);
@@ -111,7 +114,7 @@ export function publicKeyOf({ publicKey }: Pick<KeyVersion, 'publicKey'>): KeyOb
 
 const ed25519Head = Buffer.from('302e020100300506032b657004220420', 'hex');
 
-/** From its seed (RFC 8410 §7). */
+/** Loads an Ed25519 private key from its seed (RFC 8410 §7). */
 export function ed25519KeyOf(seed: Uint8Array): KeyObject {
   return loadStoredPrivateKey(Buffer.concat([ed25519Head, seed]));
 }

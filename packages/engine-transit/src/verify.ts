@@ -30,10 +30,10 @@ interface VerifyItem {
   readonly hmac: string | undefined;
 }
 const itemFields: FieldsOf<VerifyItem> = {
-  input: inputField('Base64 of what was signed'),
+  input: inputField('Base64-encoded input to verify'),
   context: contextField,
-  signature: inputField('What signing answered'),
-  hmac: inputField('What a MAC answered'),
+  signature: inputField('Signature returned by the sign endpoint'),
+  hmac: inputField('HMAC returned by the hmac endpoint'),
 };
 
 export interface VerifyRequest extends SchemeRequest, VerifyItem {
@@ -47,7 +47,7 @@ export const verifyFields: FieldsOf<VerifyRequest> = {
   batch_input: batchField,
 };
 
-/** Checks signatures or MACs, whichever the request, or the first item of its batch, has. */
+/** Verifies signatures or HMACs. In a batch, the first item determines which kind all items must contain. */
 export async function verify(call: Call, asked: VerifyRequest): Promise<Decision<TransitFact>> {
   const items = asked.batch_input;
   const first = items === undefined ? asked : items[0];
@@ -88,7 +88,7 @@ function signatureCheck(call: Call, key: UsableKey, asked: SchemeRequest): Check
     const { version } = versionOfText(key, parsed.version, 'signature');
     const signature = signatureIn(key, parsed, scheme);
     const work = { ...scheme, key: checkingKey(key, version, context), input, signature };
-    // A public key's part is quick for RSA, and for curves as slow as the private one's.
+    // RSA verification is fast, whereas elliptic curve verification costs about as much as signing.
     return await runWork(
       call,
       'checkSignature',
@@ -101,7 +101,8 @@ function signatureCheck(call: Call, key: UsableKey, asked: SchemeRequest): Check
 function signatureIn({ type }: UsableKey, parsed: VersionedText, scheme: Scheme): Buffer {
   const bytes = scheme.isJws ? decodeBase64Url(parsed.text) : bytesIn(parsed, 'signature');
   if (bytes === undefined) throw new LockstepError('invalid-input', 'invalid base64 signature value');
-  // A sequence of two numbers. What is none can't have been a signature: that is no "false", but a mistake.
+  // A DER ECDSA signature starts with a SEQUENCE tag. Report anything else as malformed input, not as a failed
+  // verification.
   if (type.family === 'ec' && !scheme.isJws && bytes[0] !== 0x30)
     throw new LockstepError('invalid-input', 'supplied signature is invalid');
   return bytes;

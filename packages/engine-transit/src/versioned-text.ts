@@ -1,4 +1,4 @@
-// What callers keep: `vault:v3:…`, with the version of the key that it needs.
+// The `vault:v3:…` format of ciphertexts, signatures and HMACs, whose prefix identifies the key version.
 import { LockstepError } from '@lockstep/contract/errors';
 import { decodeBase64 } from './base64.ts';
 
@@ -13,7 +13,9 @@ export function versionedText(version: number, bytes: Buffer, encoding: 'base64'
   return `${prefix}${version}:${bytes.toString(encoding)}`;
 }
 
-/** `what` it is said to be: `ciphertext`, `signature`. */
+/**
+ * Splits a value into its key version and payload. `label`, such as `ciphertext`, names the value in error messages.
+ */
 export function parseVersionedText(text: string, what: string): VersionedText {
   const refuse = (rule: string): never => {
     throw new LockstepError('invalid-input', `invalid ${what}: ${rule}`);

@@ -7,7 +7,7 @@ const from = (remoteAddress: string, remotePort: number): Socket =>
 const sockets = (count: number): readonly Socket[] => Array.from({ length: count }, (_, at) => from('10.0.0.7', at));
 const open = (all: readonly Socket[]): readonly boolean[] => all.map(({ destroyed }) => !destroyed);
 
-test('one more than there is room for closes the longest silent of the largest group', () => {
+test('evicts the least recently active connection of the largest group', () => {
   const connections = new BoundedConnections<string>(4);
   const [a1, a2, a3, b1, c1, c2] = sockets(6);
   if (!a1 || !a2 || !a3 || !b1 || !c1 || !c2) return expect.unreachable();
@@ -22,7 +22,7 @@ test('one more than there is room for closes the longest silent of the largest g
   expect(connections.count).toBe(4);
 });
 
-test('what was removed, or closed by itself, takes no room', async () => {
+test('does not count removed or closed connections', async () => {
   const connections = new BoundedConnections<string>(2);
   const [first, second, third, fourth] = sockets(4);
   if (!first || !second || !third || !fourth) return expect.unreachable();
@@ -43,6 +43,6 @@ test.each([
   ['2001:db8::5', '2001:db8:0:0'],
   ['fe80::1%eth0', 'fe80:0:0:0'],
   ['::1', '0:0:0:0'],
-])('%s is of %s', (remoteAddress, network) => {
+])('maps %s to network %s', (remoteAddress, network) => {
   expect(networkOf(from(remoteAddress, 1))).toBe(network);
 });

@@ -2,13 +2,12 @@ import type { Socket } from 'node:net';
 import { parseAsIpv6 } from './ip-address.ts';
 
 /**
- * Connections of one kind, at most so many. One more closes another: of the group that has the most, the one that has been silent for
- * longest. So nobody fills a port for others, and who comes and says at once who it is finds room. A connection is known
- * by where it comes from.
+ * A size-limited set of connections, keyed by remote address. When full, it closes the least recently active connection
+ * of the largest group, so that one source cannot lock out the others.
  */
 export class BoundedConnections<Group> {
   readonly #max: number;
-  /** By where it comes from; the longest silent first. */
+  /** Sockets by group and remote address, least recently active first. */
   readonly #groups = new Map<Group, Map<string, Socket>>();
   readonly #groupOf = new Map<string, Group>();
 
@@ -24,7 +23,7 @@ export class BoundedConnections<Group> {
     return this.count < this.#max;
   }
 
-  /** Forgets it again when it closes. */
+  /** Tracks a socket until it closes, evicting another if the set is full. */
   add(socket: Socket, group: Group): void {
     const remote = remoteOf(socket);
     this.remove(remote);
@@ -38,7 +37,7 @@ export class BoundedConnections<Group> {
     });
   }
 
-  /** It said something. `remote` as `remoteOf` has it. */
+  /** Marks a connection as recently active. `remote` comes from `formatRemoteAddress`. */
   heard(remote: string): void {
     const group = this.#groupOf.get(remote);
     const members = group === undefined ? undefined : this.#groups.get(group);
@@ -48,7 +47,7 @@ export class BoundedConnections<Group> {
     members.set(remote, known);
   }
 
-  /** It is of another kind from now on. */
+  /** Stops tracking a connection without closing it. */
   remove(remote: string): void {
     const group = this.#groupOf.get(remote);
     if (group === undefined) return;
@@ -77,12 +76,12 @@ export class BoundedConnections<Group> {
   }
 }
 
-/** Where a connection comes from: a TLS socket and the one below it say the same, and so does gRPC. */
+/** Returns the remote `address:port`. It is the same for a TLS socket, its TCP socket and its gRPC calls. */
 export function remoteOf(socket: Socket): string {
   return `${socket.remoteAddress ?? 'unknown'}:${socket.remotePort ?? 0}`;
 }
 
-/** Whose connection it is, for bounds: an IPv4 address, or the 64 bits of an IPv6 address that one customer gets. */
+/** Returns the key for per-source limits: the IPv4 address, or the /64 prefix of an IPv6 address. */
 export function networkOf({ remoteAddress: address = '' }: Pick<Socket, 'remoteAddress'>): string {
   if (address.startsWith('::ffff:') && address.includes('.')) return address.slice('::ffff:'.length);
   const groups = address.includes(':') ? parseAsIpv6(address)?.parts.slice(0, 4) : undefined;

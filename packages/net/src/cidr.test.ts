@@ -13,14 +13,14 @@ it.each([
   [['0.0.0.0/0'], '10.1.2.3', true],
   [['0.0.0.0/0'], 'a name', false],
   [[], '10.1.2.3', false],
-])('of %j, %s: %s', (cidrs, address, within) => {
+])('%j contains %s: %s', (cidrs, address, within) => {
   expect(isWithin(cidrs, address)).toBe(within);
 });
 
 it.each(['', '10.0.0.0/33', '10.0.0.0/', '10.0.0/8', '::/129', 'web', '10.0.0.0/8/8', '10.0.0.0/-1'])(
-  'refuses "%s"',
+  'rejects "%s"',
   (given) => {
-    expect(() => requireCidr('bound', given)).toThrow('no address or network');
+    expect(() => requireCidr('bound', given)).toThrow('not an IP address or CIDR block');
   },
 );
 
@@ -33,6 +33,6 @@ it.each([
   ['10.0.0.0/8', ['10.0.0.0'], false],
   ['2001:db8::/48', ['10.0.0.0/8', '2001:db8::/32'], true],
   ['::ffff:10.0.0.0/96', ['10.0.0.0/8'], false],
-])('%s is in %j: %s', (cidr, of, within) => {
+])('%s is a subnet of %j: %s', (cidr, of, within) => {
   expect(isSubnet(cidr, of)).toBe(within);
 });

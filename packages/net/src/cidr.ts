@@ -3,7 +3,12 @@ import { isIP } from 'node:net';
 import { chargeWork } from '@lockstep/contract/work-budget';
 import { parseAsIpv6 } from './ip-address.ts';
 
-/** Whether an address lies in one of the networks. IPv4 written as IPv6 (`::ffff:10.0.0.1`) is IPv4. */
+/**
+ * Reports whether `address` is in any of the CIDR blocks. An IPv4-mapped address (`::ffff:10.0.0.1`) counts as IPv4.
+ *
+ * @param cidrs - Blocks that passed {@link requireCidr}.
+ * @returns False if `address` is not an IP address or `cidrs` is empty.
+ */
 export function isWithin(cidrs: readonly string[], address: string): boolean {
   const parsed = parseAsIpv6(address);
   if (parsed === undefined) return false;
@@ -17,7 +22,7 @@ export function isWithin(cidrs: readonly string[], address: string): boolean {
   });
 }
 
-/** The network that has this address alone. */
+/** Returns the /32 or /128 block that contains only `address`. */
 export function ownNetwork(address: string): string {
   const plain = plainAddress(address);
   return `${plain}/${isIP(plain) === 6 ? 128 : 32}`;
@@ -27,7 +32,10 @@ function plainAddress(address: string): string {
   return address.replace(/^::ffff:(?=\d+\.\d+\.\d+\.\d+$)/i, '').replace(/%.*$/, '');
 }
 
-/** Whether all of a network lies in one of the others. IPv4 written as IPv6 never does: its bits are counted otherwise. */
+/**
+ * Reports whether `cidr` is fully contained in one of `parents`. An IPv4-mapped IPv6 block never matches an IPv4
+ * parent, because their prefix lengths are not comparable.
+ */
 export function isSubnet(cidr: string, of: readonly string[]): boolean {
   const [address = '', bits] = cidr.split('/');
   const narrow = bitsOf(address, bits);

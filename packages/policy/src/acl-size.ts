@@ -2,12 +2,15 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { aclSizeMax, listedValueSize, ruleSize, wildcardSegmentSize } from './limits.ts';
 import type { Pattern, Permissions } from './rule.ts';
 
-/** The size of a rule in addition to its text. An ACL's compilation time and memory are proportional to its size. */
+/**
+ * Returns the size charged for a rule in addition to its text. An ACL's compilation time and memory are proportional to
+ * its size.
+ */
 export function ruleOverhead({ segments }: Pattern): number {
   return ruleSize + wildcardSegmentSize * (segments?.length ?? 0);
 }
 
-/** The size of a rule's constraints in addition to their text. */
+/** Returns the size charged for a rule's constraints in addition to their text. */
 export function constraintOverhead({ demands }: Permissions): number {
   if (demands === undefined) return 0;
   const lists = [...demands.allowed.values(), ...demands.denied.values(), demands.required, demands.eventTypes];

@@ -20,7 +20,7 @@ const can = (path: string, capability: Capability, ...policies: Rules[]): boolea
   allows(aclOf(policies.map(policyOf)), path, capability);
 
 describe('default deny', () => {
-  it('no policy, another path, another capability, another mount', () => {
+  it('denies access without a rule for the path and capability', () => {
     expect(allows(aclOf([]), 'kv/a', 'read')).toBe(false);
     expect(can('kv/b', 'read', { 'kv/a': ['read'] })).toBe(false);
     expect(can('kv/a', 'update', { 'kv/a': ['read'] })).toBe(false);
@@ -42,12 +42,12 @@ describe('deny', () => {
     expect(can('kv/a', 'read', { 'kv/a': ['read'] }, { 'kv/a': ['deny'] })).toBe(false);
   });
 
-  it('yields to a more specific grant, and holds against a less specific one', () => {
+  it('loses to a more specific grant and overrides a less specific one', () => {
     expect(can('kv/a', 'read', { 'kv/*': ['deny'], 'kv/a': ['read'] })).toBe(true);
     expect(can('kv/a', 'read', { 'kv/*': ['read'], 'kv/a': ['deny'] })).toBe(false);
   });
 
-  it('holds for its path in any case', () => {
+  it('matches its path case-insensitively', () => {
     const rules: Rules = {
       'kv/*': ['read', 'update', 'list'],
       'kv/data/example': ['deny'],
@@ -61,7 +61,7 @@ describe('deny', () => {
     expect(can('kv/data/examples', 'read', rules)).toBe(true);
   });
 
-  it('can not be passed by a list with or without its slash', () => {
+  it('applies to a list with or without a trailing slash', () => {
     const rules: Rules = {
       'kv/metadata/*': ['list'],
       'kv/metadata/hidden': ['deny'],
@@ -74,8 +74,8 @@ describe('deny', () => {
   });
 });
 
-describe('which pattern decides', () => {
-  // Each row: the path, the pattern that must decide, and one that also matches and must not.
+describe('pattern precedence', () => {
+  // Columns: the path, the winning pattern, and a matching pattern with lower precedence.
   it.each([
     ['foo/bar', 'foo/bar', 'foo/*'],
     ['foo/bar', 'foo/bar', 'foo/+'],
@@ -96,7 +96,7 @@ describe('which pattern decides', () => {
     expect(can(path, 'update', { [first]: ['read'] }, { [second]: ['update'] })).toBe(false);
   });
 
-  it('policies add up only on the same pattern', () => {
+  it('merges capabilities only for identical patterns', () => {
     expect(aclOf([policyOf({ 'kv/*': ['read'] }), policyOf({ 'kv/*': ['list'] })]).capabilities('kv/a')).toEqual([
       'list',
       'read',
@@ -106,21 +106,21 @@ describe('which pattern decides', () => {
     ]);
   });
 
-  it('a list takes the rule with the slash, then the exact one without, then wildcards', () => {
+  it('a list prefers the exact path with a slash, then without one, then wildcards', () => {
     expect(can('kv/m/a/', 'list', { 'kv/m/a': ['list'] })).toBe(true);
     expect(can('kv/m/a/', 'list', { 'kv/m/a': ['read'], 'kv/m/*': ['list'] })).toBe(false);
     expect(can('kv/m/a/', 'list', { 'kv/m/a': ['read'], 'kv/m/a/': ['list'] })).toBe(true);
     expect(can('kv/m/a', 'list', { 'kv/m/a/*': ['list'] })).toBe(true);
   });
 
-  it('a scan is asked as a list is, and is a capability of its own', () => {
+  it('scan matches paths like list but is a separate capability', () => {
     expect(can('kv/m/a/', 'scan', { 'kv/m/a': ['scan'] })).toBe(true);
     expect(can('kv/m/a/', 'list', { 'kv/m/a': ['scan'] })).toBe(false);
     expect(can('kv/m/a/', 'scan', { 'kv/m/*': ['read', 'list', 'sudo'] })).toBe(false);
     expect(can('kv/m/a/', 'scan', { 'kv/m/a': [], 'kv/m/*': ['scan'] })).toBe(false);
   });
 
-  it('"+" takes exactly one segment, "*" any rest', () => {
+  it('"+" matches one segment and "*" matches any suffix', () => {
     expect(can('a/b/c', 'read', { 'a/+': ['read'] })).toBe(false);
     expect(can('a', 'read', { 'a/+': ['read'] })).toBe(false);
     expect(can('a/b/c/d', 'read', { 'a/+/c*': ['read'] })).toBe(true);
@@ -145,13 +145,13 @@ describe('grantsBelow', () => {
     ['team/+', 'team/kv/', false],
     ['team/*', 'team/kv/', true],
     ['other/*', 'team/kv/', false],
-  ])('a rule for %s, asked about %s: %s', (path, prefix, expected) => {
+  ])('rule %s grants access under %s: %s', (path, prefix, expected) => {
     expect(aclOf([policyOf({ [path]: ['read'] })]).grantsBelow(prefix)).toBe(expected);
     expect(aclOf([policyOf({ [path]: ['deny'] })]).grantsBelow(prefix)).toBe(false);
   });
 });
 
-describe('capabilities are what OpenBao 2.7 answers', () => {
+describe('capabilities match OpenBao 2.7', () => {
   const [r, u] = ['{ capabilities = ["read"] }', '{ capabilities = ["update"] }'];
   it.each<[text: string, { readonly [path: string]: string }]>([
     ['path "kv/a" { policy = "write" }', { 'kv/a': 'create delete list read update' }],
@@ -182,13 +182,13 @@ describe('capabilities are what OpenBao 2.7 answers', () => {
   });
 });
 
-it('root may everything', () => {
+it('the root policy allows everything', () => {
   const acl = aclOf([policyOf({ '*': ['deny'] }), rootPolicy]);
   expect(capabilityNames.every((name) => allows(acl, 'sys/anything', name))).toBe(true);
   expect(acl.capabilities('x')).toEqual(['root']);
 });
 
-// The same rules once more, as slowly and plainly as possible.
+// A deliberately simple reference implementation of rule matching.
 function matchesNaively(pattern: string, path: string): boolean {
   const source = pattern
     .replace(/\*$/, '')
@@ -222,9 +222,9 @@ function decideNaively(policies: readonly Rules[], path: string): readonly strin
   return granted.has('deny') || granted.size === 0 ? ['deny'] : [...granted].sort();
 }
 
-describe('the matcher agrees with a naive reading of the rules', () => {
+describe('the matcher agrees with the reference implementation', () => {
   const segment: fc.Arbitrary<string> = fc.constantFrom('a', 'b', 'ab', 'abc', '');
-  // Of lists, whose paths end in a slash, a table tells above.
+  // List paths, which end in a slash, are covered by the table tests above.
   const anyPath = fc
     .array(segment, { minLength: 1, maxLength: 4 })
     .map((segments) => segments.join('/'))
@@ -252,7 +252,7 @@ describe('the matcher agrees with a naive reading of the rules', () => {
     );
   });
 
-  it('whoever may do something on a path has a grant below each of its beginnings', () => {
+  it('grantsBelow is true for every prefix of an accessible path', () => {
     fc.assert(
       fc.property(fc.array(anyRules, { maxLength: 3 }), anyPath, fc.nat(12), (policies, path, length) => {
         const acl = aclOf(policies.map(policyOf));
@@ -261,7 +261,7 @@ describe('the matcher agrees with a naive reading of the rules', () => {
     );
   });
 
-  it('a denied path is denied in every case, whatever else is granted', () => {
+  it('an exact deny applies in any letter case, regardless of other grants', () => {
     const anyDenied = anyPath.filter((path) => path !== '' && !path.startsWith('/'));
     fc.assert(
       fc.property(anyRules, anyDenied, (rules, path) => {
@@ -272,7 +272,7 @@ describe('the matcher agrees with a naive reading of the rules', () => {
   });
 });
 
-it('decides among ten thousand rules nearly as fast as among ten', () => {
+it('lookup time grows sublinearly from ten to ten thousand rules', () => {
   const given = { parameters: {}, wrapSeconds: undefined };
   const aclWith = (count: number): Acl =>
     aclOf(
@@ -291,7 +291,8 @@ it('decides among ten thousand rules nearly as fast as among ten', () => {
     for (let at = 0; at < 1_000; at++) acl.allows(`secret/data/app-${at % 10}/a/x`, 'read', given);
     return performance.now() - startedMs;
   };
-  // In turns, and the fastest of each: a busy machine slows both. Going through all rules would take a thousand times as long.
+  // Alternate the runs and keep the fastest, so that machine load affects both equally. A linear scan would be 1,000
+  // times slower.
   for (let round = 0; round < 50; round++) {
     fastest.few = Math.min(fastest.few, measure(few));
     fastest.many = Math.min(fastest.many, measure(many));

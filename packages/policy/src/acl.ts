@@ -10,38 +10,45 @@ import { capabilityNames } from './rule-body.ts';
 import { fillIn, widestPath } from './template.ts';
 import { requireAclSize, ruleOverhead } from './acl-size.ts';
 
-/** What the holder of some policies may do. Paths are those of the API: `secret/data/web`, without a leading slash. */
+/**
+ * The combined permissions of a set of policies. Paths are API paths without a leading slash, such as
+ * `secret/data/web`.
+ */
 export interface Acl {
   /** The combined size of its policies and expanded templates, in bytes (see `aclSizeMax`). */
   readonly size: number;
   /**
-   * Whether the capability is granted on the path to a request with these parameters: default is no. The most specific pattern of all
-   * policies decides alone; where several rules have it, their capabilities add up and a deny wins. A deny also holds for other
-   * spellings of its path in upper or lower case, and for a list of the same path with or without its trailing slash.
+   * Reports whether a request has the capability on a path and satisfies the rule's constraints. The default is deny.
+   *
+   * Only the most specific matching pattern applies. Rules with that pattern are merged, and `deny` wins. A `deny`
+   * ignores letter case and, for lists, the trailing slash.
    */
   readonly allows: (path: string, capability: Capability, given: Given) => boolean;
-  /** Whether somebody may hear of events of this type that are about the path: with `list`, `subscribe`, and the type among those of the rule. */
+  /**
+   * Reports whether events of this type on the path may be received. Requires `list`, `subscribe` and a match in
+   * `subscribe_event_types`.
+   */
   readonly allowsEvent: (path: string, type: string) => boolean;
   /** Whether `sudo` is granted on the path. */
   readonly allowsSudo: (path: string) => boolean;
   /**
-   * Whether any rule grants anything on a path that begins with `prefix`: whoever may touch something in a mount may know that it is there.
-   * Says yes also where a more specific deny takes that back.
+   * Reports whether any rule grants a capability under `prefix`, even if a more specific `deny` overrides it. Used to
+   * decide which mounts a client can see.
    */
   readonly grantsBelow: (prefix: string) => boolean;
-  /** What clients are shown: `root` alone, `deny` alone, or the granted ones in alphabetical order. */
+  /** Returns `['root']`, `['deny']`, or the capabilities granted on the path in alphabetical order. */
   readonly capabilities: (path: string) => readonly (Capability | 'deny' | 'root')[];
-  /** Each pattern once, with all that the policies say of it; `root` has none. */
+  /** Returns one merged rule per pattern. Empty for the root ACL. */
   readonly rules: () => readonly Rule[];
-  /** The rule that decides on the path, whatever it says. */
+  /** Returns the rule that applies to the path, whether it grants or denies access. */
   readonly deciding: (path: string) => Rule | undefined;
-  /** The same with every rule's path in lower case, for names that an engine looks up in any case. */
+  /** Returns this ACL with lower-case rule paths, for names that an engine looks up case-insensitively. */
   readonly inLowerCase: () => Acl;
-  /** The same with the templates filled in for who asks; without, their rules are not there. */
+  /** Returns this ACL with its templates expanded for an identity. Templated rules have no effect until then. */
   readonly of: (identity: TemplateIdentity) => Acl;
 }
 
-/** Worth keeping for as long as its policies stay: it holds all their rules, ready to be asked. */
+/** Builds an ACL by indexing the rules of `policies`. Cache the result while the policies are unchanged. */
 export function aclOf(policies: readonly CompiledPolicy[]): Acl {
   if (policies.some((policy) => policy.isRoot)) return rootAcl;
   const table = new RuleTable(policies.flatMap(({ rules }) => rules));
@@ -124,6 +131,7 @@ function unresolvedRestrictions(templates: readonly TemplateRule[], identity: Te
   return [new RuleTable(denies, { overrides: true }), new RuleTable([], { withheld: new Map(withheld) })];
 }
 
+/** Expands a templated rule for an identity. Returns an empty list if a value is missing or unsafe. */
 export function filledIn(rule: TemplateRule, identity: TemplateIdentity): readonly Rule[] {
   const { template, isDeny, capabilities, demands } = rule;
   const path = fillIn(template, identity, { isDeny });
@@ -132,7 +140,7 @@ export function filledIn(rule: TemplateRule, identity: TemplateIdentity): readon
 
 const nothing: Permissions = { isDeny: false, capabilities: new Set(), demands: undefined };
 
-/** What holds on a path. */
+/** Returns the effective permissions on a path. */
 function permissionsOn(tables: readonly RuleTable[], path: string, isList: boolean): Permissions {
   const rule = deciding(tables, path, isList);
   if (rule === undefined || rule.isDeny) return nothing;
@@ -144,7 +152,7 @@ function permissionsOn(tables: readonly RuleTable[], path: string, isList: boole
   return { ...rule, capabilities: new Set(remaining) };
 }
 
-/** The rule that holds, or the one that denies, perhaps under another spelling of the path. */
+/** Returns the most specific rule for a path, or a `deny` rule that matches an equivalent spelling of it. */
 function deciding(tables: readonly RuleTable[], path: string, isList: boolean): Rule | undefined {
   const found = isList ? rulingList(tables, path) : ruling(tables, path);
   if (found === undefined || found.isDeny || !tables.some((table) => table.hasDeny)) return found;
@@ -160,7 +168,7 @@ function deciding(tables: readonly RuleTable[], path: string, isList: boolean): 
 
 function rulingInSmallLetters(tables: readonly RuleTable[], path: string): Rule | undefined {
   const small = path.toLowerCase();
-  // The same question as the one before.
+  // Everything is already in lower case, so this would repeat the case-sensitive lookup.
   if (small === path && !tables.some((table) => table.hasCapitals)) return undefined;
   return joined(tables.map((table) => table.folded.exact(small) ?? table.folded.wild(small)));
 }
@@ -169,7 +177,10 @@ function bareOf(path: string): string {
   return path.endsWith('/') ? path.slice(0, -1) : path;
 }
 
-/** A list's path ends in a slash; a rule for the exact path without it counts too, as in Vault, before any wildcard. */
+/**
+ * Finds the rule for a list. As in Vault, it tries the exact path with a trailing slash, then without one, then
+ * wildcards.
+ */
 function rulingList(tables: readonly RuleTable[], path: string): Rule | undefined {
   const bare = bareOf(path);
   return exact(tables, `${bare}/`) ?? exact(tables, bare) ?? wild(tables, `${bare}/`);
@@ -187,7 +198,7 @@ function wild(tables: readonly RuleTable[], path: string): Rule | undefined {
   return joined(tables.map((table) => table.matcher.wild(path)));
 }
 
-/** The most specific one; those with the same pattern are one rule. */
+/** Returns the most specific of the rules, merging those that have the same pattern. */
 function joined(rules: readonly (Rule | undefined)[]): Rule | undefined {
   return rules.reduce((best, rule) => {
     if (best === undefined || rule === undefined || best.pattern.text !== rule.pattern.text)
@@ -196,14 +207,14 @@ function joined(rules: readonly (Rule | undefined)[]): Rule | undefined {
   }, undefined);
 }
 
-/** Rules that are asked together. */
+/** A set of rules indexed for path lookup. */
 class RuleTable {
   readonly matcher: Matcher;
   readonly hasDeny: boolean;
   readonly hasCapitals: boolean;
-  /** It holds only denies, and they win over more specific rules too. */
+  /** Marks a table of `deny` rules that override even more specific grants. */
   readonly overrides: boolean;
-  /** For each capability, the paths on which no rule of any table grants it. */
+  /** For each capability, the paths on which it is withheld even if another table grants it. */
   readonly withheld: ReadonlyMap<Capability, RuleTable> | undefined;
   readonly #rules: readonly Rule[];
   #inLowerCase: RuleTable | undefined;
@@ -220,7 +231,7 @@ class RuleTable {
     this.hasCapitals = rules.some(({ pattern }) => pattern.text !== pattern.text.toLowerCase());
   }
 
-  /** The same with their paths in lower case: a deny also holds for every other spelling of its path. */
+  /** A matcher over lower-case rule paths, used to apply `deny` rules case-insensitively. */
   get folded(): Matcher {
     return this.inLowerCase.matcher;
   }

@@ -1,9 +1,9 @@
-/** Allows everything; can't be read as text, changed or deleted. */
+/** Name of the policy that allows everything. It has no text and cannot be changed or deleted. */
 export const rootPolicyName = 'root';
-/** Every token has it unless it asks not to. Has a text from the start, which may be changed but not deleted. */
+/** Name of the policy attached to every token that does not opt out. It can be changed but not deleted. */
 export const defaultPolicyName = 'default';
 
-/** Of wrapping tokens, which can be used once: for the answer that they stand for. */
+/** Name of the policy for single-use wrapping tokens, which allows retrieving only the wrapped response. */
 export const responseWrappingPolicyName = 'response-wrapping';
 export const responseWrappingPolicyText = `path "cubbyhole/response" {
   capabilities = ["create", "read"]
@@ -13,7 +13,7 @@ path "sys/wrapping/unwrap" {
 }
 `;
 
-/** What every token may do with itself and with what is its own. */
+/** Initial text of the `default` policy, which lets a token manage itself and its own resources. */
 export const defaultPolicyText = `# Allow tokens to look up their own properties
 path "auth/token/lookup-self" {
   capabilities = ["read"]

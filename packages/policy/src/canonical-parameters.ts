@@ -1,5 +1,5 @@
-// Checks parameter constraints against values as the handler will read them. Vault's literal comparison (demands.ts)
-// runs first, so these checks can only deny more.
+// Checks parameter constraints against values as the handler will read them. Vault's literal comparison
+// (constraints.ts) runs first, so these checks can only deny more.
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, durationField, type Fields, type FieldSpec, isObject, isUnset } from '@lockstep/contract/fields';
 import type { Json } from '@lockstep/contract/json';
@@ -13,7 +13,7 @@ type Spec = FieldSpec<unknown>;
 
 /** The values that a request gives one field: under any of its names, and in any item of a batch. */
 interface Supplied {
-  /** Undefined if the route does not declare the field. */
+  /** The field's spec, or undefined if the route does not declare it. */
   readonly spec: Spec | undefined;
   readonly values: { readonly name: string; readonly raw: unknown; readonly isInPath: boolean }[];
 }
@@ -78,7 +78,7 @@ function collectValues({ parameters, pathParameters = {} }: Given, fields: Field
 
 /** Like a deny rule's path, a denied value ignores case. A denied list matches every list that has all its elements. */
 function isDenied({ spec, values }: Supplied, listed: readonly Json[]): boolean {
-  // Denying a parameter outright is how a policy makes clients use the path, which its rules control.
+  // A policy denies a body parameter outright to force clients to pass it in the path, where path rules apply.
   if (listed.length === 0) return values.some(({ isInPath }) => !isInPath);
   return (spec === undefined ? possibleTypes : [spec]).some((type) => {
     const fold = (raw: unknown): readonly unknown[] =>

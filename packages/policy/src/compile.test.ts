@@ -10,11 +10,11 @@ function refusalOf(text: string): string {
     if (error instanceof LockstepError && error.code === 'invalid-input') return error.message;
     throw error;
   }
-  return 'no refusal';
+  return 'no error';
 }
 const rule = (path: string, body = 'capabilities = ["read"]'): string => `path "${path}" { ${body} }`;
 
-describe('a policy that could not be enforced as written is refused', () => {
+describe('rejects a policy that cannot be enforced as written', () => {
   it.each([
     [
       rule('a', 'capabilities = ["raed"]'),
@@ -22,10 +22,10 @@ describe('a policy that could not be enforced as written is refused', () => {
     ],
     [rule('sys/*', 'capabilities = ["root"]'), 'unknown capability "root"'],
     [rule('a', 'capabilities = "read"'), 'capabilities must be a list'],
-    [rule('a', 'capabilities = [1]'), 'a capability must be a text in double quotes'],
+    [rule('a', 'capabilities = [1]'), 'a capability must be a string in double quotes'],
     [rule('a', 'capabilities = ["read"] capabilities = ["list"]'), '"capabilities" is given twice'],
     [rule('a', 'policy = "fly"'), 'unknown policy "fly" (deny, read, write, sudo)'],
-    [rule('a', 'policy = 1'), 'policy must be a text'],
+    [rule('a', 'policy = 1'), 'policy must be a string'],
     [rule('a', 'capabilities = ["read"] constructor = 1'), 'unknown key "constructor"'],
     ...['control_group', 'mfa_methods', 'expiration', 'pagination_limit'].map((key) => [
       rule('a', `capabilities = ["update"]\n ${key} = { "__proto__" = [] }`),
@@ -34,52 +34,52 @@ describe('a policy that could not be enforced as written is refused', () => {
     [rule('a', 'allowed_parameters = ["a"]'), 'allowed_parameters must be a block of lists, by parameter'],
     [rule('a', 'allowed_parameters = { "a" = "b" }'), 'the values of "a" must be a list'],
     [rule('a', 'required_parameters = "a"'), 'required_parameters must be a list'],
-    [rule('a', 'required_parameters = [1]'), 'a parameter must be a text in double quotes'],
+    [rule('a', 'required_parameters = [1]'), 'a parameter must be a string in double quotes'],
     [rule('a', 'min_wrapping_ttl = "x"'), 'min_wrapping_ttl must be a duration'],
     [rule('a', 'min_wrapping_ttl = []'), 'min_wrapping_ttl must be a duration'],
     [rule('a', 'min_wrapping_ttl = "1h" max_wrapping_ttl = "1m"'), 'max_wrapping_ttl cannot be less than'],
     ['nam = "x"', 'unknown key "nam"'],
-    ['path "a" "b" {}', 'a path rule has one path'],
+    ['path "a" "b" {}', 'a path rule must have exactly one path'],
     ['path = "a"', 'a path rule must be a block'],
     [rule(''), 'the path "" is empty'],
     [rule('/'), 'the path "" is empty'],
-    [rule('a*b'), 'may hold "*" only at its end'],
-    [rule('a/*/b'), 'may hold "*" only at its end'],
-    [rule('**'), 'may hold "*" only at its end'],
-    [rule('+*'), 'holds "+*", which is forbidden'],
-    [rule('a/+*'), 'holds "+*", which is forbidden'],
-    [rule('a+/b'), 'may hold "+" only as a whole segment'],
-    [rule('a/../b'), 'must not hold "." or ".."'],
-    [rule('a/\\u0000'), 'holds a character that no request path can hold'],
+    [rule('a*b'), 'may contain "*" only at its end'],
+    [rule('a/*/b'), 'may contain "*" only at its end'],
+    [rule('**'), 'may contain "*" only at its end'],
+    [rule('+*'), 'contains "+*", which is forbidden'],
+    [rule('a/+*'), 'contains "+*", which is forbidden'],
+    [rule('a+/b'), 'may contain "+" only as a whole segment'],
+    [rule('a/../b'), 'must not contain "." or ".."'],
+    [rule('a/\\u0000'), 'contains a character that is invalid in request paths'],
     ...['{{identity.entity.id', 'identity.entity.id}}', '{{a}}}}', '{{identity.{{entity}}.id}}', '}}{{'].map((path) => [
       rule(path),
-      'has "{{" and "}}" that do not belong together',
+      'has unbalanced "{{" and "}}"',
     ]),
     ...['', 'time.now', 'identity.entity', 'identity.entity.metadata.', 'identity.groups.id.a.name'].map((name) => [
       rule(`a/{{${name}}}`),
-      `asks for "${name}", which no identity has`,
+      `uses "${name}", which is not an identity attribute`,
     ]),
-    [rule('a/{{identity.entity.id}}*b'), 'may hold "*" only at its end'],
-    [rule('a/x{{identity.entity.id}}/+b'), 'may hold "+" only as a whole segment'],
+    [rule('a/{{identity.entity.id}}*b'), 'may contain "*" only at its end'],
+    [rule('a/x{{identity.entity.id}}/+b'), 'may contain "+" only as a whole segment'],
   ])('%j', (text, message) => {
     expect(refusalOf(text)).toContain(message);
   });
 
-  it('above its size, and not at it', () => {
+  it('enforces the policy size limit', () => {
     const filled = (bytes: number): string => rule('a').padEnd(bytes, '#');
-    expect(refusalOf(filled(policyBytesMax))).toBe('no refusal');
+    expect(refusalOf(filled(policyBytesMax))).toBe('no error');
     expect(refusalOf(filled(policyBytesMax + 1))).toBe('policy must be at most 65536 bytes long');
   });
 
-  it('with more segments in paths with "+" than each request could be held against, and not with as many', () => {
+  it('enforces the limit on segments in paths with "+"', () => {
     const of = (segments: number): string => `path "${'+/'.repeat(segments - 1)}a" { policy = "read" }`;
     const full = Array.from({ length: 8 }, () => of(wildcardSegmentsMax / 8)).join('\n');
-    expect(refusalOf(full)).toBe('no refusal');
+    expect(refusalOf(full)).toBe('no error');
     expect(refusalOf(`${full}\n${of(2)}`)).toMatch(/"\+" have 8194 segments together, but may have at most 8192$/);
   });
 
-  it('with a path above its length, and not at it', () => {
-    expect(refusalOf(rule('a'.repeat(rulePathLengthMax)))).toBe('no refusal');
+  it('enforces the path length limit', () => {
+    expect(refusalOf(rule('a'.repeat(rulePathLengthMax)))).toBe('no error');
     expect(refusalOf(rule('a'.repeat(rulePathLengthMax + 1)))).toMatch(/is longer than 4096 characters$/);
   });
 });

@@ -6,19 +6,19 @@ import { patternOf, type Permissions, type Rule } from './rule.ts';
 import { readPermissions } from './rule-body.ts';
 import { constraintOverhead, ruleOverhead } from './acl-size.ts';
 
-/** One policy, checked. */
+/** A parsed and validated ACL policy. */
 export interface CompiledPolicy {
-  /** Allows everything. Only the built-in policy `root`. */
+  /** True only for the built-in `root` policy, which allows everything. */
   readonly isRoot: boolean;
   readonly rules: readonly Rule[];
-  /** Rules whose paths depend on who asks. */
+  /** Rules whose paths contain identity templates. */
   readonly templates: readonly TemplateRule[];
-  /** Its share of `aclSizeMax`, in bytes. */
+  /** Bytes that this policy counts toward `aclSizeMax`. */
   readonly size: number;
 }
 
 export interface TemplateRule extends Permissions {
-  /** As it is written. */
+  /** The rule's path as written in the policy. */
   readonly text: string;
   readonly template: Template;
 }
@@ -26,8 +26,10 @@ export interface TemplateRule extends Permissions {
 export const rootPolicy: CompiledPolicy = { isRoot: true, rules: [], templates: [], size: 0 };
 
 /**
- * Compiles a policy in HCL or JSON. Refuses with `invalid-input`, naming line, column and rule, whatever it can't enforce: unknown keys
- * and capabilities, wildcards elsewhere than at the end or as a whole segment, templates that no identity fills in.
+ * Compiles an ACL policy written in HCL or JSON.
+ *
+ * @throws {LockstepError} `invalid-input`, with the line and column, for anything that cannot be enforced: unknown keys
+ * or capabilities, misplaced wildcards and unknown template variables.
  */
 export function compilePolicy(text: string): CompiledPolicy {
   if (Buffer.byteLength(text) > policyBytesMax)
@@ -56,7 +58,7 @@ export function compilePolicy(text: string): CompiledPolicy {
 }
 
 interface RuleBlock {
-  /** Without slashes at its beginning, which no request's path has. */
+  /** The rule's path without leading slashes, which request paths never have. */
   readonly path: string;
   readonly body: Block;
   readonly at: number;
@@ -65,11 +67,11 @@ interface RuleBlock {
 // HCL: `path "x" { … }`. JSON: {"path": {"x": { … }}}, or a list of such objects.
 function ruleBlocks(text: string, document: Block): readonly RuleBlock[] {
   return document.entries.flatMap((entry) => {
-    // Vault takes the policy's name here as well, and goes by the one that it is written under.
+    // Vault accepts a `name` key but ignores it in favor of the name in the request.
     if (entry.key === 'name' && entry.value.kind === 'text') return [];
     if (entry.key !== 'path')
-      throw refusalAt(text, entry.at, `unknown key ${quoted(entry.key)} (a policy holds path rules only)`);
-    if (entry.labels.length > 1) throw refusalAt(text, entry.at, 'a path rule has one path');
+      throw refusalAt(text, entry.at, `unknown key ${quoted(entry.key)} (a policy may contain only path rules)`);
+    if (entry.labels.length > 1) throw refusalAt(text, entry.at, 'a path rule must have exactly one path');
     const [label] = entry.labels;
     if (label !== undefined) return [blockOf(text, { ...entry, key: label })];
     const holders = entry.value.kind === 'list' ? entry.value.items : [entry.value];
@@ -87,7 +89,7 @@ function requireBlock(text: string, value: Value): Block {
   return value;
 }
 
-/** With a plain value in each place. */
+/** Replaces each placeholder with a dummy value, so that the path's syntax can be validated. */
 function shapeOf(template: Template): string {
   return template.map((part) => (typeof part === 'string' ? part : 'x')).join('');
 }
@@ -95,10 +97,10 @@ function shapeOf(template: Template): string {
 function requirePath(path: string, refuse: (rule: string) => never): void {
   if (path === '') refuse('is empty');
   if (path.length > rulePathLengthMax) refuse(`is longer than ${rulePathLengthMax} characters`);
-  if (path.includes('+*')) refuse('holds "+*", which is forbidden');
-  if (path.slice(0, -1).includes('*')) refuse('may hold "*" only at its end');
-  if (/[^/]\+|\+[^/]/.test(path)) refuse('may hold "+" only as a whole segment');
-  if (/(?:^|\/)\.\.?(?:\/|$)/.test(path)) refuse('must not hold "." or ".." as a segment');
+  if (path.includes('+*')) refuse('contains "+*", which is forbidden');
+  if (path.slice(0, -1).includes('*')) refuse('may contain "*" only at its end');
+  if (/[^/]\+|\+[^/]/.test(path)) refuse('may contain "+" only as a whole segment');
+  if (/(?:^|\/)\.\.?(?:\/|$)/.test(path)) refuse('must not contain "." or ".." as a segment');
   if (!path.isWellFormed() || /[^ -~\u0080-\uffff]/.test(path))
-    refuse('holds a character that no request path can hold');
+    refuse('contains a character that is invalid in request paths');
 }

@@ -5,7 +5,7 @@ import { defaultPolicyName, rootPolicyName } from './built-in.ts';
 import type { PolicyFact } from './facts.generated.ts';
 import { policyKey } from './keys.ts';
 
-/** Deletes a policy; no error when there is none, as in Vault. `root` and `default` stay. */
+/** Deletes a policy other than `root` or `default`. Succeeds if it does not exist, as in Vault. */
 export function deletePolicy(call: Call, request: { readonly name: string }): Decision<PolicyFact> {
   const name = policyName('name', request.name);
   if (name === rootPolicyName || name === defaultPolicyName)

@@ -4,13 +4,13 @@ import { compilePolicy } from './compile.ts';
 
 type Parameters = { readonly [name: string]: unknown };
 
-/** Whether a write to a path with a rule like this in each policy is allowed. */
+/** Reports whether a write is allowed, given one policy for each rule body in `rules`. */
 function mayWrite(parameters: Parameters, ...rules: readonly string[]): boolean {
   const policies = rules.map((body) => compilePolicy(`path "kv/*" { capabilities = ["update", "list"] ${body} }`));
   return aclOf(policies).allows('kv/a', 'update', { parameters, wrapSeconds: undefined });
 }
 
-// As OpenBao 2.7 answers each of these, unless a test says otherwise.
+// Expected results match OpenBao 2.7 unless a test says otherwise.
 describe('allowed_parameters', () => {
   it.each<[string, Parameters, boolean]>([
     ['{ "a" = ["x"] }', { a: 'x' }, true],
@@ -39,7 +39,7 @@ describe('allowed_parameters', () => {
     expect(mayWrite(parameters, `allowed_parameters = ${rule}`)).toBe(isAllowed);
   });
 
-  it('takes a number for its text and the other way round, which OpenBao refuses', () => {
+  it('treats numbers and numeric strings as equal, unlike OpenBao', () => {
     for (const value of [5, '5']) {
       expect(mayWrite({ a: value }, 'allowed_parameters = { "a" = [5] }')).toBe(true);
       expect(mayWrite({ a: value }, 'allowed_parameters = { "a" = ["5"] }')).toBe(true);
@@ -63,7 +63,7 @@ describe('denied_parameters', () => {
     expect(mayWrite(parameters, `denied_parameters = ${rule}`)).toBe(isAllowed);
   });
 
-  it('finds a denied value in lists and in texts with commas, where OpenBao lets it pass', () => {
+  it('finds denied values in lists and comma-separated strings, unlike OpenBao', () => {
     for (const a of [['root'], ['web', 'root'], 'web, root', ['web,root']])
       expect(mayWrite({ a }, 'denied_parameters = { "a" = ["root"] }')).toBe(false);
     expect(mayWrite({ a: 'rooted,web' }, 'denied_parameters = { "a" = ["root"] }')).toBe(true);
@@ -72,7 +72,7 @@ describe('denied_parameters', () => {
 });
 
 describe('required_parameters', () => {
-  it('must all be there, in small letters', () => {
+  it('requires every parameter under its lower-case name', () => {
     const rule = 'required_parameters = ["a", "B"]';
     expect(mayWrite({ a: 1, b: 2 }, rule)).toBe(true);
     for (const parameters of [{ a: 1 }, { a: 1, B: 1 }, { A: 1, b: 1 }, {}])
@@ -81,7 +81,7 @@ describe('required_parameters', () => {
   });
 });
 
-test('parameters do not matter to lists and deletions, but do to reads', () => {
+test('parameter constraints apply to reads but not to lists or deletes', () => {
   const text = 'path "kv/*" { capabilities = ["read", "list", "delete"] required_parameters = ["a"] }';
   const acl = aclOf([compilePolicy(text)]);
   const given = { parameters: {}, wrapSeconds: undefined };
@@ -104,8 +104,8 @@ test.each<[string, number | undefined, boolean]>([
   expect(acl.allows('kv/a', 'list', { parameters: {}, wrapSeconds })).toBe(isAllowed);
 });
 
-describe('rules of several policies for the same path', () => {
-  it('add their values up; a parameter without values stands for all', () => {
+describe('merging rules for the same path', () => {
+  it('unions the values, treating an empty list as any value', () => {
     const x = 'allowed_parameters = { "a" = ["x"] }';
     expect(mayWrite({ a: 'y' }, x, 'allowed_parameters = { "a" = ["y"] }')).toBe(true);
     expect(mayWrite({ a: 'z' }, x, 'allowed_parameters = { "a" = ["y"] }')).toBe(false);
@@ -116,7 +116,7 @@ describe('rules of several policies for the same path', () => {
     );
   });
 
-  it('hold the smaller of two wrapping times', () => {
+  it('uses the smaller wrapping TTL', () => {
     const policies = ['min_wrapping_ttl = "10s"', 'min_wrapping_ttl = "5s"'].map((rule) =>
       compilePolicy(`path "kv/*" { capabilities = ["read"] ${rule} }`),
     );
@@ -128,7 +128,7 @@ describe('subscribe_event_types', () => {
   const hears = (rule: string, type = 'kv-v2/data-write', ...more: readonly string[]): boolean =>
     aclOf([rule, ...more].map((body) => compilePolicy(`path "kv/*" { ${body} }`))).allowsEvent('kv/a', type);
 
-  it('names what may be heard of, beside the capabilities list and subscribe', () => {
+  it('requires a matching event type and the list and subscribe capabilities', () => {
     const both = 'capabilities = ["list", "subscribe"]';
     expect(hears(`${both} subscribe_event_types = ["kv*"]`)).toBe(true);
     expect(hears(`${both} subscribe_event_types = ["kv-v1/*", "*-write"]`)).toBe(true);
@@ -139,7 +139,7 @@ describe('subscribe_event_types', () => {
     expect(hears(`${both} subscribe_event_types = ["*"]`, 'x', 'capabilities = ["deny"]')).toBe(false);
   });
 
-  it('adds up where several policies have the same path', () => {
+  it('merges event types across policies', () => {
     const a = 'capabilities = ["list", "subscribe"] subscribe_event_types = ["a"]';
     expect(['a', 'b', 'c'].map((type) => hears(a, type, 'capabilities = [] subscribe_event_types = ["b"]'))).toEqual([
       true,
@@ -148,7 +148,7 @@ describe('subscribe_event_types', () => {
     ]);
   });
 
-  it('takes nothing from what else the rule grants', () => {
+  it('does not restrict other capabilities of the rule', () => {
     expect(mayWrite({ a: 'y' }, 'subscribe_event_types = ["kv*"]')).toBe(true);
   });
 });

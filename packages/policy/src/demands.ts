@@ -5,32 +5,32 @@ import type { Fields } from '@lockstep/contract/fields';
 import { findCanonicalViolation } from './canonical-parameters.ts';
 import { isSame } from './match-value.ts';
 
-/** Values by a parameter's name in small letters; none stands for all values, the name `*` for all parameters. */
+/** Maps lower-case parameter names to values. An empty list matches any value, and the name `*` any parameter. */
 export type ParameterValues = ReadonlyMap<string, readonly Json[]>;
 
-/** What a rule demands of a request besides the capability. */
+/** Conditions that a rule places on a request in addition to the capability. */
 export interface Demands {
   readonly allowed: ParameterValues;
   readonly denied: ParameterValues;
   readonly required: readonly string[];
-  /** Of the wrapped answer's life, in seconds; 0 sets no bound. Either bound demands that the answer is wrapped. */
+  /** Minimum response-wrapping TTL; 0 means no limit. Setting a minimum or a maximum makes wrapping mandatory. */
   readonly minWrappingSeconds: number;
   readonly maxWrappingSeconds: number;
-  /** Of events that may be subscribed to, where `subscribe` is granted: `*` stands for any text. Without one, none. */
+  /** Glob patterns of the event types that `subscribe` allows. An empty list allows none. */
   readonly eventTypes: readonly string[];
 }
 
-/** What a request brings that rules may be about. */
+/** The parts of a request that rule constraints are checked against. */
 export interface Given {
   readonly parameters: { readonly [name: string]: unknown };
   /** The route's fields. Without them, as in an offline policy test, values are compared only literally. */
   readonly fields?: Fields;
   readonly pathParameters?: { readonly [name: string]: string };
-  /** Undefined where the answer is not to be wrapped. */
+  /** Requested wrapping TTL, or undefined if the response is not wrapped. */
   readonly wrapSeconds: number | undefined;
 }
 
-/** The first demand that a request does not meet, in words; undefined where it meets all. */
+/** Describes the first constraint that a request violates. Returns undefined if it violates none. */
 export function brokenDemand(
   demands: Demands,
   { capability, given }: { readonly capability: Capability; readonly given: Given },
@@ -47,7 +47,7 @@ export function brokenDemand(
     if (refused !== undefined && isAmongDenied(value, refused)) return `the parameter "${name}" is denied`;
     if (allowed.size === 0) continue;
     const taken = allowed.get(key);
-    if (taken === undefined && !allowed.has('*')) return `the parameter "${name}" is not among the allowed`;
+    if (taken === undefined && !allowed.has('*')) return `the parameter "${name}" is not allowed`;
     if (taken !== undefined && !isAmong(value, taken)) return `the value of the parameter "${name}" is not allowed`;
   }
   return given.fields === undefined ? undefined : findCanonicalViolation(demands, given, given.fields);
@@ -58,16 +58,19 @@ function brokenWrapping(
   seconds: number | undefined,
 ): string | undefined {
   if (min === 0 && max === 0) return undefined;
-  if (seconds === undefined) return 'the answer must be wrapped';
-  if (seconds < min) return `the answer must be wrapped for at least ${min} seconds`;
-  return max > 0 && seconds > max ? `the answer must be wrapped for at most ${max} seconds` : undefined;
+  if (seconds === undefined) return 'the response must be wrapped';
+  if (seconds < min) return `the response must be wrapped for at least ${min} seconds`;
+  return max > 0 && seconds > max ? `the response must be wrapped for at most ${max} seconds` : undefined;
 }
 
 function isAmong(value: unknown, listed: readonly Json[]): boolean {
   return listed.length === 0 || listed.some((one) => isSame(value, one));
 }
 
-/** Stricter than Vault, where `["x"]` and `a,x` pass by a denied `x`: fields that hold lists take all of these. */
+/**
+ * Matches denied values inside arrays and comma-separated strings too, because list fields accept both. This is
+ * stricter than Vault, where `["x"]` and `a,x` bypass a denied `x`.
+ */
 function isAmongDenied(value: unknown, listed: readonly Json[]): boolean {
   if (isAmong(value, listed)) return true;
   if (Array.isArray(value)) return value.some((part) => isAmongDenied(part, listed));
@@ -77,8 +80,8 @@ function isAmongDenied(value: unknown, listed: readonly Json[]): boolean {
 }
 
 /**
- * Both rules' demands, as Vault joins them: values add up, a parameter without values stands for all, and of two bounds the
- * smaller holds.
+ * Merges two rules' constraints as Vault does: value lists are unioned, an empty list means any value, and the smaller
+ * TTL limit wins.
  */
 export function joinDemands(a: Demands | undefined, b: Demands | undefined): Demands | undefined {
   if (a === undefined || b === undefined) return a ?? b;

@@ -22,10 +22,10 @@ async function refusalOf(asked: Promise<unknown>): Promise<string> {
     if (error instanceof LockstepError) return `${error.code}: ${error.message}`;
     throw error;
   }
-  return 'no refusal';
+  return 'no error';
 }
 
-describe('refusals', () => {
+describe('validation', () => {
   it.each<[Operation, string, { readonly [name: string]: unknown }, string]>([
     ['write', 'policies/acl/root', { policy: readAll }, 'invalid-input: cannot update "root" policy'],
     ['write', 'policies/acl/ROOT', { policy: readAll }, 'invalid-input: cannot update "root" policy'],
@@ -48,7 +48,7 @@ describe('refusals', () => {
   });
 
   it.each([' web', 'we b', 'ｗeb', 'KELVIN\u212a', '.web', '-web', 'a\n'])(
-    'the name %j, on every operation',
+    'rejects the name %j in every operation',
     async (name) => {
       for (const operation of ['read', 'write', 'delete'] as const) {
         const refusal = await refusalOf(engine().request(operation, `policies/acl/${name}`, { policy: readAll }));
@@ -57,17 +57,17 @@ describe('refusals', () => {
     },
   );
 
-  it('one more policy than there may be, but still a change of one that is there', async () => {
+  it('rejects a new policy at the count limit but allows updates', async () => {
     const full = engine();
     await full.request('write', 'policies/acl/web', { policy: readAll });
     full.state.transact(2, (state) => state.put(policyCountKey, counterValue(policiesMax)));
     expect(await refusalOf(full.request('write', 'policies/acl/more', { policy: readAll }))).toMatch(
-      /there are 10000 policies already/,
+      /the limit of 10000 policies has been reached/,
     );
-    expect(await refusalOf(full.request('write', 'policies/acl/web', { policy: readAll }))).toBe('no refusal');
+    expect(await refusalOf(full.request('write', 'policies/acl/web', { policy: readAll }))).toBe('no error');
   });
 
-  it('two writers cannot pass the bound together', async () => {
+  it('concurrent writes cannot exceed the count limit', async () => {
     const full = engine();
     full.state.transact(1, (state) => state.put(policyCountKey, counterValue(policiesMax - 1)));
     const first = await full.decide('write', 'policies/acl/a', { policy: readAll });
@@ -77,8 +77,8 @@ describe('refusals', () => {
   });
 });
 
-describe("replies in Vault's shape", () => {
-  it('reads back what was written, in both forms', async () => {
+describe('Vault-compatible responses', () => {
+  it('round-trips a policy through the current and legacy paths', async () => {
     const tried = engine();
     expect(await tried.request('write', 'policies/acl/web', { policy: readAll })).toEqual({});
     expect(await tried.request('read', 'policies/acl/web')).toEqual({ data: { name: 'web', policy: readAll } });
@@ -98,7 +98,7 @@ describe("replies in Vault's shape", () => {
     expect(await tried.request('read', 'policies/acl/root')).toEqual({ data: { name: 'root', policy: '' } });
   });
 
-  it('keeps a name in small letters, and takes the older field and base64', async () => {
+  it('lowercases names, and accepts base64 and the legacy rules field', async () => {
     const tried = engine();
     await tried.request('write', 'policies/acl/Team/Web', { policy: Buffer.from(readAll).toString('base64') });
     expect(await tried.request('read', 'policies/acl/team/WEB')).toEqual({
@@ -122,7 +122,7 @@ describe("replies in Vault's shape", () => {
 });
 
 describe('readPolicy', () => {
-  it('compiles once for as long as the text is the same, and anew when it changes', async () => {
+  it('caches the compiled policy until its text changes', async () => {
     const tried = engine();
     expect(readPolicy(tried.state.readable, 'web')).toBeUndefined();
     await tried.request('write', 'policies/acl/web', { policy: readAll });
@@ -133,7 +133,7 @@ describe('readPolicy', () => {
     expect(readPolicy(tried.state.readable, 'web')?.rules[0]?.isDeny).toBe(true);
   });
 
-  it('knows root and default before anything was written, and a changed default', async () => {
+  it('returns the built-in root and default policies, and a customized default', async () => {
     const tried = engine();
     expect(readPolicy(tried.state.readable, 'root')?.isRoot).toBe(true);
     expect(readPolicy(tried.state.readable, 'default')?.rules.map((rule) => rule.pattern.text)).toContain(
@@ -143,7 +143,7 @@ describe('readPolicy', () => {
     expect(readPolicy(tried.state.readable, 'default')?.rules).toHaveLength(1);
   });
 
-  it('a stored policy named root grants nothing more than the built-in, since none can be stored', () => {
+  it('ignores a stored policy named root', () => {
     const state = new MemoryState();
     state.transact(1, (writable) =>
       writable.put(policyKey('root'), Buffer.from('path "*" { capabilities = ["deny"] }')),
@@ -152,7 +152,7 @@ describe('readPolicy', () => {
   });
 });
 
-it('apply keeps the count whatever comes, and is the same on every node', () => {
+it('apply is deterministic and maintains the policy count', () => {
   const history: readonly PolicyFact[] = [
     { type: 'policyWritten', name: 'a', text: readAll },
     { type: 'policyWritten', name: 'a', text: `${readAll} ` },

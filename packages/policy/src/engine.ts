@@ -1,4 +1,4 @@
-// START HERE: one row for each route. Mounted at sys/, in the places that Vault's clients ask.
+// Routes of the policy engine, which serves Vault's policy endpoints under sys/.
 import { type Call, defineEngine, type Engine, type Route, routesOf } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
@@ -23,7 +23,10 @@ const olderText = aliasField(
   textField({ description: 'Deprecated: use policy', default: '', max: policyBytesMax }),
 );
 const prefix = textField({ description: 'List only the policies in this folder', default: '' });
-/** OpenBao has these. Ignoring them would keep a temporary policy forever, or overwrite a concurrent change. */
+/**
+ * OpenBao fields that are rejected. Ignoring them would keep a temporary policy forever, or overwrite a concurrent
+ * change.
+ */
 const refused = {
   ttl: unsupportedField('policies do not expire', 0),
   expiration: unsupportedField('policies do not expire', ''),
@@ -34,7 +37,7 @@ const refused = {
 };
 const route = routesOf<PolicyFact>();
 
-/** The text of a policy, or undefined where there is none. `root` has no text. */
+/** Returns a policy's text, or undefined if it does not exist. The text of `root` is empty. */
 function textOf(call: Call, checked: string): string | undefined {
   if (checked === rootPolicyName) return '';
   const stored = call.state.get(policyKey(checked));
@@ -42,7 +45,7 @@ function textOf(call: Call, checked: string): string | undefined {
   return checked === defaultPolicyName ? defaultPolicyText : undefined;
 }
 
-/** The same under Vault's path and its older one, where the text is called `rules`. */
+/** Creates the policy routes under `path`. Vault's legacy endpoint returns the text as `rules` instead of `policy`. */
 function policyRoutes(path: string, textIs: 'policy' | 'rules'): readonly Route<PolicyFact>[] {
   return [
     route({
@@ -114,7 +117,7 @@ const routes: readonly Route<PolicyFact>[] = [
     route({
       operation,
       path: 'policy',
-      summary: 'List the policies (older form)',
+      summary: 'List the policies (legacy endpoint)',
       fields: {},
       handle: async (call) => {
         const keys = await listPolicies(call);
@@ -135,7 +138,7 @@ const routes: readonly Route<PolicyFact>[] = [
 
 export const policyEngine: Engine = defineEngine<PolicyFact>({
   kind: 'policy',
-  description: 'policies: who may do what',
+  description: 'ACL and password policies',
   facts: policyFacts,
   routes,
   apply,

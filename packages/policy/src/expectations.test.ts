@@ -16,21 +16,21 @@ function outcomes(text: string): readonly Outcome[] {
   return testPolicies(readExpectations(text).expected, sources);
 }
 
-describe('expectations are refused', () => {
+describe('invalid policy test files', () => {
   it.each([
-    ['', 'no expectation is there'],
-    ['policies = ["a.hcl"]', 'no expectation is there'],
+    ['', 'no expect block found'],
+    ['policies = ["a.hcl"]', 'no expect block found'],
     ['expected "a" {}', 'unknown key "expected"'],
-    ['expect "a" {}', 'nothing is expected of "a"'],
+    ['expect "a" {}', 'empty expect block for "a"'],
     ['expect "a" { may = ["read"] }', 'unknown key "may"'],
     ['expect "a" { can = ["raed"] }', 'unknown capability "raed"'],
     ['expect "a" { can = ["deny"] }', 'unknown capability "deny"'],
     ['expect "a" { can = "read" }', 'can must be a list'],
-    ['expect = "a"', 'a block must stand here'],
+    ['expect = "a"', 'expected a block'],
     ['expect "a" { can = ["read"] parameters = [] }', 'parameters must be a block'],
     ['expect "a" { can = ["read"] wrap_ttl = "soon" }', 'wrap_ttl must be a duration'],
-    ['identity { groups = ["ops"] }', 'a block must stand here: groups = { ops = { metadata'],
-    ['identity { groups { name = "ops" } }', 'a block must stand here: groups = { ops = { metadata'],
+    ['identity { groups = ["ops"] }', 'expected a block: groups = { ops = { metadata'],
+    ['identity { groups { name = "ops" } }', 'expected a block: groups = { ops = { metadata'],
     ['identity { team = "a" }', 'unknown key "team" (id, name, metadata, aliases, groups are known)'],
     ['policies = "a.hcl"', 'policies must be a list'],
   ])('%s', (text, message) => {
@@ -39,7 +39,7 @@ describe('expectations are refused', () => {
   });
 });
 
-test('each capability holds or not, with its reason and line', () => {
+test('reports a result, reason and line for each capability', () => {
   const text = `# The web server
 expect "secret/data/web/config" { can = ["read", "update"] cannot = ["delete"] }
 expect "secret/data/web/key" {

@@ -10,9 +10,9 @@ import type { TemplateIdentity } from '@lockstep/contract/identity-template';
 import { readIdentity } from './read-identity.ts';
 import { capabilityByName, capabilityNames } from './rule-body.ts';
 
-/** What a file says that policies may and may not do. */
+/** A parsed policy test file, which states the access that policies should allow and deny. */
 export interface Expectations {
-  /** As they are written: paths of files. */
+  /** Paths of the policy files under test, as written in the test file. */
   readonly files: readonly string[];
   readonly expected: readonly Expected[];
 }
@@ -21,29 +21,31 @@ interface Expected {
   readonly path: string;
   readonly can: readonly Capability[];
   readonly cannot: readonly Capability[];
-  /** Names; undefined for all of the file. */
+  /** Names of the policies to test. Undefined selects all policies in the test file. */
   readonly policies: readonly string[] | undefined;
   readonly parameters: JsonObject;
   readonly wrapSeconds: number | undefined;
   readonly identity: TemplateIdentity;
-  /** 1 for the first line. */
+  /** One-based line number of the `expect` block. */
   readonly line: number;
 }
 
-/** One capability on one path. */
+/** The result of testing one capability on one path. */
 export interface Outcome {
   readonly line: number;
   readonly path: string;
   readonly capability: Capability;
   readonly expected: 'can' | 'cannot';
   readonly holds: boolean;
-  /** Why it is allowed or not. */
+  /** Explanation of why access was allowed or denied. */
   readonly reason: string;
 }
 
 /**
- * Reads expectations in HCL or JSON: `policies = ["web.hcl"]`, then `expect "<path>" { can = ["read"] cannot = ["delete"] }` for each path.
- * Refuses with `invalid-input`, naming line and rule, whatever it doesn't know, so that no expectation is passed over.
+ * Parses a policy test file in HCL or JSON: `policies = ["web.hcl"]`, followed by blocks such as `expect "<path>" { can
+ * = ["read"] cannot = ["delete"] }`.
+ *
+ * @throws {LockstepError} `invalid-input` for unknown keys or values, so that no test is silently skipped.
  */
 export function readExpectations(text: string): Expectations {
   const document = parseHcl(text);
@@ -59,7 +61,7 @@ export function readExpectations(text: string): Expectations {
     .filter(({ key }) => key === 'expect')
     .flatMap((entry) => expectBlocks(text, entry))
     .map((entry) => readExpected(text, entry, identity));
-  if (expected.length === 0) throw refusalAt(text, 0, 'no expectation is there: expect "<path>" { can = ["read"] }');
+  if (expected.length === 0) throw refusalAt(text, 0, 'no expect block found; add one such as expect "<path>" { can = ["read"] }');
   return { files, expected };
 }
 
@@ -73,7 +75,7 @@ function expectBlocks(text: string, entry: Entry): readonly Entry[] {
 
 function blockOf(text: string, value: Value): Block {
   if (value.kind === 'block') return value;
-  throw refusalAt(text, value.at, 'a block must stand here: expect "<path>" { can = ["read"] }');
+  throw refusalAt(text, value.at, 'expected a block: expect "<path>" { can = ["read"] }');
 }
 
 function readExpected(text: string, entry: Entry, identity: TemplateIdentity): Expected {
@@ -92,7 +94,7 @@ function readExpected(text: string, entry: Entry, identity: TemplateIdentity): E
     throw refusalAt(
       text,
       entry.at,
-      `nothing is expected of ${quoted(entry.key)}: can or cannot must name a capability`,
+      `empty expect block for ${quoted(entry.key)}: can or cannot must name a capability`,
     );
   return expected;
 }
@@ -143,7 +145,9 @@ export interface PolicySource {
   readonly text: string;
 }
 
-/** Holds policies to what is expected of them, one capability after the other. Throws what `compilePolicy` does. */
+/**
+ * Runs test cases against policies and returns one result per capability. Throws `invalid-input` for an invalid policy.
+ */
 export function testPolicies(expected: Expectations['expected'], sources: readonly PolicySource[]): readonly Outcome[] {
   const policies = sources.map(({ name, text }): NamedPolicy => ({ name, policy: compilePolicy(text) }));
   return expected.flatMap((one) => {
@@ -165,7 +169,7 @@ function outcomeOf(
 ): Outcome {
   const { capability, expected, policies } = of;
   const isSudo = capability === 'sudo';
-  // As a node sees it: a list's path ends in a slash.
+  // Add the trailing slash that a node adds to list paths.
   const asked = isListing(capability) && !path.endsWith('/') ? `${path}/` : path;
   const found = explain(
     { path: asked, anyOf: isSudo ? [] : [capability], needsSudo: isSudo, given: { parameters, wrapSeconds } },

@@ -16,18 +16,18 @@ function explained(policies: { readonly [name: string]: string }, needed: Partia
 
 const web = 'path "kv/*" { capabilities = ["read", "list"] }';
 
-describe('a refusal is explained', () => {
-  test('where no rule is for the path', () => {
+describe('explains a denial', () => {
+  test('when no rule matches the path', () => {
     expect(explained({ web }, { path: 'db/a' })).toEqual({
       isAllowed: false,
-      reason: 'no rule is for "db/a"',
+      reason: 'no rule matches "db/a"',
       missing: ['update'],
       matched: [],
       suggestion: 'path "db/a" {\n  capabilities = ["update"]\n}',
     });
   });
 
-  test('where the deciding rule lacks the capability: the new one repeats what it would hide', () => {
+  test('when the effective rule lacks the capability, and preserves its grants in the suggestion', () => {
     expect(explained({ web, wide: 'path "*" { capabilities = ["update"] }' }, {})).toEqual({
       isAllowed: false,
       reason: 'the rule for "kv/*" (in web) grants read, list, but not update',
@@ -40,12 +40,12 @@ describe('a refusal is explained', () => {
     });
   });
 
-  test('where a rule for the very path is there, which another one adds to', () => {
+  test('when an exact rule exists, and suggests only the missing capabilities', () => {
     const { suggestion } = explained({ web: 'path "kv/a" { capabilities = ["read"] }' }, { needsSudo: true });
     expect(suggestion).toBe('path "kv/a" {\n  capabilities = ["update", "sudo"]\n}');
   });
 
-  test('where a rule denies: a wider one can be passed by, one for the very path or its other spelling can not', () => {
+  test('when a rule denies, and suggests an override only for a wildcard rule', () => {
     const wide = explained({ web: 'path "kv/*" { capabilities = ["deny"] }' }, {});
     expect(wide.reason).toBe('the rule for "kv/*" denies it (in web)');
     expect(wide.suggestion).toBe('path "kv/a" {\n  capabilities = ["update"]\n}');
@@ -57,12 +57,12 @@ describe('a refusal is explained', () => {
     }
   });
 
-  test('where a parameter breaks a rule', () => {
+  test('when a parameter violates a constraint', () => {
     const text = 'path "kv/*" { capabilities = ["update"] denied_parameters = { "ttl" = [] } }';
     const given = { parameters: { ttl: '1h' }, wrapSeconds: undefined };
     expect(explained({ web: text }, { given })).toMatchObject({
       isAllowed: false,
-      reason: 'the parameter "ttl" is denied, says the rule for "kv/*"',
+      reason: 'the parameter "ttl" is denied, according to the rule for "kv/*"',
       missing: [],
       suggestion: undefined,
     });
@@ -70,7 +70,7 @@ describe('a refusal is explained', () => {
   });
 });
 
-test('what is allowed says so', () => {
+test('reports an allowed request', () => {
   expect(explained({ web }, { anyOf: ['read'] })).toMatchObject({
     isAllowed: true,
     missing: [],
@@ -78,7 +78,7 @@ test('what is allowed says so', () => {
   });
 });
 
-it('a suggestion always allows what was missing, and takes nothing away', () => {
+it('a suggested rule grants the missing capabilities and removes none', () => {
   const segment = fc.constantFrom('a', 'b', 'A');
   const path = fc.array(segment, { minLength: 1, maxLength: 3 }).map((segments) => segments.join('/'));
   const pattern = fc.tuple(fc.array(fc.oneof(segment, fc.constant('+')), { maxLength: 3 }), fc.boolean());

@@ -13,23 +13,25 @@ export interface NamedPolicy {
   readonly policy: CompiledPolicy;
 }
 
-/** What a request needed. */
+/** The access that a request requires. */
 export interface Needed extends PolicyPath {
-  /** One of these is enough. */
+  /** Capabilities of which at least one is required. */
   readonly anyOf: readonly Capability[];
   readonly needsSudo: boolean;
-  /** Undefined where it isn't known what the request brought. */
+  /** The request's parameters and wrapping TTL, or undefined if they are unavailable. */
   readonly given: Given | undefined;
-  /** What it broke when it was refused, where that is all that is known; empty for nothing. */
+  /**
+   * The constraint violation recorded when the request was denied, or empty. Used if its parameters are unavailable.
+   */
   readonly brokenThen?: string;
 }
 
 export interface MatchedRule {
   readonly policy: string;
-  /** As it is written. */
+  /** The rule's path as written in the policy. */
   readonly path: string;
   readonly capabilities: readonly (Capability | 'deny')[];
-  /** The others are less specific, and don't count. */
+  /** Whether this rule determines the outcome. Less specific matches have no effect. */
   readonly decides: boolean;
 }
 
@@ -38,11 +40,11 @@ export interface Explanation {
   readonly reason: string;
   readonly missing: readonly Capability[];
   readonly matched: readonly MatchedRule[];
-  /** In HCL: the smallest rule that would allow it beside those that are there. Undefined where no rule could. */
+  /** The minimal additional HCL rule that would allow the request, or undefined if there is none. */
   readonly suggestion: string | undefined;
 }
 
-/** Why these policies allow a request or not. */
+/** Explains why policies allow or deny a request, and suggests a rule for any missing capabilities. */
 export function explain(
   needed: Needed,
   { policies, identity }: { readonly policies: readonly NamedPolicy[]; readonly identity: TemplateIdentity },
@@ -86,7 +88,7 @@ function brokenBy(rule: Rule | undefined, { anyOf, given, brokenThen = '' }: Nee
   const capability = anyOf.find((name) => rule?.capabilities.has(name));
   if (rule?.demands === undefined || capability === undefined) return undefined;
   const broken = given === undefined ? brokenThen : (brokenDemand(rule.demands, { capability, given }) ?? '');
-  return broken === '' ? undefined : `${broken}, says the rule for "${rule.pattern.text}"`;
+  return broken === '' ? undefined : `${broken}, according to the rule for "${rule.pattern.text}"`;
 }
 
 function reasonOf(
@@ -98,7 +100,7 @@ function reasonOf(
   },
 ): string {
   const { rule, missing, matched } = found;
-  if (rule === undefined) return `no rule is for "${path}"`;
+  if (rule === undefined) return `no rule matches "${path}"`;
   const names = [...new Set(matched.filter(({ decides }) => decides).map(({ policy }) => policy))].join(', ');
   if (rule.isDeny) return `the rule for "${rule.pattern.text}" denies it (in ${names})`;
   const granted = [...rule.capabilities].join(', ') || 'nothing';
@@ -126,7 +128,9 @@ function matchedRules(
     }));
 }
 
-/** A denial is for every spelling, and a list's for both its forms. */
+/**
+ * Reports whether a rule matches a path. A `deny` ignores case, and a list matches with or without its trailing slash.
+ */
 function isFor(rule: Rule, { path, canonicalPath }: PolicyPath): boolean {
   const spellings = path.endsWith('/') ? [path, path.slice(0, -1)] : [path];
   const small = rule.isDeny ? spellings.map((spelling) => spelling.toLowerCase()) : [];
@@ -142,8 +146,8 @@ function isSamePattern(rule: Rule, deciding: Rule | undefined, { canonicalPath }
 }
 
 /**
- * A rule for just this path. It hides the less specific ones, so it repeats what they grant. Tried out, since a denial may stand
- * against any rule.
+ * Suggests an exact-path rule. It repeats the grants of the less specific rule that it shadows. The result is verified,
+ * because a `deny` may still override it.
  */
 function suggestionFor(
   needed: Needed,
@@ -155,7 +159,7 @@ function suggestionFor(
   },
 ): string | undefined {
   const { acl, missing, policies, identity } = found;
-  // A rule can't name such a path alone.
+  // Wildcard and template characters cannot be escaped, so no rule can match only this path.
   if (/[*+]|\{\{|\}\}/.test(needed.path)) return undefined;
   const rule = decidingRule(acl, needed);
   const isThere = rule?.pattern.text === needed.path;

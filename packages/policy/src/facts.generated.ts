@@ -18,10 +18,10 @@ export const policyDeletedCodec: wire.MessageCodec<PolicyDeleted> = wire.message
   name: wire.text(1),
 });
 
-/** What passwords must look like that are drawn by it. */
+/** Stores a policy for generating passwords. */
 export interface PasswordPolicyWritten {
   readonly name: string;
-  /** HCL or JSON. */
+  /** Policy source in HCL or JSON. */
   readonly text: string;
 }
 export const passwordPolicyWrittenCodec: wire.MessageCodec<PasswordPolicyWritten> = wire.message({

@@ -7,7 +7,7 @@ export function listOf(text: string, value: Value, name: string): readonly Value
 }
 
 export function textOf(text: string, value: Value, what: string): string {
-  if (value.kind !== 'text') throw refusalAt(text, value.at, `${what} must be a text in double quotes`);
+  if (value.kind !== 'text') throw refusalAt(text, value.at, `${what} must be a string in double quotes`);
   return value.text;
 }
 

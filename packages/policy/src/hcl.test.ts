@@ -11,39 +11,39 @@ function refusalOf(text: string): string {
     if (error instanceof LockstepError) return error.message;
     throw error;
   }
-  return 'no refusal';
+  return 'no error';
 }
 
-describe('what is refused, with its place', () => {
+describe('syntax errors and their positions', () => {
   it.each([
     ['path "a" {', 'line 1, column 10: this block is not closed'],
     ['path "a" {\n  capabilities = ["read"\n}', 'line 3, column 1: "," or "]" must follow a list\'s element'],
     ['path "a" {\n  capabilities = ["read",', 'line 2, column 18: this list is not closed'],
-    ['path "a" { x = "b\n" }', 'line 1, column 16: this text is not closed on its line'],
-    ['path "a" { x = "\\q" }', 'line 1, column 16: this text has a control character or an unknown escape'],
+    ['path "a" { x = "b\n" }', 'line 1, column 16: this string is not closed on its line'],
+    ['path "a" { x = "\\q" }', 'line 1, column 16: this string has a control character or an unknown escape'],
     ['/* a', 'line 1, column 1: this comment is not closed'],
-    ['x = <<EOT\na\nEOT', 'line 1, column 5: heredocs are not part of a policy'],
+    ['x = <<EOT\na\nEOT', 'line 1, column 5: heredocs are not supported'],
     ["path 'a' {}", 'line 1, column 6: unexpected character "\'"'],
-    ['}', 'line 1, column 1: "}" closes nothing'],
+    ['}', 'line 1, column 1: unmatched "}"'],
     ['path "a"', 'line 1, column 9: "=" or "{" must follow "path"'],
     ['path "a" = 1', 'line 1, column 1: "path" has more than one key before "="'],
-    ['x = read', 'line 1, column 5: a value must stand here, not "read" (text needs double quotes)'],
-    ['x =', 'line 1, column 4: the policy ends where a value must stand'],
-    ['= 1', 'line 1, column 1: a key must stand here, not "="'],
+    ['x = read', 'line 1, column 5: expected a value, found "read" (strings need double quotes)'],
+    ['x =', 'line 1, column 4: expected a value, found end of input'],
+    ['= 1', 'line 1, column 1: expected a key, found "="'],
     ['{"a": 1} {}', 'begins like JSON but is not valid JSON'],
     ['{"a": 1,}', 'begins like JSON but is not valid JSON'],
   ])('%j', (text, message) => {
     expect(refusalOf(text)).toBe(`policy: ${message}`);
   });
 
-  it('nesting past the limit, without trouble for the stack', () => {
+  it('rejects excessive nesting without a stack overflow', () => {
     const nested = (levels: number): string => `x = ${'['.repeat(levels)}${']'.repeat(levels)}`;
-    expect(refusalOf(nested(nestingMax))).toBe('no refusal');
+    expect(refusalOf(nested(nestingMax))).toBe('no error');
     expect(refusalOf(nested(nestingMax + 1))).toMatch(/nested deeper than 16 levels/);
     expect(refusalOf(nested(30_000))).toMatch(/nested deeper than 16 levels/);
   });
 
-  it('anything at all ends in a document or in a refusal with a line', () => {
+  it('either parses arbitrary input or throws a policy error', () => {
     const piece = fc.constantFrom(
       'path',
       '"a"',
@@ -72,15 +72,15 @@ describe('what is refused, with its place', () => {
           fc.array(piece, { maxLength: 30 }).map((pieces) => pieces.join('')),
         ),
         (text) => {
-          expect(refusalOf(text)).toMatch(/^(no refusal|policy: )/);
+          expect(refusalOf(text)).toMatch(/^(no error|policy: )/);
         },
       ),
     );
   });
 });
 
-describe('what is understood', () => {
-  it('comments of all three kinds, escapes, numbers, booleans, and lists that end in a comma', () => {
+describe('valid syntax', () => {
+  it('parses three comment styles, escapes, numbers, booleans and trailing commas', () => {
     const document = parseHcl('# one\n// two\n/* three\n */ a "b" { c = ["d\\"\\n", 1, -2.5e3, 5m, true,] }');
     expect(document.entries).toEqual([
       {
@@ -113,7 +113,7 @@ describe('what is understood', () => {
     ]);
   });
 
-  it('every JSON object', () => {
+  it('parses any JSON object', () => {
     fc.assert(
       fc.property(fc.dictionary(fc.string(), fc.jsonValue({ maxDepth: 4 })), (object) => {
         expect(parseHcl(JSON.stringify(object)).entries.map((entry) => entry.key)).toEqual(Object.keys(object));

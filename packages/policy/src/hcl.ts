@@ -4,21 +4,21 @@ import { nestingMax, quotedLengthMax } from './limits.ts';
 /** A value of HCL 1 or JSON, with the offset at which it begins. */
 export type Value =
   | { readonly kind: 'text'; readonly text: string; readonly at: number }
-  /** As it is written, a unit included. */
+  /** A number as written in the source, including any unit suffix. */
   | { readonly kind: 'number'; readonly text: string; readonly at: number }
   | { readonly kind: 'boolean'; readonly isTrue: boolean; readonly at: number }
   | { readonly kind: 'null'; readonly at: number }
   | { readonly kind: 'list'; readonly items: readonly Value[]; readonly at: number }
   | Block;
 
-/** What lies between braces; the whole document is one too. */
+/** A brace-delimited list of entries, or the whole document. */
 export interface Block {
   readonly kind: 'block';
   readonly entries: readonly Entry[];
   readonly at: number;
 }
 
-/** `key = value`, or `key "label" { … }`. */
+/** An attribute (`key = value`) or a nested block (`key "label" { … }`). */
 export interface Entry {
   readonly key: string;
   readonly labels: readonly string[];
@@ -27,8 +27,10 @@ export interface Entry {
 }
 
 /**
- * Parses the part of HCL 1 that policies are written in, or the same as JSON. Refuses everything else with `invalid-input`, naming
- * line and rule: interpolation, heredocs, unclosed blocks, nesting past `nestingMax`. The caller bounds the text's size.
+ * Parses the subset of HCL 1 that policies use, or the equivalent JSON. Interpolation and heredocs are not supported.
+ * The caller must limit the size of `text`.
+ *
+ * @throws {LockstepError} `invalid-input` for a syntax error or nesting deeper than `nestingMax`.
  */
 export function parseHcl(text: string): Block {
   const source = text.startsWith('\ufeff') ? text.slice(1) : text;
@@ -40,7 +42,7 @@ export function parseHcl(text: string): Block {
   return document.kind === 'block' ? document : parser.refuse(0, 'a policy must be an object');
 }
 
-/** The refusal of `rule` at an offset of `text`, in the form of every error about a policy's text. */
+/** Creates an `invalid-input` error with the line and column of offset `at` in a policy's text. */
 export function refusalAt(text: string, at: number, rule: string): LockstepError {
   const before = text.slice(0, at);
   const line = before.split('\n').length;
@@ -48,12 +50,12 @@ export function refusalAt(text: string, at: number, rule: string): LockstepError
   return new LockstepError('invalid-input', `policy: line ${line}, column ${column}: ${rule}`);
 }
 
-/** The caller's own word in an error: in quotes, and never long. */
+/** Quotes user input for an error message, truncated to `quotedLengthMax` characters. */
 export function quoted(word: string): string {
   return JSON.stringify(word.length > quotedLengthMax ? `${word.slice(0, quotedLengthMax)}…` : word);
 }
 
-// The parser below takes HCL and JSON alike and so more than JSON; that a JSON policy is JSON is checked here.
+// The parser accepts a superset of JSON, so JSON policies are validated separately.
 function requireJson(text: string): void {
   try {
     JSON.parse(text);
@@ -64,7 +66,7 @@ function requireJson(text: string): void {
 
 interface Token {
   readonly kind: 'text' | 'number' | 'word' | 'mark' | 'end';
-  /** A text's value, otherwise the characters themselves. */
+  /** The unescaped value of a string token, or the source text of any other token. */
   readonly text: string;
   readonly at: number;
 }
@@ -94,7 +96,9 @@ class Parser {
       this.refuse(this.#next.at, `${quoted(this.#next.text)} follows the end of the policy`);
   }
 
-  /** Entries up to the closing brace at `opened`, or to the end of the document. */
+  /**
+   * Parses entries up to the brace that closes the one at `openOffset`, or to the end of input if that is undefined.
+   */
   entries(opened: number | undefined, depth: number): Block {
     const entries: Entry[] = [];
     while (!this.#isAtClose(opened)) {
@@ -110,7 +114,7 @@ class Parser {
       return true;
     }
     if (!this.#isMark('}')) return false;
-    if (opened === undefined) this.refuse(this.#next.at, '"}" closes nothing');
+    if (opened === undefined) this.refuse(this.#next.at, 'unmatched "}"');
     this.#take();
     return true;
   }
@@ -118,7 +122,7 @@ class Parser {
   #entry(depth: number): Entry {
     const key = this.#take();
     if (key.kind !== 'word' && key.kind !== 'text')
-      this.refuse(key.at, `a key must stand here, not ${quoted(key.text)}`);
+      this.refuse(key.at, `expected a key, found ${quoted(key.text)}`);
     const labels: string[] = [];
     while (this.#next.kind === 'text') labels.push(this.#take().text);
     const hasSign = this.#isMark('=') || this.#isMark(':');
@@ -138,8 +142,8 @@ class Parser {
     if (first.text === 'null') return { kind: 'null', at: first.at };
     if (first.kind === 'mark' && first.text === '[') return this.#list(first.at, depth);
     if (first.kind === 'mark' && first.text === '{') return this.entries(first.at, depth);
-    if (first.kind === 'end') return this.refuse(first.at, 'the policy ends where a value must stand');
-    return this.refuse(first.at, `a value must stand here, not ${quoted(first.text)} (text needs double quotes)`);
+    if (first.kind === 'end') return this.refuse(first.at, 'expected a value, found end of input');
+    return this.refuse(first.at, `expected a value, found ${quoted(first.text)} (strings need double quotes)`);
   }
 
   #list(opened: number, depth: number): Value {
@@ -179,7 +183,7 @@ class Parser {
     const digits = this.#match(number);
     if (digits !== undefined) return { kind: 'number', text: digits, at };
     if (this.#text.startsWith('/*', at)) this.refuse(at, 'this comment is not closed');
-    if (this.#text.startsWith('<<', at)) this.refuse(at, 'heredocs are not part of a policy');
+    if (this.#text.startsWith('<<', at)) this.refuse(at, 'heredocs are not supported');
     return this.refuse(at, `unexpected character ${quoted(String.fromCodePoint(this.#text.codePointAt(at) ?? 0))}`);
   }
 
@@ -191,12 +195,12 @@ class Parser {
   }
 
   #unquote(literal: string | undefined, at: number): string {
-    if (literal === undefined) return this.refuse(at, 'this text is not closed on its line');
-    // HCL's escapes are JSON's, so JSON's parser reads them; a tab may stand unescaped in HCL.
+    if (literal === undefined) return this.refuse(at, 'this string is not closed on its line');
+    // HCL uses JSON's escapes, but also allows literal tabs.
     try {
       return JSON.parse(literal.replaceAll('\t', '\\t'));
     } catch {
-      return this.refuse(at, 'this text has a control character or an unknown escape');
+      return this.refuse(at, 'this string has a control character or an unknown escape');
     }
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Reduces `items` with an associative `join`, by halves. A join that copies both arguments then takes O(n log n) in
- * total, where a left fold takes O(n²). Returns undefined for an empty list.
+ * Reduces `items` with an associative `merge` by divide and conquer. If `merge` copies both arguments, this takes O(n
+ * log n) instead of a left fold's O(n²). Returns undefined for an empty list.
  */
 export function joinAll<T extends object>(items: readonly T[], join: (a: T, b: T) => T): T | undefined {
   if (items.length < 2) return items[0];

@@ -1,8 +1,11 @@
-/** Layout of a policy mount: `acl/<name>` holds a policy's text, `count` how many there are, `password/<name>` one for passwords. */
+/**
+ * Key prefix of ACL policy texts. The mount also stores their number at `count`, and password policies under
+ * `password/`.
+ */
 export const policyPrefix = 'acl/';
 export const policyCountKey = 'count';
 
-/** Where a policy lies. Whoever decides by a policy expects this key to be unchanged. */
+/** Returns the state key of a policy. A decision that relies on the policy must expect this key to be unchanged. */
 export function policyKey(name: string): string {
   return `${policyPrefix}${name}`;
 }

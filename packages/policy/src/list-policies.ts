@@ -3,7 +3,7 @@ import { defaultPolicyName, rootPolicyName } from './built-in.ts';
 import { policyPrefix } from './keys.ts';
 import { listPageKeys, policiesMax } from './limits.ts';
 
-/** All names in byte order, the built-in ones among them. */
+/** Returns all policy names in byte order, including `default` and `root`. */
 export async function listPolicies(call: Call): Promise<readonly string[]> {
   const names = new Set([defaultPolicyName, rootPolicyName]);
   let from = policyPrefix;

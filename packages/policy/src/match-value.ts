@@ -12,12 +12,12 @@ export function isSame(value: unknown, listed: unknown): boolean {
   return isDeepStrictEqual(value, listed);
 }
 
-/** `5` and `"5"` mean the same to every field, so they do here. */
+/** Reports whether a value is a scalar. Scalars are compared as strings, because fields treat `5` and `"5"` alike. */
 export function isScalar(value: unknown): value is string | number | boolean {
   return typeof value === 'string' || typeof value === 'number' || typeof value === 'boolean';
 }
 
-/** A `*` stands for any text at the beginning and at the end; alone, as in Vault, for itself. */
+/** Matches a pattern with an optional leading or trailing `*`. As in Vault, a lone `*` is a literal. */
 function matchesEnds(pattern: string, text: string): boolean {
   if (pattern.length < 2) return pattern === text;
   const [isOpenBefore, isOpenAfter] = [pattern.startsWith('*'), pattern.endsWith('*')];

@@ -3,14 +3,17 @@ import { PrefixTable } from './prefix-table.ts';
 import { comparePatterns, joinPermissions, type Rule } from './rule.ts';
 import { joinAll } from './join-all.ts';
 
-/** Finds the most specific of many rules for a path, in a time that hardly grows with their number. Rules with the same pattern are one. */
+/**
+ * An index that finds the most specific rule for a path without scanning all rules. Rules with the same pattern are
+ * merged.
+ */
 export class Matcher {
-  /** Each pattern once. */
+  /** The merged rules, one per pattern. */
   readonly rules: readonly Rule[];
   readonly #exact = new Map<string, Rule>();
-  /** Rules that end in `*` and have no `+`, by what stands before it. */
+  /** Rules that end in `*` and contain no `+`, indexed by their literal prefix. */
   readonly #prefixes: PrefixTable<Rule>;
-  /** Rules with a `+`, segment by segment. */
+  /** Root of the segment trie for rules that contain `+`. */
   readonly #root = new Node();
 
   constructor(rules: readonly Rule[]) {
@@ -31,12 +34,15 @@ export class Matcher {
     return this.#exact.get(path);
   }
 
-  /** The most specific rule with a wildcard that matches. */
+  /** Returns the most specific wildcard rule that matches the path. */
   wild(path: string): Rule | undefined {
     return moreSpecific(this.#prefixes.longest(path), this.#segmented(path));
   }
 
-  /** The later its first `+`, the more specific is a rule: so those below the longest common beginning are asked first. */
+  /**
+   * Matches the rules that contain `+`. A later first `+` is more specific, so the search starts at the longest literal
+   * prefix.
+   */
   #segmented(path: string): Rule | undefined {
     if (this.#root.isLeaf) return undefined;
     const segments = path.split('/');
@@ -56,18 +62,18 @@ export class Matcher {
   }
 }
 
-/** Of two rules that match; either may be missing. */
+/** Returns the more specific of two matching rules. Either may be undefined. */
 export function moreSpecific(a: Rule | undefined, b: Rule | undefined): Rule | undefined {
   if (a === undefined || b === undefined) return a ?? b;
   return comparePatterns(a.pattern, b.pattern) >= 0 ? a : b;
 }
 
-/** The rules whose first segments lead here. */
+/** A node in the trie of rule paths, with one edge per segment. */
 class Node {
   literal: Map<string, Node> | undefined;
   plus: Node | undefined;
   #exact: Rule | undefined;
-  /** Rules that go on with a beginning of one more segment, and then `*`. */
+  /** Rules whose final segment starts at this node and ends in `*`, paired with that segment's prefix. */
   #open: (readonly [string, Rule])[] | undefined;
   #openTable: PrefixTable<Rule> | undefined;
 

@@ -2,7 +2,7 @@ import type { Acl } from './acl.ts';
 
 /** A request's path as policies see it. The path of a list ends in a slash. */
 export interface PolicyPath {
-  /** Has each parameter as the handler receives it. */
+  /** The request path, with each path parameter in the form that the handler receives. */
   readonly path: string;
   /** The lower-case form that all spellings of the path share. Undefined if the route has only one spelling. */
   readonly canonicalPath?: string | undefined;

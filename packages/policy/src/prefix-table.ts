@@ -1,16 +1,16 @@
 interface Entry<V> {
   readonly prefix: string;
   readonly value: V;
-  /** The longest other prefix that this one begins with. */
+  /** The longest other entry that is a prefix of this one. */
   readonly shorter: Entry<V> | undefined;
 }
 
-/** Finds the longest of many prefixes of a text by halving, not by trying each. */
+/** A table for longest-prefix matching by binary search. */
 export class PrefixTable<V> {
-  /** In the order of their characters: what begins with a prefix comes right after it. */
+  /** Entries in lexicographic order, so that each prefix is directly followed by its extensions. */
   readonly #entries: readonly Entry<V>[];
 
-  /** No prefix may be there twice. */
+  /** Builds the table. Prefixes must be unique. */
   constructor(prefixes: readonly (readonly [string, V])[]) {
     const entries: Entry<V>[] = [];
     for (const [prefix, value] of [...prefixes].sort(([a], [b]) => (a < b ? -1 : 1))) {
@@ -31,7 +31,7 @@ export class PrefixTable<V> {
   }
 }
 
-/** The first along the chain of ever shorter ones that `text` begins with. */
+/** Follows parent links, starting at `from`, to the first entry that is a prefix of `text`. */
 function enclosing<V>(from: Entry<V> | undefined, text: string): Entry<V> | undefined {
   let entry = from;
   while (entry !== undefined && !text.startsWith(entry.prefix)) entry = entry.shorter;

@@ -3,8 +3,9 @@ import { type Block, type Entry, quoted, refusalAt, type Value } from './hcl.ts'
 import type { TemplateAlias, TemplateGroup, TemplateIdentity } from '@lockstep/contract/identity-template';
 
 /**
- * An identity as expectations write it: `{ id, name, metadata {…}, aliases { "<mount accessor>" { id, name, metadata, custom_metadata } },
- * groups { "<name>" { id, metadata } } }`. Everything may be left out.
+ * Parses the `identity` block of a policy test file. All keys are optional: `id`, `name`, `metadata`, `aliases` (by
+ * mount accessor, each with `id`, `name`, `metadata` and `custom_metadata`) and `groups` (by name, each with `id` and
+ * `metadata`).
  */
 export function readIdentity(text: string, value: Value): TemplateIdentity {
   const fields = fieldsOf(text, value, ['id', 'name', 'metadata', 'aliases', 'groups']);
@@ -54,7 +55,7 @@ function entriesIn(text: string, value: Value | undefined, form = usualForm): re
 }
 
 function blockOf(text: string, value: Value, form: string): Block {
-  if (value.kind !== 'block') throw refusalAt(text, value.at, `a block must stand here: ${form}`);
+  if (value.kind !== 'block') throw refusalAt(text, value.at, `expected a block: ${form}`);
   return value;
 }
 

@@ -17,8 +17,8 @@ const defaultPolicy: CompiledPolicy = compilePolicy(defaultPolicyText);
 const responseWrappingPolicy: CompiledPolicy = compilePolicy(responseWrappingPolicyText);
 
 /**
- * The policy of that name, compiled once for as long as its bytes are the same; undefined where there is none, which grants nothing.
- * A decision that relies on it expects `policyKey(name)` to be unchanged.
+ * Returns a compiled policy, cached until its text changes. A missing policy returns undefined and grants nothing. A
+ * decision that relies on the result must expect `policyKey(name)` to be unchanged.
  */
 export function readPolicy(state: Pick<ReadableState, 'get'>, name: string): CompiledPolicy | undefined {
   if (name === rootPolicyName) return rootPolicy;

@@ -3,7 +3,7 @@ import { aclOf } from './acl.ts';
 import { compilePolicy, rootPolicy } from './compile.ts';
 import { resultantAcl } from './resultant-acl.ts';
 
-test('is what OpenBao 2.7 answers', () => {
+test('matches the response of OpenBao 2.7', () => {
   const text = `path "kv/*" { capabilities = ["update", "read"] }
     path "a/+/b" { capabilities = ["read"] }
     path "x" { capabilities = ["deny"] }

@@ -4,7 +4,10 @@ import type { ParameterValues } from './demands.ts';
 import type { Rule } from './rule.ts';
 import { capabilityNames } from './rule-body.ts';
 
-/** All rules in the form that Vault's console reads: prefixes without their `*`, and none with a `+`, which it doesn't know. */
+/**
+ * Formats an ACL for `sys/internal/ui/resultant-acl`. Glob paths omit their `*`. Rules with `+` are left out, because
+ * Vault's UI does not support them.
+ */
 export function resultantAcl(acl: Acl): JsonObject {
   if (acl.capabilities('')[0] === 'root') return { root: true };
   const rules = acl.rules().filter(({ pattern }) => pattern.segments === undefined);

@@ -22,7 +22,7 @@ export const capabilityByName: ReadonlyMap<string, Capability> = new Map(capabil
 
 type Granted = Capability | 'deny';
 
-/** Vault's `policy = "…"` of before there were capabilities. */
+/** Capabilities for each value of Vault's legacy `policy = "…"` shorthand. */
 const shorthands: ReadonlyMap<string, readonly Granted[]> = new Map([
   ['deny', ['deny']],
   ['read', ['read', 'list']],
@@ -30,7 +30,10 @@ const shorthands: ReadonlyMap<string, readonly Granted[]> = new Map([
   ['sudo', ['create', 'read', 'update', 'delete', 'list', 'sudo']],
 ]);
 
-/** What Vault's or OpenBao's rules may hold and these can't: refused at the write, since a restriction that is ignored grants. */
+/**
+ * Vault and OpenBao rule keys that are not supported. They are rejected, because ignoring a restriction would grant
+ * access.
+ */
 const notOffered: ReadonlySet<string> = new Set([
   'control_group',
   'mfa_methods',
@@ -46,7 +49,7 @@ interface Body {
   readonly demands: { -readonly [K in keyof Demands]: Demands[K] };
 }
 
-/** What stands between the braces of a path rule. Without any capability it grants nothing, and hides what wider rules grant. */
+/** Parses the body of a path rule. A rule without capabilities grants nothing, and shadows less specific rules. */
 export function readPermissions(text: string, block: Block): Permissions {
   const body: Body = {
     granted: [],
@@ -78,7 +81,7 @@ export function readPermissions(text: string, block: Block): Permissions {
   return { isDeny: false, capabilities, demands: demandsOf(demands) };
 }
 
-/** Undefined for most rules, so that they cost nothing. */
+/** Returns undefined if no constraint is set, so that most rules skip constraint checks. */
 function demandsOf(demands: Demands): Demands | undefined {
   const { allowed, denied: refused, required, minWrappingSeconds, maxWrappingSeconds, eventTypes } = demands;
   const listed = allowed.size + refused.size + required.length + eventTypes.length;
@@ -89,7 +92,7 @@ function demandsOf(demands: Demands): Demands | undefined {
 function readEntry(text: string, { key, labels, value, at }: Entry, body: Body): void {
   if (notOffered.has(key))
     throw refusalAt(text, at, `${key} is not supported, so this policy can't be enforced as written`);
-  if (labels.length > 0) throw refusalAt(text, at, `${quoted(key)} has a label, which nothing in a path rule has`);
+  if (labels.length > 0) throw refusalAt(text, at, `${quoted(key)} must not have a label inside a path rule`);
   switch (key) {
     case 'capabilities':
       body.granted = [...body.granted, ...listOf(text, value, 'capabilities').map((item) => capabilityOf(text, item))];
@@ -113,7 +116,7 @@ function readEntry(text: string, { key, labels, value, at }: Entry, body: Body):
       body.demands.maxWrappingSeconds = secondsOf(text, value, key);
       return;
     case 'subscribe_event_types':
-      body.demands.eventTypes = listOf(text, value, key).map((item) => textOf(text, item, 'a type of events'));
+      body.demands.eventTypes = listOf(text, value, key).map((item) => textOf(text, item, 'an event type'));
       return;
     case 'comment':
       return;

@@ -1,7 +1,7 @@
 import type { Capability } from '@lockstep/contract/engine';
 import type { Demands, ParameterValues } from './demands.ts';
 
-/** A path rule in HCL, as people write it. */
+/** Formats a path rule as indented HCL. */
 export function ruleText(
   path: string,
   { capabilities, demands }: { readonly capabilities: readonly Capability[]; readonly demands: Demands | undefined },
@@ -27,7 +27,7 @@ function parameterLines(name: string, values: ParameterValues): readonly string[
   return [`${name} = {`, ...[...values].map(([key, list]) => `  ${JSON.stringify(key)} = ${listText(list)}`), '}'];
 }
 
-/** JSON is HCL, but for texts on more than one line, which it writes with escapes. */
+/** Formats an HCL list. JSON values are valid HCL, and JSON escapes any newlines in strings. */
 function listText(list: readonly unknown[]): string {
   return `[${list.map((item) => JSON.stringify(item)).join(', ')}]`;
 }

@@ -2,20 +2,20 @@ import type { Capability } from '@lockstep/contract/engine';
 import { chargeWork } from '@lockstep/contract/work-budget';
 import { type Demands, joinDemands } from './demands.ts';
 
-/** What a rule says of whatever path it is for. */
+/** The capabilities and constraints of a rule, without its path. */
 export interface Permissions {
-  /** Wins over whatever other rules grant on the same pattern. */
+  /** Whether the rule denies access, which overrides grants with the same pattern. */
   readonly isDeny: boolean;
   readonly capabilities: ReadonlySet<Capability>;
   readonly demands: Demands | undefined;
 }
 
-/** What policies say about the paths that `pattern` matches. */
+/** The permissions for all paths that match `pattern`. */
 export interface Rule extends Permissions {
   readonly pattern: Pattern;
 }
 
-/** What two rules with the same pattern say together. */
+/** Merges the permissions of two rules with the same pattern. A `deny` wins. */
 export function joinPermissions(a: Permissions, b: Permissions): Permissions {
   if (a.isDeny || b.isDeny) return denied;
   return {
@@ -27,15 +27,15 @@ export function joinPermissions(a: Permissions, b: Permissions): Permissions {
 
 export const denied: Permissions = { isDeny: true, capabilities: new Set(), demands: undefined };
 
-/** A rule's path. `*` at the end matches any rest, a segment `+` any one segment; everything else only itself. */
+/** A parsed rule path. A trailing `*` matches any suffix, and a `+` segment matches any one segment. */
 export interface Pattern {
   readonly text: string;
-  /** Without the closing `*`. */
+  /** The pattern without its trailing `*`. */
   readonly stem: string;
   readonly isPrefix: boolean;
-  /** Undefined where no segment is `+`. */
+  /** The stem's segments, or undefined if none of them is `+`. */
   readonly segments: readonly string[] | undefined;
-  /** Where the first `+` or `*` stands; Infinity for an exact path. */
+  /** Offset of the first `+` or `*`, or Infinity for an exact path. */
   readonly firstWildcardAt: number;
   readonly wildcardSegments: number;
 }
@@ -58,8 +58,10 @@ export function patternOf(text: string): Pattern {
 }
 
 /**
- * Above 0 when `a` is the more specific one, 0 for the same pattern. Vault's order (its policy documentation, "priority matching"): an exact
- * path first; then the later first wildcard; no `*` at the end; fewer `+`; the longer; the greater by bytes.
+ * Compares patterns by Vault's "priority matching" rules. In order, it prefers an exact path, a later first wildcard,
+ * no trailing `*`, fewer `+` segments, the longer pattern and the lexicographically greater one.
+ *
+ * @returns A positive number if `a` is more specific, a negative number if `b` is, and 0 if they are equal.
  */
 export function comparePatterns(a: Pattern, b: Pattern): number {
   if (a.firstWildcardAt !== b.firstWildcardAt) return a.firstWildcardAt < b.firstWildcardAt ? -1 : 1;
@@ -69,7 +71,7 @@ export function comparePatterns(a: Pattern, b: Pattern): number {
   return a.text === b.text ? 0 : a.text < b.text ? -1 : 1;
 }
 
-/** Whether the pattern matches this path. To find one of many, ask a Matcher. */
+/** Reports whether one pattern matches a path. Use `RuleMatcher` to search many patterns. */
 export function matchesPath({ stem, isPrefix, segments: wanted }: Pattern, path: string): boolean {
   if (wanted === undefined) return isPrefix ? path.startsWith(stem) : path === stem;
   const segments = path.split('/');
@@ -96,6 +98,6 @@ export function canMatchBelow(pattern: Pattern, prefix: string): boolean {
     const matches = want === got || (isWantedOpen && got.startsWith(want)) || (isGivenOpen && want.startsWith(got));
     if (!matches) return false;
   }
-  // A pattern that ends before the prefix does reaches it only with an open end.
+  // A pattern with fewer segments than the prefix can match only if it ends in `*`.
   return wanted.length >= given.length || pattern.isPrefix;
 }

@@ -35,7 +35,7 @@ function mayRead(path: string, rule: string, who: TemplateIdentity = identity): 
   return acl.allows(path, 'read', { parameters: {}, wrapSeconds: undefined });
 }
 
-describe('a template is filled in', () => {
+describe('template expansion', () => {
   it.each([
     ['{{identity.entity.id}}', 'e-1'],
     ['{{ identity.entity.name }}', 'anna'],
@@ -50,13 +50,13 @@ describe('a template is filled in', () => {
     ['{{identity.groups.names.ops.night.id}}', 'g-1'],
     ['{{identity.groups.names.ops.night.metadata.area}}', 'eu'],
     ['{{identity.entity.name}}-{{identity.entity.metadata.team}}', 'anna-blue'],
-  ])('%s is %s', (template, value) => {
+  ])('expands %s to %s', (template, value) => {
     expect(mayRead(`kv/${value}/x`, `kv/${template}/*`)).toBe(true);
     expect(mayRead(`kv/${value}x/x`, `kv/${template}/*`)).toBe(false);
   });
 });
 
-describe('a rule is not there', () => {
+describe('a templated rule is ignored', () => {
   it.each([
     ['{{identity.entity.metadata.nothing}}'],
     ['{{identity.entity.metadata.constructor}}'],
@@ -67,14 +67,14 @@ describe('a rule is not there', () => {
     ['{{identity.entity.metadata.deep}}'],
     ['{{identity.entity.metadata.plus}}'],
     ['{{identity.entity.metadata.none}}'],
-  ])('where %s is missing, or would widen it', (template) => {
+  ])('if %s is missing or would widen the rule', (template) => {
     for (const path of ['kv/', 'kv/a', 'kv/a/b', 'kv/*', 'kv/+', 'kv/undefined']) {
       expect(mayRead(path, `kv/${template}`)).toBe(false);
       expect(mayRead(path, `kv/${template}*`)).toBe(false);
     }
   });
 
-  it('for a token that belongs to nobody, or before it is known whose it is', () => {
+  it('for a token without an entity, or before an identity is supplied', () => {
     const nobody: TemplateIdentity = { entity: undefined, groups: [] };
     expect(mayRead('kv/anna', 'kv/{{identity.entity.name}}', nobody)).toBe(false);
     const acl = aclOf([compilePolicy('path "kv/{{identity.entity.name}}" { capabilities = ["read"] }')]);
@@ -82,7 +82,7 @@ describe('a rule is not there', () => {
   });
 });
 
-it('a deny takes every value, since that can only deny more', () => {
+it('a deny rule expands values that contain wildcards or slashes', () => {
   const text = `path "kv/*" { capabilities = ["read"] }
     path "kv/{{identity.entity.metadata.deep}}" { capabilities = ["deny"] }
     path "kv/{{identity.entity.metadata.wide}}" { capabilities = ["deny"] }`;
@@ -91,7 +91,7 @@ it('a deny takes every value, since that can only deny more', () => {
   expect(acl.capabilities('kv/anything')).toEqual(['deny']);
 });
 
-it('filled-in rules and others for the same path are one', () => {
+it('merges expanded and literal rules for the same path', () => {
   const text = `path "kv/anna" { capabilities = ["read"] }
     path "kv/{{identity.entity.name}}" { capabilities = ["update"] }
     path "kv/+" { capabilities = ["list"] }`;

@@ -2,8 +2,9 @@ import type { Template, TemplateIdentity } from '@lockstep/contract/identity-tem
 import { rulePathLengthMax } from './limits.ts';
 
 /**
- * The path for one identity. Undefined where something is missing, or where a value would make a rule that grants wider than it was
- * written: an empty one, or one with `*`, `+` or `/`. A rule that denies takes every value: it can only deny more.
+ * Expands a path template for an identity. Returns undefined if a value is missing, the path is too long, or a value
+ * could widen a grant (it is empty or contains `*`, `+` or `/`). A `deny` rule accepts such values, because they can
+ * only deny more.
  */
 export function fillIn(
   template: Template,
@@ -19,7 +20,9 @@ export function fillIn(
   return path.length > rulePathLengthMax ? undefined : path;
 }
 
-/** A pattern for every path that the template could stand for. A missing value may hold slashes, so nothing after it counts. */
+/**
+ * Returns a glob that covers every possible expansion. It ends at the first missing value, which could contain slashes.
+ */
 export function widestPath(template: Template, identity: TemplateIdentity): string {
   const values = template.map((part) => (typeof part === 'string' ? part : part(identity)));
   return `${values.slice(0, values.indexOf(undefined)).join('').slice(0, rulePathLengthMax)}*`;

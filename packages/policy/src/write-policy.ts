@@ -9,7 +9,10 @@ import type { PolicyFact } from './facts.generated.ts';
 import { policyCountKey, policyKey } from './keys.ts';
 import { policiesMax } from './limits.ts';
 
-/** Stores a policy under its name, replacing what was there. Refuses a text that can't be enforced, and any change of `root`. */
+/**
+ * Creates or replaces a policy. Throws `invalid-input` if it does not compile, or is named `root` or
+ * `response-wrapping`.
+ */
 export function writePolicy(
   call: Call,
   request: { readonly name: string; readonly text: string },
@@ -25,7 +28,7 @@ export function writePolicy(
   if (newWord !== undefined) requireFactVersion(call, 3, `a policy with ${newWord}`);
   const isNew = call.state.get(policyKey(name)) === undefined;
   if (isNew && readCounter(call.state.get(policyCountKey)) >= policiesMax)
-    throw new LockstepError('failed-precondition', `there are ${policiesMax} policies already, which is the most`);
+    throw new LockstepError('failed-precondition', `the limit of ${policiesMax} policies has been reached`);
   return {
     facts: [{ type: 'policyWritten', name, text }],
     expects: isNew ? [{ kind: 'below', key: policyCountKey, limit: policiesMax }] : [],
@@ -33,7 +36,10 @@ export function writePolicy(
   };
 }
 
-/** Vault takes a policy in base64 too; no policy with a rule in it has base64's characters only. */
+/**
+ * Decodes a base64 policy, which Vault also accepts. This is unambiguous, because every rule contains non-base64
+ * characters.
+ */
 function decoded(text: string): string {
   return /^[A-Za-z0-9+/]+={0,2}$/.test(text) ? Buffer.from(text, 'base64').toString('utf8') : text;
 }

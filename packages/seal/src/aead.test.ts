@@ -26,7 +26,7 @@ const record = sealerOf().seal(place, Buffer.from('the secret'));
 const broken = expect.objectContaining({ code: 'internal', message: expect.stringContaining('does not open') });
 
 describe('a sealed record', () => {
-  it('matches one that Python made with hashlib and cryptography', () => {
+  it('matches a test vector generated with Python hashlib and cryptography', () => {
     const use = Buffer.from('fc802984d0d80e45f3d413d98e853613b775629a46d443242050c92850223530', 'hex');
     const salt = Buffer.from(Array.from({ length: 24 }, (_, i) => 100 + i));
     const sealer = new BatchSealer({ useKey: { version: 1, key: createSecretKey(use) }, context, salt });
@@ -44,13 +44,13 @@ describe('a sealed record', () => {
     }
   });
 
-  it('does not open when it is cut, or has bytes after it', () => {
+  it('does not open if it is truncated or has trailing bytes', () => {
     for (const length of [0, 1, recordOverheadBytes - 1, recordOverheadBytes, record.length - 1])
       expect(() => openerOf().open(place, record.subarray(0, length))).toThrow(broken);
     expect(() => openerOf().open(place, Buffer.concat([record, Buffer.alloc(1)]))).toThrow(broken);
   });
 
-  it('does not open at another place', () => {
+  it('does not open at another location', () => {
     expect(() => openerOf().open('s/root/kv1/b', record)).toThrow(broken);
     expect(() => openerOf().open('', record)).toThrow(broken);
   });
@@ -60,13 +60,13 @@ describe('a sealed record', () => {
     expect(() => openerOf({ context: { ...context, purpose: 'log' } }).open(place, record)).toThrow(broken);
   });
 
-  it('keeps cluster, purpose and place apart, so that none can borrow bytes of the next', () => {
+  it('encodes cluster ID, purpose and location unambiguously', () => {
     const sealed = sealerOf({ context: { clusterId: 'ab', purpose: 'c' } }).seal('de', Buffer.from('x'));
     expect(() => openerOf({ context: { clusterId: 'a', purpose: 'bc' } }).open('de', sealed)).toThrow(broken);
     expect(() => openerOf({ context: { clusterId: 'ab', purpose: 'cd' } }).open('e', sealed)).toThrow(broken);
   });
 
-  it('names a key version that the keyring lacks', () => {
+  it('reports a key version that is missing from the keyring', () => {
     const sealed = sealerOf({ version: 9 }).seal(place, Buffer.from('x'));
     expect(() => openerOf().open(place, sealed)).toThrow(
       expect.objectContaining({ code: 'unavailable', message: expect.stringContaining('key version 9') }),
@@ -79,11 +79,11 @@ describe('a sealed record', () => {
     expect(() => openerOf().open(place, sealed)).toThrow(broken);
   });
 
-  it('is committed to its key: another key is refused before anything is decrypted', () => {
+  it('commits to its key, so a wrong key is rejected before decryption', () => {
     expect(() => openerOf({ key: otherKey }).open(place, record)).toThrow(/belongs to another key/);
   });
 
-  it('cannot be swapped with another of its batch', () => {
+  it('cannot be swapped with another record in its batch', () => {
     const sealer = sealerOf();
     const a = sealer.seal('a', Buffer.from('for a'));
     const b = sealer.seal('b', Buffer.from('for b'));
@@ -93,7 +93,7 @@ describe('a sealed record', () => {
     expect(opener.open('a', a).toString()).toBe('for a');
   });
 
-  it('opens to what was sealed, for any bytes and any place', () => {
+  it('round-trips any plaintext at any location', () => {
     const opener = openerOf();
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 2000 }), fc.string({ unit: 'binary', maxLength: 300 }), (plain, where) => {
@@ -105,7 +105,7 @@ describe('a sealed record', () => {
     );
   });
 
-  it('never repeats key and nonce', () => {
+  it('never reuses a key and nonce pair', () => {
     const seen = new Set<string>();
     for (let batch = 0; batch < 100; batch++) {
       const sealer = sealerOf();
@@ -116,7 +116,7 @@ describe('a sealed record', () => {
 });
 
 describe('bounds', () => {
-  it('a plaintext of recordBytesMax is sealed and opened, one byte more is refused', () => {
+  it('accepts a plaintext of recordBytesMax and rejects one byte more', () => {
     const largest = Buffer.alloc(recordBytesMax, 1);
     expect(openerOf().open(place, sealerOf().seal(place, largest)).equals(largest)).toBe(true);
     expect(() => sealerOf().seal(place, Buffer.alloc(recordBytesMax + 1))).toThrow(
@@ -124,7 +124,7 @@ describe('bounds', () => {
     );
   });
 
-  it('a place of placeBytesMax is bound in full, one byte more is refused', () => {
+  it('authenticates a location of locationBytesMax in full and rejects one byte more', () => {
     const longest = 'é'.repeat(placeBytesMax / 2);
     const sealed = sealerOf().seal(longest, Buffer.from('x'));
     expect(openerOf().open(longest, sealed).toString()).toBe('x');
@@ -142,7 +142,7 @@ describe('bounds', () => {
     expect(() => sealerOf({ context: { ...context, clusterId: 'c'.repeat(contextBytesMax) } })).not.toThrow();
   });
 
-  it('an opener that has forgotten a derived key derives it again', () => {
+  it('derives a key again after it is evicted from the cache', () => {
     const opener = openerOf();
     for (let i = 0; i <= derivedKeysKept; i++) {
       const sealed = sealerOf().seal(place, Buffer.from([i & 255]));
@@ -151,7 +151,7 @@ describe('bounds', () => {
     expect(opener.open(place, record).toString()).toBe('the secret');
   });
 
-  it('pooled randomness never hands out a byte twice, small or large', () => {
+  it('the random pool returns distinct values and serves large requests', () => {
     const drawn = new Set(Array.from({ length: 1000 }, () => random(24).toString('hex')));
     expect(drawn.size).toBe(1000);
     expect(random(5000).length).toBe(5000);

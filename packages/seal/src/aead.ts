@@ -9,14 +9,14 @@ import {
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import { contextBytesMax, derivedKeysKept, placeBytesMax, recordBytesMax, recordsPerBatchMax } from './limits.ts';
 
-// The only module that encrypts. AES-256-GCM is never used with a long-lived key: each batch has a key of its own, derived
-// from a 192-bit random salt, so that counters can be nonces and no limit on messages per key is ever near. The derivation
-// also gives the commitment that GCM lacks: a record opens under one key only (cf. draft-gueron-cfrg-dndkgcm).
+// Authenticated encryption for all stored data. AES-256-GCM never uses a long-lived key: each batch derives its own key
+// from a random 192-bit salt, so nonces can be counters and per-key message limits are never approached. The derivation
+// also provides the key commitment that GCM lacks (cf. draft-gueron-cfrg-dndkgcm).
 //
-//   record = version(1) | key version(4) | salt(24) | commitment(16) | counter(4) | ciphertext | tag(16)
-//   d      = HMAC-SHA512(use key, "lockstep record 1" | salt);  AES key = d[0..32), commitment = d[32..48)
-//   nonce  = zeros(8) | counter(4)
-//   AAD    = version(1) | key version(4) | len(1) cluster id | len(1) purpose | place
+//  record = version(1) | key version(4) | salt(24) | commitment(16) | counter(4) | ciphertext | tag(16)
+//  d      = HMAC-SHA512(purpose key, "lockstep record 1" | salt);  AES key = d[0..32), commitment = d[32..48)
+//  nonce  = zeros(8) | counter(4)
+//  AAD    = version(1) | key version(4) | len(1) cluster id | len(1) purpose | location
 
 const formatVersion = 1;
 const saltAt = 5;
@@ -25,27 +25,29 @@ const counterAt = 45;
 const bodyAt = 49;
 const tagBytes = 16;
 const cipher = 'aes-256-gcm';
-/** Without it Node accepts tags of four bytes. */
+/** Explicit GCM tag length. Without it, Node.js accepts tags as short as four bytes. */
 const tagLength = { authTagLength: tagBytes };
 const derivationLabel = Buffer.from('lockstep record 1');
 
 export const saltBytes = 24;
-/** What a record is longer than its plaintext. */
+/** Number of bytes that the header and tag add to a plaintext. */
 export const recordOverheadBytes: number = bodyAt + tagBytes;
 
-/** A key for one use, and the version of the keyring's key that it was derived from (0 for a key outside a keyring). */
+/** A key derived for one purpose, with the version of its parent keyring key (0 if it is not from a keyring). */
 export interface UseKey {
   readonly version: number;
   readonly key: KeyObject;
 }
 
-/** Where records of one kind belong: no record of another cluster or purpose opens here. */
+/** The cluster and purpose that a record is bound to. Decryption fails in any other context. */
 export interface RecordContext {
   readonly clusterId: string;
   readonly purpose: string;
 }
 
-/** A name that the record must be opened with again: a state key, a log position. */
+/**
+ * A record's storage location, such as a state key or log position. It is authenticated and must match on decryption.
+ */
 export type Place = string | Uint8Array;
 
 interface DerivedKey {
@@ -53,7 +55,7 @@ interface DerivedKey {
   readonly commit: Buffer;
 }
 
-/** Seals many records under one derived key. Must not outlive the batch that it was made for. */
+/** Encrypts a batch of records under one derived key. Do not reuse an instance for another batch. */
 export class BatchSealer {
   readonly #derived: DerivedKey;
   readonly #keyVersion: number;
@@ -62,7 +64,7 @@ export class BatchSealer {
   readonly #nonce = Buffer.alloc(12);
   #counter = 0;
 
-  /** `salt`: 24 bytes that no other batch has ever had. */
+  /** `options.salt` must be 24 bytes and unique to this batch. */
   constructor(options: {
     readonly useKey: UseKey;
     readonly context: RecordContext | AdditionalData;
@@ -80,7 +82,10 @@ export class BatchSealer {
     this.#head.set(this.#derived.commit, commitAt);
   }
 
-  /** Refuses a plaintext above `recordBytesMax` or a place above `placeBytesMax` with `too-large`. */
+  /**
+   * Encrypts a record. Throws `too-large` if the plaintext exceeds `recordBytesMax` or the location exceeds
+   * `locationBytesMax`.
+   */
   seal(place: Place, plaintext: Uint8Array): Buffer {
     if (plaintext.length > recordBytesMax)
       throw new LockstepError(
@@ -103,7 +108,10 @@ export class BatchSealer {
   }
 }
 
-/** Opens the records of one context. Remembers a bounded number of derived keys, because a batch's records are often read together. */
+/**
+ * Decrypts the records of one context. Keeps a bounded cache of derived keys, because a batch's records are often read
+ * together.
+ */
 export class RecordOpener {
   readonly #keyOf: (version: number) => KeyObject | undefined;
   readonly #aad: AdditionalData;
@@ -119,8 +127,10 @@ export class RecordOpener {
   }
 
   /**
-   * The plaintext of a record that was sealed for this very context and place. Refuses with `unavailable` when the key version is
-   * not in the keyring, and with `internal` when the record was cut, changed, moved, or belongs to another cluster, purpose or key.
+   * Decrypts a record that was sealed for this context and location.
+   *
+   * @throws {LockstepError} `unavailable` if the key version is not in the keyring, or `internal` if the record was
+   * truncated, modified or moved, or belongs to another cluster, purpose or key.
    */
   open(place: Place, record: Uint8Array): Buffer {
     if (record.length < recordOverheadBytes || record.length > recordOverheadBytes + recordBytesMax)
@@ -143,7 +153,7 @@ export class RecordOpener {
     return plaintext;
   }
 
-  /** Drops the derived keys. */
+  /** Clears the cache of derived keys. */
   forget(): void {
     this.#derived.clear();
   }
@@ -158,7 +168,7 @@ export class RecordOpener {
       throw new LockstepError('unavailable', `a sealed record needs key version ${version}, which the keyring lacks`);
     const derived = deriveKey(useKey, record.subarray(saltAt, commitAt));
     if (this.#derived.size >= derivedKeysKept) {
-      // A map keeps insertion order: the oldest goes.
+      // Evict the oldest entry. A Map iterates in insertion order.
       for (const oldest of this.#derived.keys()) {
         this.#derived.delete(oldest);
         break;
@@ -181,7 +191,10 @@ function broken(how: string): LockstepError {
   return new LockstepError('internal', `a sealed record does not open: it ${how}`);
 }
 
-/** A context's additional data, made in one buffer of which only the key version and the place ever change: what is returned holds until the next call. */
+/**
+ * Builds a context's additional authenticated data (AAD) in a reused buffer. Each result is valid only until the next
+ * call.
+ */
 export class AdditionalData {
   readonly #buffer: Buffer;
   readonly #placeAt: number;
@@ -198,7 +211,7 @@ export class AdditionalData {
   of(keyVersion: number, place: Place): Buffer {
     const length = typeof place === 'string' ? Buffer.byteLength(place) : place.length;
     if (length > placeBytesMax)
-      throw new LockstepError('too-large', `a sealed record's place has at most ${placeBytesMax} bytes, not ${length}`);
+      throw new LockstepError('too-large', `a sealed record's location must be at most ${placeBytesMax} bytes, got ${length}`);
     this.#buffer.writeUInt32BE(keyVersion, 1);
     if (typeof place === 'string') this.#buffer.write(place, this.#placeAt, 'utf8');
     else this.#buffer.set(place, this.#placeAt);

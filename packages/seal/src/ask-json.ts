@@ -5,19 +5,22 @@ import { answerBytesMax } from './limits.ts';
 import { faultOfStatus, kmsError } from './kms-error.ts';
 
 export interface Question {
-  /** Of the seal, for its errors. */
+  /** Seal name, used in error messages. */
   readonly name: string;
   readonly url: string;
   readonly method: 'GET' | 'POST';
   readonly headers: { readonly [name: string]: string };
-  /** An object is sent as JSON, a text as a form. */
+  /** Request body. An object is sent as JSON, and a string as a URL-encoded form. */
   readonly body?: object | string;
-  /** Vouches for the server, in PEM; where there is none, the system's authorities do. */
+  /** PEM CA certificates for verifying the server. Defaults to the system trust store. */
   readonly ca?: string | undefined;
   readonly signal: AbortSignal;
 }
 
-/** One call to a key service without a package of its own. Throws `SealError`; its message has the service's own words, shortened. */
+/**
+ * Sends one HTTP request to a key service and returns its JSON response. Throws `SealError` with the service's
+ * redacted, truncated error text.
+ */
 export async function askJson(question: Question): Promise<{ readonly [name: string]: unknown }> {
   const { name } = question;
   const { status, text } = await send(question).catch((error: unknown) => {
@@ -30,7 +33,7 @@ export async function askJson(question: Question): Promise<{ readonly [name: str
   return answer;
 }
 
-/** A service or proxy may echo the request, which holds a credential and may hold a key. */
+/** Lists the credentials and body values to redact from errors, because a service or proxy may echo the request. */
 function secretsIn({ headers, body = {} }: Question): readonly unknown[] {
   const credentials = Object.entries(headers)
     .filter(([name]) => /authorization|token/i.test(name))
@@ -38,11 +41,11 @@ function secretsIn({ headers, body = {} }: Question): readonly unknown[] {
   return [...credentials, ...(typeof body === 'string' ? new URLSearchParams(body).values() : Object.values(body))];
 }
 
-/** One text of an answer. */
+/** Returns a non-empty string field of a response, or throws `SealError`. */
 export function textIn(answer: { readonly [name: string]: unknown }, field: string, name: string): string {
   const value = answer[field];
   if (typeof value === 'string' && value !== '') return value;
-  throw new SealError('nonsense', `seal "${name}" answered without ${field}`);
+  throw new SealError('nonsense', `seal "${name}" returned a response without ${field}`);
 }
 
 function parsed(text: string): { readonly [name: string]: unknown } | undefined {

@@ -32,7 +32,7 @@ const init = (...seals: readonly SealChoice[]): Promise<Initialised> =>
   });
 const sharesIn = (configuration: SealConfiguration): WrappedRootKey => sharesOf(configuration) ?? expect.unreachable();
 
-/** With another first seal. */
+/** Returns a copy of the configuration with `change` applied to its first seal. */
 function changed(configuration: SealConfiguration, change: Partial<WrappedRootKey>): SealConfiguration {
   const [first, ...others] = configuration.seals;
   return { ...configuration, seals: [{ ...(first ?? expect.unreachable()), ...change }, ...others] };
@@ -82,14 +82,14 @@ describe('initialise', () => {
     expect(barrier.state.state).toBe('unsealed');
   });
 
-  it('puts no share and no key into the configuration', async () => {
+  it('stores no share or plaintext key in the configuration', async () => {
     const { configuration, rootKey, shares } = await init({ kind: 'shamir', shares: 3, threshold: 2 });
     const bytes = encodeSealConfiguration(configuration).toString('hex');
     for (const secret of [rootKey, ...shares])
       expect(bytes).not.toContain(secret.reveal().toString('hex').slice(0, 16));
   });
 
-  it('refuses the shares of another cluster by name, and a forged set by the root key it does not open', async () => {
+  it('rejects shares from another cluster and a forged wrapping key', async () => {
     const ours = await init({ kind: 'shamir', shares: 2, threshold: 2 });
     const theirs = await init({ kind: 'shamir', shares: 2, threshold: 2 });
     const [share] = theirs.shares;
@@ -101,7 +101,7 @@ describe('initialise', () => {
     ).toThrow(/at least one of them is wrong/);
   });
 
-  it('an AutoSeal opens it again; another key, or a seal of another kind, is refused', async () => {
+  it('auto-unseals only with the same key, set ID and seal kind', async () => {
     const { configuration } = await init();
     const rootKey = await openRootKey(configuration, [staticOf(1)], signal);
     const barrier = new Barrier({ clusterId, random });
@@ -121,7 +121,7 @@ describe('initialise', () => {
 });
 
 describe('seal configuration', () => {
-  it('comes back from its bytes', async () => {
+  it('round-trips through its encoding', async () => {
     const { configuration } = await init({ kind: 'shamir', shares: 5, threshold: 3 });
     const decoded = decodeSealConfiguration(encodeSealConfiguration(configuration));
     expect(decoded).toMatchObject({ clusterId, seals: [{ shares: 5, threshold: 3, kind: 'shamir', name: 'shamir' }] });
@@ -134,7 +134,7 @@ describe('seal configuration', () => {
     ['version', { version: 0 }],
     ['sealed_keyring', { sealedKeyring: Buffer.alloc(20) }],
     ['1 to 8 seals', { seals: [] }],
-  ])('with a bad %s is refused', async (named, change) => {
+  ])('rejects an invalid field: %s', async (named, change) => {
     const { configuration } = await init({ kind: 'shamir', shares: 5, threshold: 3 });
     expect(() => encodeSealConfiguration({ ...configuration, ...change })).toThrow(
       expect.objectContaining({ code: 'invalid-input', message: expect.stringContaining(named) }),
@@ -151,14 +151,14 @@ describe('seal configuration', () => {
     ['static seal has no shares', { kind: 'static' }],
     ['wrapped_root_key', { kind: 'static', shares: 0, threshold: 0, wrappedRootKey: Buffer.alloc(0) }],
     ['wrapped_root_key', { kind: 'static', shares: 0, threshold: 0, wrappedRootKey: Buffer.alloc(16 * 1024 + 1) }],
-  ])('with a seal of a bad %s is refused', async (named, change) => {
+  ])('rejects an invalid seal field: %s', async (named, change) => {
     const { configuration } = await init({ kind: 'shamir', shares: 5, threshold: 3 });
     expect(() => encodeSealConfiguration(changed(configuration, change))).toThrow(
       expect.objectContaining({ code: 'invalid-input', message: expect.stringContaining(named) }),
     );
   });
 
-  it('with two seals of one name, or two sets of shares, is refused', async () => {
+  it('rejects duplicate seal names and multiple share sets', async () => {
     const { configuration } = await init({ kind: 'shamir', shares: 5, threshold: 3 });
     const [first] = configuration.seals;
     expect(() => encodeSealConfiguration({ ...configuration, seals: [first!, first!] })).toThrow(/different names/);
@@ -167,7 +167,7 @@ describe('seal configuration', () => {
     );
   });
 
-  it('of a version that knew one seal, which had no name, is read', async () => {
+  it('decodes the legacy format with one unnamed seal', async () => {
     const { configuration } = await init();
     const bytes = encodeSealConfiguration(changed(configuration, { name: 'other' }));
     const name = Buffer.from([10 * 8 + 2, 5, ...Buffer.from('other')]);
@@ -179,7 +179,7 @@ describe('seal configuration', () => {
     });
   });
 
-  it('cut short before its keyring ends is refused', async () => {
+  it('rejects input truncated before the end of the keyring', async () => {
     const { configuration } = await init();
     const bytes = encodeSealConfiguration(configuration);
     const needed = bytes.indexOf(configuration.sealedKeyring) + configuration.sealedKeyring.length;
@@ -194,7 +194,7 @@ describe('barrier', () => {
   const place = { index: LogIndex(7), term: Term(2) };
   const transactions = [Buffer.from('one'), Buffer.alloc(0), Buffer.from('three')];
 
-  it('while sealed opens nothing, seals nothing and rotates nothing', () => {
+  it('cannot encrypt, decrypt or rotate while sealed', () => {
     const barrier = new Barrier({ clusterId, random });
     expect(barrier.entryEncoder()).toBeUndefined();
     expect(barrier.values()).toBeUndefined();
@@ -204,7 +204,7 @@ describe('barrier', () => {
     expect(() => barrier.rotated({ nowMs: 1, lastIndex: 1 })).toThrow(expect.objectContaining({ code: 'sealed' }));
   });
 
-  it('refuses a wrong root key, a configuration of another cluster, and to be unsealed twice', async () => {
+  it('rejects a wrong root key, a configuration from another cluster and a second unseal', async () => {
     const { configuration, rootKey } = await init();
     const barrier = new Barrier({ clusterId, random });
     expect(() => barrier.unseal(configuration, new Secret(Buffer.alloc(32)))).toThrow(/another key/);
@@ -216,7 +216,7 @@ describe('barrier', () => {
     expect(() => barrier.unseal(configuration, rootKey)).toThrow(/unsealed already/);
   });
 
-  it('seals an entry for its place only', async () => {
+  it('binds an entry to its log position', async () => {
     const { barrier } = await opened();
     const sealed = barrier.entryEncoder()!.encode(place, 123, transactions);
     expect(barrier.openEntry({ ...place, sealed })).toEqual({ timeMs: 123, transactions });
@@ -225,7 +225,7 @@ describe('barrier', () => {
     expect(() => barrier.values()!.open('k', sealed)).toThrow(/does not open/);
   });
 
-  it('takes transactionsPerEntryMax transactions and refuses one more', async () => {
+  it('accepts transactionsPerEntryMax transactions and rejects one more', async () => {
     const { barrier } = await opened();
     const many = Array.from({ length: transactionsPerEntryMax }, () => Buffer.from('t'));
     const sealed = barrier.entryEncoder()!.encode(place, 1, many);
@@ -235,7 +235,7 @@ describe('barrier', () => {
     );
   });
 
-  it('after a rotation seals with the new key version, and still opens what it sealed before', async () => {
+  it('encrypts with the new key version after rotation and still decrypts older entries', async () => {
     const { barrier, configuration } = await opened();
     const before = barrier.entryEncoder()!.encode(place, 1, transactions);
     const next = barrier.rotated({ nowMs: 2000, lastIndex: 1 });
@@ -251,7 +251,7 @@ describe('barrier', () => {
     expect(other.openEntry({ ...place, sealed: after }).timeMs).toBe(1);
   });
 
-  it('goes on for whoever has begun to seal or open while the keyring is rotated', async () => {
+  it('keeps existing sealers usable across a rotation', async () => {
     const { barrier } = await opened();
     const values = barrier.values()!;
     const before = values.startBatch().seal('k', Buffer.from('a'));
@@ -264,7 +264,7 @@ describe('barrier', () => {
     expect(() => values.startBatch()).toThrow(expect.objectContaining({ code: 'sealed' }));
   });
 
-  it('learns another root key by the keyring that it has; who has the old one opens nothing of after the next rotation', async () => {
+  it('propagates a new root key to unsealed nodes and invalidates the old one', async () => {
     const { barrier, configuration } = await opened();
     const { barrier: follower } = await (async () => {
       const other = new Barrier({ clusterId, random });
@@ -286,14 +286,14 @@ describe('barrier', () => {
     expect(() => new Barrier({ clusterId, random }).unseal(rotated, oldRootKey)).toThrow(/another key/);
   });
 
-  it('is sealed by a configuration that it can not follow, since it missed how the root key was replaced', async () => {
+  it('seals itself if it missed a root key change', async () => {
     const { barrier, configuration } = await opened();
     const { configuration: foreign } = await init();
     barrier.adopt({ ...foreign, version: configuration.version + 1 });
     expect(barrier.state).toEqual({ state: 'sealed' });
   });
 
-  it('sealed again, forgets its keys', async () => {
+  it('discards its keys when sealed', async () => {
     const { barrier } = await opened();
     const encoder = barrier.entryEncoder()!;
     barrier.seal();

@@ -23,7 +23,7 @@ export type BarrierState =
       readonly members: MemberSealer;
     };
 
-/** What the consensus driver wants of a leader: seals one entry's transactions for its place. */
+/** Encrypts a log entry's transactions for its index and term. The Raft driver calls it on the leader. */
 export interface BarrierEncoder {
   readonly encode: (
     place: { readonly index: LogIndex; readonly term: Term },
@@ -32,7 +32,7 @@ export interface BarrierEncoder {
   ) => Uint8Array;
 }
 
-/** Between the keys and everything that is stored. Holds the root key and keyring while unsealed, and nothing while sealed. */
+/** The encryption barrier around all stored data. Holds the root key and keyring only while unsealed. */
 export class Barrier {
   readonly #clusterId: string;
   readonly #random: Random;
@@ -53,8 +53,10 @@ export class Barrier {
   };
 
   /**
-   * Opens the keyring with the root key, which the barrier takes over. Refuses with `internal` what doesn't fit together, and
-   * with `failed-precondition` when it is unsealed; then it stays as it was.
+   * Decrypts the keyring and takes ownership of `rootKey`. On failure the barrier is unchanged.
+   *
+   * @throws {LockstepError} `internal` if the root key does not decrypt the keyring, or `failed-precondition` if
+   * already unsealed.
    */
   unseal(configuration: SealConfiguration, rootKey: Secret): void {
     if (this.#state.state === 'unsealed')
@@ -65,8 +67,8 @@ export class Barrier {
   }
 
   /**
-   * Takes a newer committed configuration into use. A sealed barrier, or one that has it already, ignores it. One that can't follow,
-   * since it missed how the root key was replaced, is sealed by it.
+   * Switches to a newer committed configuration. Does nothing if the barrier is sealed or up to date. Seals the barrier
+   * if it missed a root key change and cannot decrypt the new keyring.
    */
   adopt(configuration: SealConfiguration): void {
     if (this.#state.state === 'sealed' || this.#rootKey === undefined) return;
@@ -85,14 +87,14 @@ export class Barrier {
       this.#rootKey.wipe();
       this.#rootKey = handedOver;
     }
-    // The same sealers, since whoever is using one now goes on with it.
+    // Update the sealers in place, because callers may hold references to them.
     const { log, values, snapshots, members } = sealers;
     for (const sealer of [log, values, snapshots, members]) sealer.renew(keyring);
     this.#state = { ...sealers, configuration, keyring };
     old.wipe();
   }
 
-  /** Forgets every key. Nothing opens until `unseal`. */
+  /** Wipes all keys. Nothing can be decrypted until the next `unseal`. */
   seal(): void {
     const { state } = this;
     if (state.state === 'unsealed') {
@@ -107,7 +109,10 @@ export class Barrier {
     this.#state = { state: 'sealed' };
   }
 
-  /** The configuration with a fresh key version on top, to be proposed; in force once it is committed and adopted. Refuses with `sealed`. */
+  /**
+   * Returns a configuration with a new key version. It takes effect once committed and adopted. Throws `sealed` if the
+   * barrier is sealed.
+   */
   rotated({ nowMs, lastIndex }: { readonly nowMs: number; readonly lastIndex: number }): SealConfiguration {
     const { configuration, keyring } = this.#requireOpen();
     const next = keyring.withVersion({ key: freshKey(this.#random), createdMs: nowMs });
@@ -116,12 +121,15 @@ export class Barrier {
     return { ...after(configuration), sealedKeyring, keyFromIndex: lastIndex };
   }
 
-  /** The configuration with other seals, as `choose` makes them for the root key, to be proposed. Refuses with `sealed`. */
+  /**
+   * Returns a configuration to propose, with the seals that `buildSeals` creates for the root key. Throws `sealed` if
+   * the barrier is sealed.
+   */
   async resealed(
     choose: (rootKey: Secret, inForce: SealConfiguration) => Promise<readonly WrappedRootKey[]>,
   ): Promise<SealConfiguration> {
     const { configuration } = this.#requireOpen();
-    // A copy: this node may be sealed while a seal is asked.
+    // Copy the key, because the node may be sealed, wiping the original, while a seal call is in flight.
     const rootKey = this.#requireRootKey().copy();
     try {
       return { ...after(configuration), seals: await choose(rootKey, configuration) };
@@ -131,8 +139,9 @@ export class Barrier {
   }
 
   /**
-   * The configuration with another root key, which `choose` has its seals guard, to be proposed. Nodes that are unsealed then learn it by
-   * the keyring that they have; who held the old one does not learn it from what is written after the next rotation. Refuses with `sealed`.
+   * Returns a configuration to propose, with a new root key that `buildSeals` wraps. Unsealed nodes decrypt the new key
+   * with their current keyring. Data written after the next rotation does not reveal it to a holder of the old root
+   * key. Throws `sealed` if the barrier is sealed.
    */
   async rekeyed(
     rootKey: Secret,
@@ -145,37 +154,39 @@ export class Barrier {
     return { ...next, sealedKeyring, encryptedNewRootKey: handedOver, seals: await choose(configuration) };
   }
 
-  /** The configuration with other rules for when its keyring is rotated, to be proposed. Refuses with `sealed`. */
+  /**
+   * Returns a configuration to propose, with a new automatic rotation policy. Throws `sealed` if the barrier is sealed.
+   */
   withRotation(rotation: KeyRotation): SealConfiguration {
     return { ...after(this.#requireOpen().configuration), rotation };
   }
 
-  /** Undefined while sealed. */
+  /** Returns the log entry encoder, or undefined while sealed. */
   entryEncoder(): BarrierEncoder | undefined {
     return this.#state.state === 'unsealed' ? this.#encoder : undefined;
   }
 
-  /** What seals words between members; undefined while sealed. */
+  /** Returns the sealer for messages between cluster members, or undefined while sealed. */
   memberSealer(): MemberSealer | undefined {
     return this.#state.state === 'unsealed' ? this.#state.members : undefined;
   }
 
-  /** Refuses with `sealed`, and as `openEntry` does. */
+  /** Decrypts a log entry. Throws `sealed` if the barrier is sealed, and propagates decryption errors. */
   openEntry(entry: EntryPlace & { readonly sealed: Uint8Array }): EntryBody {
     return openEntry(this.#requireOpen().log, entry);
   }
 
-  /** What seals state values; undefined while sealed. */
+  /** Returns the sealer for state values, or undefined while sealed. */
   values(): RecordSealer | undefined {
     return this.#state.state === 'unsealed' ? this.#state.values : undefined;
   }
 
-  /** What seals snapshots that leave the cluster; undefined while sealed. */
+  /** Returns the sealer for exported snapshots, or undefined while sealed. */
   snapshots(): RecordSealer | undefined {
     return this.#state.state === 'unsealed' ? this.#state.snapshots : undefined;
   }
 
-  /** What the digest of the state is made with, the same for as long as the cluster lives; undefined while sealed. */
+  /** Returns the key for the state digest, which never rotates, or undefined while sealed. */
   stateHashKey(): KeyObject | undefined {
     return this.#state.state === 'unsealed' ? this.#state.keyring.lastingKey('state-hash') : undefined;
   }
@@ -196,14 +207,14 @@ export class Barrier {
 
   #openKeyring(configuration: SealConfiguration, rootKey: Secret): Keyring {
     const own = this.#clusterId;
-    // Records stay bound to the cluster that they were sealed in.
+    // Records stay bound to their original cluster ID, even after a restore into another cluster.
     const { clusterId } = configuration;
     if (clusterId !== own && configuration.restoredInto !== own)
       throw new LockstepError('invalid-input', `seal configuration belongs to cluster ${clusterId}, not ${own}`);
     return openKeyring({ sealed: configuration.sealedKeyring, rootKey, clusterId });
   }
 
-  /** The root key that came with a configuration, where it replaced that of before and this node can read it. */
+  /** Returns the configuration's replacement root key, or undefined if there is none or this node cannot decrypt it. */
   #takeOver(configuration: SealConfiguration, keyring: Keyring): Secret | undefined {
     const { encryptedNewRootKey: handedOver } = configuration;
     if (handedOver.length === 0) return undefined;
@@ -230,12 +241,12 @@ export class Barrier {
   }
 }
 
-/** What the next change begins with. */
+/** Copies a configuration, incrementing its version and clearing the root key handover. */
 function after(configuration: SealConfiguration): SealConfiguration {
   return { ...configuration, version: configuration.version + 1, encryptedNewRootKey: new Uint8Array(0) };
 }
 
-/** A root key is handed over with one change only. */
+/** Returns the authenticated label that binds a root key handover to one configuration version. */
 function placeOf({ version }: Pick<SealConfiguration, 'version'>): string {
   return `handed over with version ${version}`;
 }

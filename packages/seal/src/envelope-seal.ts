@@ -9,14 +9,17 @@ import { kmsError } from './kms-error.ts';
 import { keyObjectOf } from './key-object.ts';
 import type { Random } from './random.ts';
 
-/** A key that a key service encrypted, and under which of its keys. */
+/** A data key encrypted by a key service, with the ID of the service key that encrypted it. */
 export interface EncryptedKey {
-  /** As the service names it, with its version where it has some: it decrypts with that one after a rotation as well. */
+  /** The service's key ID, including the version if decryption after a rotation needs it. */
   readonly keyId: string;
   readonly ciphertext: Uint8Array;
 }
 
-/** What a cloud does for a few bytes by a key that never leaves it. One try each, until `signal` aborts; throws `SealError`. */
+/**
+ * A key management service (KMS) that encrypts small values with a key it never reveals. Each method makes one attempt,
+ * honors `signal` and throws `SealError`.
+ */
 export interface KeyService {
   readonly name: string;
   readonly kind: string;
@@ -25,8 +28,8 @@ export interface KeyService {
 }
 
 /**
- * A seal by a key service. The service is given a fresh key, not the root key: what it sees opens nothing without the cluster's own
- * log. What is bound to the context is bound here, alike for services that can't.
+ * Creates an auto seal that uses envelope encryption. The service sees only a fresh data key, which is useless without
+ * the cluster's log. The context is authenticated locally, because not every service supports associated data.
  */
 export function envelopeSeal(service: KeyService, random: Random): AutoSeal {
   const { name, kind } = service;
@@ -62,7 +65,7 @@ export function envelopeSeal(service: KeyService, random: Random): AutoSeal {
         return new Secret(new RecordOpener({ context, keyOf: () => useKey }).open(place, sealedRootKey));
       } catch (cause) {
         if (cause instanceof SealError) throw cause;
-        throw new SealError('nonsense', `what seal "${name}" decrypted does not open the root key`, { cause });
+        throw new SealError('nonsense', `the key that seal "${name}" returned does not open the root key`, { cause });
       } finally {
         key.wipe();
       }
@@ -70,7 +73,7 @@ export function envelopeSeal(service: KeyService, random: Random): AutoSeal {
   };
 }
 
-/** What a service's answer made its caller trip over is the service's fault. */
+/** Reports any unexpected exception from a key service call as an invalid response. */
 async function sensible<T>(name: string, call: Promise<T>): Promise<T> {
   try {
     return await call;

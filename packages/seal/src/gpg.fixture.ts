@@ -3,18 +3,20 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-/** GnuPG with a ring of its own, to check what we encrypt for others. */
+/** GnuPG with a temporary keyring, for verifying Lockstep's OpenPGP output. */
 export interface Gpg {
-  /** A new key pair of an algorithm that `gpg` names; its public half in base64. */
+  /**
+   * Generates a key pair (RSA if `name` starts with `rsa`, otherwise Curve25519) and returns the public key in base64.
+   */
   readonly createKey: (name: string) => string;
   readonly decrypt: (message: Buffer) => string;
   readonly close: () => void;
 }
 
-/** Undefined where it is not installed. */
+/** Creates a temporary GnuPG home. Returns undefined if `gpg` is not installed. */
 export function openGpg(): Gpg | undefined {
   if (spawnSync('gpg', ['--version']).status !== 0) return undefined;
-  // Its agent's socket must have a short name.
+  // Keep the path short, because the length of gpg-agent's socket path is limited.
   const home = mkdtempSync(join(tmpdir(), 'gpg-'));
   const run = (args: readonly string[], input?: string | Buffer): Buffer =>
     execFileSync('gpg', ['--homedir', home, '--batch', '--no-tty', ...args], {

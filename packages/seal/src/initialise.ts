@@ -6,15 +6,15 @@ import { guardRootKey, type RootKeyGuard, type SealChoice } from './root-key.ts'
 import type { SealConfiguration } from './seal-configuration.ts';
 
 export interface Initialised {
-  /** To be replicated as a control entry. Nothing is initialised before that is committed. */
+  /** Seal configuration to replicate as a control entry. The cluster is initialized once that entry commits. */
   readonly configuration: SealConfiguration;
-  /** Opens the barrier at once. Whoever doesn't pass it on wipes it. */
+  /** The plaintext root key. The caller must pass it to the barrier or wipe it. */
   readonly rootKey: Secret;
-  /** The shares, to be shown once; none where no seal has any. */
+  /** Unseal key shares, to return to the operator once. Empty without a Shamir seal. */
   readonly shares: readonly Secret[];
 }
 
-/** Makes root key, keyring and shares of a new cluster, which each of the seals opens. Changes nothing anywhere. */
+/** Generates a new cluster's root key, keyring and shares, and wraps the root key with each seal. Persists nothing. */
 export async function initialise(options: {
   readonly clusterId: string;
   readonly seals: readonly SealChoice[];

@@ -1,7 +1,7 @@
 import { createSecretKey, type KeyObject } from 'node:crypto';
 import type { Secret } from '@lockstep/contract/secret';
 
-/** The key as OpenSSL holds it. Its copy can't be wiped: drop the reference. */
+/** Copies a key into a Node.js `KeyObject`. The copy cannot be wiped, so drop the reference after use. */
 export function keyObjectOf(key: Secret): KeyObject {
   return createSecretKey(key.reveal());
 }

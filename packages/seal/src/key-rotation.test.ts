@@ -4,17 +4,17 @@ import { defaultRotation, isRotationDue } from './key-rotation.ts';
 const daily = { isEnabled: true, intervalSeconds: 86_400, operationsMax: 1_000_000 };
 
 test.each([
-  ['young and little used', daily, { ageMs: 86_399_999, operations: 999_999 }, false],
-  ['old enough', daily, { ageMs: 86_400_000, operations: 0 }, true],
-  ['used often enough', daily, { ageMs: 0, operations: 1_000_000 }, true],
-  ['of any age', { ...daily, intervalSeconds: 0 }, { ageMs: 1e15, operations: 0 }, false],
-  ['switched off', { ...daily, isEnabled: false }, { ageMs: 1e15, operations: 1e15 }, false],
+  ['below both limits', daily, { ageMs: 86_399_999, operations: 999_999 }, false],
+  ['at the age limit', daily, { ageMs: 86_400_000, operations: 0 }, true],
+  ['at the operation limit', daily, { ageMs: 0, operations: 1_000_000 }, true],
+  ['no age limit', { ...daily, intervalSeconds: 0 }, { ageMs: 1e15, operations: 0 }, false],
+  ['rotation disabled', { ...daily, isEnabled: false }, { ageMs: 1e15, operations: 1e15 }, false],
   [
-    'by default, used as often as a key may be',
+    'at the default operation limit',
     defaultRotation,
     { ageMs: 0, operations: defaultRotation.operationsMax },
     true,
   ],
-])('a keyring whose newest key is %s is rotated accordingly', (_, rotation, by, isDue) => {
+])('determines whether rotation is due: %s', (_, rotation, by, isDue) => {
   expect(isRotationDue(rotation, by)).toBe(isDue);
 });

@@ -1,16 +1,16 @@
-/** When the keyring gets a new key version by itself; by hand it does at any time. */
+/** Policy for automatic keyring rotation. Manual rotation is always possible. */
 export interface KeyRotation {
   readonly isEnabled: boolean;
-  /** 0: never for its age. */
+  /** Maximum age of the active key. 0 disables time-based rotation. */
   readonly intervalSeconds: number;
-  /** Entries of the log that one key version seals at most. */
+  /** Maximum number of log entries encrypted under one key version. */
   readonly operationsMax: number;
 }
 
-/** Vault's, so that its tools find what they know. No key here is near a limit: each batch has one of its own. */
+/** Vault's default policy, kept for compatibility. Per-batch derived keys never approach the AES-GCM usage limit. */
 export const defaultRotation: KeyRotation = { isEnabled: true, intervalSeconds: 0, operationsMax: 3_865_470_566 };
 
-/** Whether the newest key version has done its time. */
+/** Reports whether the active key version has reached its age or operation limit. */
 export function isRotationDue(
   { isEnabled, intervalSeconds, operationsMax }: KeyRotation,
   newest: { readonly ageMs: number; readonly operations: number },

@@ -11,7 +11,7 @@ const rootKey = new Secret(Buffer.alloc(32, 9));
 const counting = (): Secret => new Secret(Buffer.from(Array.from({ length: 32 }, (_, i) => i)));
 
 describe('keyring', () => {
-  it('refuses a gap, a short key, no version, and one version too many', () => {
+  it('rejects a version gap, a short key, an empty keyring and too many versions', () => {
     const one = { version: 1, key: counting(), createdMs: 5 };
     expect(() => new Keyring(clusterId, [])).toThrow(/1 to 4096/);
     expect(() => new Keyring(clusterId, [{ ...one, version: 2 }])).toThrow(/out of order/);
@@ -37,14 +37,14 @@ describe('keyring', () => {
     expect(() => openKeyring({ sealed, rootKey, clusterId })).toThrow(/does not open/);
   });
 
-  it('derives the key of a use as RFC 5869 says (checked with Python)', () => {
+  it('derives purpose keys with HKDF (RFC 5869), matching a Python test vector', () => {
     const keyring = new Keyring(clusterId, [{ version: 1, key: counting(), createdMs: 1 }]);
     expect(keyring.useKey('state')?.key.export().toString('hex')).toBe(
       'fc802984d0d80e45f3d413d98e853613b775629a46d443242050c92850223530',
     );
   });
 
-  it('has a different key for each use, version and cluster', () => {
+  it('derives a different key for each purpose, version and cluster', () => {
     const keyring = newKeyring({ clusterId, nowMs: 1, random }).withVersion({ key: freshKey(random), createdMs: 2 });
     const elsewhere = new Keyring('c2', [{ version: 1, key: counting(), createdMs: 1 }]);
     const uses = ['log', 'state', 'snapshot', 'audit', 'token'] as const;
@@ -67,14 +67,14 @@ describe('keyring', () => {
     expect(() => new RecordSealer({ keyring: before, use: 'state', random }).open('k', young)).toThrow(/key version 2/);
   });
 
-  it('keeps lasting keys across rotations', () => {
+  it('keeps stable keys unchanged across rotations', () => {
     const before = newKeyring({ clusterId, nowMs: 1, random });
     const after = before.withVersion({ key: freshKey(random), createdMs: 2 });
     expect(after.lastingKey('token').equals(before.lastingKey('token'))).toBe(true);
     expect(after.lastingKey('token').equals(after.lastingKey('audit'))).toBe(false);
   });
 
-  it('comes back from its sealed form with every version and its time', () => {
+  it('round-trips all versions and creation times through encryption', () => {
     const keyring = newKeyring({ clusterId, nowMs: 1_700_000_000_000, random }).withVersion({
       key: freshKey(random),
       createdMs: 1_800_000_000_000,
@@ -84,7 +84,7 @@ describe('keyring', () => {
     expect(opened.encode().equals(keyring.encode())).toBe(true);
   });
 
-  it('has no key left after a wipe, and its copies do', () => {
+  it('zeroes its keys on wipe without affecting copies', () => {
     const keyring = newKeyring({ clusterId, nowMs: 1, random });
     const next = keyring.withVersion({ key: freshKey(random), createdMs: 2 });
     keyring.wipe();

@@ -5,7 +5,7 @@ import { BatchSealer, RecordOpener, recordOverheadBytes, saltBytes, type UseKey 
 import { keyVersionsMax } from './limits.ts';
 import type { Random } from './random.ts';
 
-/** What a key version's bytes are for. Each use has a key of its own, derived by HKDF (RFC 5869). */
+/** Purposes for which separate keys are derived from each key version with HKDF (RFC 5869). */
 export type KeyUse =
   | 'log'
   | 'state'
@@ -21,13 +21,16 @@ export type KeyUse =
 export const keyBytes = 32;
 
 export interface KeyVersion {
-  /** From 1 up, without gaps. */
+  /** Version number. Versions are consecutive and start at 1. */
   readonly version: number;
   readonly key: Secret;
   readonly createdMs: number;
 }
 
-/** The cluster's key versions. The newest seals, every one opens. Owns its secrets: `wipe` clears them. */
+/**
+ * The cluster's encryption key versions. The newest encrypts and all can decrypt. The keyring owns its secrets, and
+ * `wipe` clears them.
+ */
 export class Keyring {
   readonly clusterId: string;
   readonly #versions: readonly KeyVersion[];
@@ -58,14 +61,17 @@ export class Keyring {
     return this.#versions.map(({ version, createdMs }) => ({ version, createdMs }));
   }
 
-  /** The key for `use` of the active version, or of an older one; undefined when this keyring lacks it. */
+  /**
+   * Returns the key derived for a purpose from `version` (by default the active one), or undefined if the version is
+   * unknown.
+   */
   useKey(use: KeyUse, version: number = this.activeVersion): UseKey | undefined {
     const name = `${version}/${use}`;
     const known = this.#useKeys.get(name);
     if (known !== undefined) return known;
     const from = this.#versions[version - 1];
     if (from === undefined) return undefined;
-    // A key of zeros would seal what anybody opens.
+    // A wiped key is all zeros and must never be used for encryption.
     if (this.#isWiped) throw new LockstepError('sealed', 'this node is sealed');
     const useKey = { version, key: deriveUseKey(from.key, { clusterId: this.clusterId, use }) };
     this.#useKeys.set(name, useKey);
@@ -73,8 +79,8 @@ export class Keyring {
   }
 
   /**
-   * A key that stays the same when the keyring rotates: always of the first version. For names computed from secrets
-   * (a token's id, an audit line's HMAC, the digest of a state), which must be found again after a rotation.
+   * Returns a key derived from version 1, which rotation does not change. Used for values that must stay reproducible:
+   * token IDs, audit HMACs and state digests.
    */
   lastingKey(use: 'audit' | 'token' | 'state-hash' | 'fencing'): KeyObject {
     const first = this.useKey(use, 1);
@@ -82,13 +88,13 @@ export class Keyring {
     return first.key;
   }
 
-  /** Another keyring, with one version more, which seals from now on. Its secrets are copies. */
+  /** Returns a new keyring with copies of the existing keys and `next` as the active version. */
   withVersion(next: { readonly key: Secret; readonly createdMs: number }): Keyring {
     const copies = this.#versions.map((one) => ({ ...one, key: new Secret(copyOf(one.key.reveal())) }));
     return new Keyring(this.clusterId, [...copies, { version: this.activeVersion + 1, ...next }]);
   }
 
-  /** The bytes that `openKeyring` reads. The caller wipes them. */
+  /** Serializes the keyring in plaintext. The caller must wipe the result. */
   encode(): Secret {
     const bytes = Buffer.allocUnsafeSlow(encodedHeadBytes + this.#versions.length * encodedVersionBytes);
     bytes[0] = encodingVersion;
@@ -115,7 +121,7 @@ const encodedVersionBytes: number = 4 + 8 + keyBytes;
 export const sealedKeyringBytesMax: number =
   recordOverheadBytes + encodedHeadBytes + keyVersionsMax * encodedVersionBytes;
 
-/** A keyring with one fresh key. */
+/** Creates a keyring with one random key. */
 export function newKeyring(options: {
   readonly clusterId: string;
   readonly nowMs: number;
@@ -125,7 +131,7 @@ export function newKeyring(options: {
   return new Keyring(clusterId, [{ version: 1, key: freshKey(random), createdMs: nowMs }]);
 }
 
-/** 32 random bytes in a buffer of their own, so that wiping it leaves no copy. */
+/** Generates a random 32-byte key in an unshared buffer, so that wiping it leaves no copy. */
 export function freshKey(random: Random): Secret {
   const drawn = random(keyBytes);
   const key = new Secret(copyOf(drawn));
@@ -133,7 +139,7 @@ export function freshKey(random: Random): Secret {
   return key;
 }
 
-/** Seals the keyring under the root key, for this cluster. */
+/** Encrypts the keyring with the root key, bound to the cluster ID. */
 export function sealKeyring(options: {
   readonly keyring: Keyring;
   readonly rootKey: Secret;
@@ -155,7 +161,7 @@ export function sealKeyring(options: {
   }
 }
 
-/** Refuses with `internal` what another root key or cluster sealed, or what was changed. */
+/** Decrypts a keyring. Throws `internal` if it was modified or belongs to another root key or cluster. */
 export function openKeyring(options: {
   readonly sealed: Uint8Array;
   readonly rootKey: Secret;
@@ -180,7 +186,7 @@ const keyringPurpose = 'keyring';
 function decodeVersions(bytes: Buffer): readonly KeyVersion[] {
   const count = bytes.length < encodedHeadBytes ? 0 : bytes.readUInt16BE(1);
   if (bytes[0] !== encodingVersion || bytes.length !== encodedHeadBytes + count * encodedVersionBytes)
-    throw new LockstepError('internal', 'the keyring opened to bytes that are not a keyring');
+    throw new LockstepError('internal', 'the decrypted keyring is malformed');
   return Array.from({ length: count }, (_, index) => {
     const at = encodedHeadBytes + index * encodedVersionBytes;
     return {
@@ -191,7 +197,7 @@ function decodeVersions(bytes: Buffer): readonly KeyVersion[] {
   });
 }
 
-/** HKDF-SHA256 with the cluster's id as salt, so that the same key in two clusters never gives the same use key. */
+/** Derives a purpose key with HKDF-SHA256. The cluster ID is the salt, so two clusters never derive the same key. */
 export function deriveUseKey(
   from: Secret,
   { clusterId, use }: { readonly clusterId: string; readonly use: string },

@@ -1,6 +1,6 @@
 import { SealError, type SealFault } from '@lockstep/contract/seal';
 
-/** The fault that an HTTP status tells of, where the service doesn't say more. */
+/** Maps an HTTP status to a seal failure category, for responses without a more specific error code. */
 export function faultOfStatus(status: number): SealFault {
   if (status === 429) return 'throttled';
   if (status === 408 || status === 504) return 'slow';
@@ -9,8 +9,8 @@ export function faultOfStatus(status: number): SealFault {
 }
 
 /**
- * What a call to a key service failed with, in the words of an operator. The message is the service's own, shortened; but what can't be
- * read is not quoted, since a key may be in it.
+ * Builds a `SealError` that includes the key service's truncated message. Malformed responses are never quoted, because
+ * they may contain a key.
  */
 export function kmsError(fault: SealFault, of: { readonly name: string; readonly error: unknown }): SealError {
   const { name, error } = of;
@@ -20,13 +20,13 @@ export function kmsError(fault: SealFault, of: { readonly name: string; readonly
   return new SealError(fault, `seal "${name}" ${sentences[fault]} (${why})`);
 }
 
-/** An error of a service may hold a whole page. */
+/** Maximum length of a quoted service error, which could otherwise be an entire HTML page. */
 const saidCharsMax = 300;
 
 const sentences: { readonly [fault in SealFault]: string } = {
-  down: 'can not be reached, or fails',
-  throttled: 'is asked too much',
-  forbidden: 'refuses this node',
+  down: 'is unavailable',
+  throttled: 'is rate-limiting requests',
+  forbidden: 'denied access',
   slow: 'did not answer in time',
-  nonsense: 'answered what makes no sense',
+  nonsense: 'returned an invalid response',
 };

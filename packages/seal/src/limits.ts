@@ -1,62 +1,74 @@
 const KiB = 1024;
 const MiB = 1024 * KiB;
 
-/** Records under one derived key: above any entry or LevelDB batch, and far below the 2^32 that the four-byte counter could tell apart. */
+/**
+ * Maximum records per derived key. Exceeds any log entry or LevelDB batch, and is far below the 32-bit counter's range.
+ */
 export const recordsPerBatchMax: number = 2 ** 20;
 
-/** One record's plaintext: twice the largest log entry. */
+/** Maximum plaintext size of a record: twice the largest log entry. */
 export const recordBytesMax: number = 8 * MiB;
 
-/** The place (a state key, a log position) that a record is bound to. It is copied into a buffer of this size. */
+/** Maximum size of the location (state key or log position) that a record is bound to. Sizes a preallocated buffer. */
 export const placeBytesMax: number = 4 * KiB;
 
-/** A cluster's id and a record's purpose each have a one-byte length in the additional data; both are short names. */
+/** Maximum size of a cluster ID or record purpose. Each has a one-byte length prefix in the AAD. */
 export const contextBytesMax = 64;
 
-/** Derived keys that an opener remembers: about 300 bytes each; the values of one batch are often read together. */
+/**
+ * Number of derived keys that a `RecordOpener` caches, at about 300 bytes each. Records of one batch are often read
+ * together.
+ */
 export const derivedKeysKept = 1024;
 
-/** Messages between members under one derived key: a second's worth at the highest rate, so that a rotation has come to all members before the next; far below what a batch may hold. */
+/**
+ * Maximum messages between members per derived key. About one second at peak rate, enough for a rotation to reach all
+ * members before the new key is used.
+ */
 export const memberBatchRecords = 4096;
 
-/** Random bytes are drawn from the system this many at a time: 170 salts for one call. */
+/** Size of the random byte pool. One refill provides 170 salts. */
 export const randomPoolBytes: number = 4 * KiB;
 
-/** Key versions in one keyring: a rotation every day for eleven years. The keyring travels in one control entry. */
+/** Maximum versions in a keyring, which must fit in one control entry. Allows 11 years of daily rotation. */
 export const keyVersionsMax = 4096;
 
-/** What an outside seal may return for a wrapped root key: KMS answers are below 7 KiB. */
+/** Maximum size of a root key wrapped by an external seal. KMS responses are under 7 KiB. */
 export const wrappedRootKeyBytesMax: number = 16 * KiB;
 
-/** Shares have a one-byte coordinate, and zero is the secret itself. */
+/** Maximum number of Shamir shares. The x coordinate is one byte, and x = 0 is the secret itself. */
 export const sharesMax = 255;
 
-/** A share is shorter than this in any accepted encoding; longer text is refused before it is looked at. */
+/** Maximum length of an encoded share. Longer input is rejected without being decoded. */
 export const shareTextCharsMax = 128;
 
-/** Transactions in one sealed entry: the leader's group commit is bounded far below this. */
+/** Maximum transactions per encrypted log entry. The leader's group commit limit is much lower. */
 export const transactionsPerEntryMax: number = 64 * KiB;
 
-/** A static key file holds 32 bytes; a larger one is not read in whole. */
+/** Required size of a static seal's key file. */
 export const staticKeyBytes = 32;
 
-/** Seals of one cluster: each is asked when a node unseals itself, and each must be reachable when the root key is replaced. */
+/**
+ * Maximum seals per cluster. Auto-unseal calls all of them, and replacing the root key requires all to be reachable.
+ */
 export const sealsMax = 8;
 
-/** One call to what guards the root key. A KMS answers in some tens of milliseconds; longer than this, another try is better. */
+/**
+ * Timeout for one wrap or unwrap attempt. A KMS normally responds in tens of milliseconds, so a slower call is retried.
+ */
 export const sealTryMs = 5_000;
 
-/** Tries of one call, and the pause after the first, which doubles: a second and a half in all for a KMS that is throttled. */
+/** Maximum attempts per seal call, and the initial backoff, which doubles. The total backoff is about 1.5 seconds. */
 export const sealTriesMax = 4;
 export const sealPauseMs = 250;
 
-/** What a key service may answer: a key or a token with some words around it. */
+/** Maximum size of a key service response, which contains only a key or token and some metadata. */
 export const answerBytesMax: number = 64 * KiB;
 
-/** A cloud's token is drawn anew this long before it ends. */
+/** Time before expiry at which a cloud access token is refreshed. */
 export const tokenReserveMs = 60_000;
-/** A public key with many signatures has some tens of kilobytes. */
+/** Maximum length of a base64 PGP public key. A key with many signatures has tens of kilobytes. */
 export const pgpKeyCharsMax: number = 64 * 1024;
 
-/** Who has the key needn't wait long for the token by which it came. */
+/** Timeout for renewing the transit seal's token. It is short so that renewal does not delay unsealing. */
 export const tokenRenewalMs = 1_000;

@@ -11,7 +11,7 @@ import { staticSeal } from './static/static-seal.ts';
 const random = pooledRandom();
 const [place, words] = [Buffer.from('1 to 2'), Buffer.from('written')];
 
-/** Two members of one cluster, unsealed. */
+/** Creates two unsealed barriers that share a keyring. */
 async function members(secondClusterId = 'c1'): Promise<{
   readonly configuration: SealConfiguration;
   readonly barriers: readonly [Barrier, Barrier];
@@ -30,7 +30,7 @@ async function members(secondClusterId = 'c1'): Promise<{
 
 const sealerOf = (barrier: Barrier): MemberSealer => barrier.memberSealer() ?? expect.unreachable();
 
-test('what one member seals the other opens, for that place only', async () => {
+test('another member decrypts a message only with the same location and keys', async () => {
   const { barriers } = await members();
   const [from, to] = barriers.map(sealerOf);
   const sealed = from?.seal(place, words) ?? expect.unreachable();
@@ -42,7 +42,7 @@ test('what one member seals the other opens, for that place only', async () => {
   expect(to?.open(place, stranger.seal(place, words))).toBeUndefined();
 });
 
-test('after a rotation that the other has not heard of yet, it can read on; the new key follows with the next batch', async () => {
+test('uses the previous key version for one more batch after rotation, so lagging members can decrypt', async () => {
   const { barriers } = await members();
   const [ahead, behind] = barriers;
   const next = ahead.rotated({ nowMs: 2, lastIndex: 1 });
@@ -56,10 +56,10 @@ test('after a rotation that the other has not heard of yet, it can read on; the 
   expect(sealerOf(behind).open(place, newer)).toEqual(words);
 });
 
-test('a derived key serves so many messages, and then another; a sealed member has none', async () => {
+test('replaces the derived key at the message limit and is unavailable while sealed', async () => {
   const { barriers } = await members();
   const sealer = sealerOf(barriers[0]);
-  // The salt that the key was derived with stands in the record.
+  // The record header contains the key derivation salt.
   const saltOf = (sealed: Uint8Array): string => Buffer.from(sealed.subarray(5, 29)).toString('hex');
   const salts = Array.from({ length: memberBatchRecords + 1 }, () => saltOf(sealer.seal(place, words)));
   expect(new Set(salts.slice(0, -1)).size).toBe(1);

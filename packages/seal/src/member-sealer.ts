@@ -11,8 +11,8 @@ interface Batch {
 }
 
 /**
- * Seals what only unsealed members may say to each other, or read. It is on the way of every write, so that messages share a derived key:
- * deriving one costs three times what sealing does.
+ * Encrypts messages between unsealed cluster members. It is on the path of every write, so messages share a derived
+ * key: derivation costs three times as much as encryption.
  */
 export class MemberSealer {
   readonly #records: RecordSealer;
@@ -44,7 +44,9 @@ export class MemberSealer {
     return batch.sealer.seal(place, words);
   }
 
-  /** Undefined for what was not sealed for that place, in this cluster, with its keys. Any version of them opens. */
+  /**
+   * Decrypts a message under any known key version. Returns undefined if the location, cluster or key does not match.
+   */
   open(place: Uint8Array, sealed: Uint8Array): Uint8Array | undefined {
     try {
       return this.#records.open(place, sealed);
@@ -55,8 +57,8 @@ export class MemberSealer {
   }
 
   /**
-   * The same keyring with a key version more. What is sealed next is still of the version before: the leader is the first to rotate, and a
-   * follower that could not read where its write went would have to call the outcome unknown.
+   * Switches to a rotated keyring, but encrypts one more batch with the previous version. The leader rotates first, and
+   * a follower that could not decrypt its response would have to report the write's outcome as unknown.
    */
   renew(keyring: Keyring): void {
     this.#currentBatch().sealed = 0;

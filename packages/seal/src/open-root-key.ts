@@ -5,7 +5,7 @@ import { unwrapWithSeal } from './root-key.ts';
 import type { SealConfiguration } from './seal-configuration.ts';
 import type { WrappedRootKey } from '@lockstep/contract/log.generated';
 
-/** Those of a node's seals that guard this cluster. */
+/** Returns the node's seals that also appear in the cluster's seal configuration, each with its wrapped root key. */
 export function sealsInCommon(
   { seals }: Pick<SealConfiguration, 'seals'>,
   own: readonly AutoSeal[],
@@ -17,8 +17,8 @@ export function sealsInCommon(
 }
 
 /**
- * Asks all of a node's seals that guard this cluster at once, and takes the root key from the first that gives it: any one opens it.
- * Refuses with `failed-precondition` where the node has none of them, and with the seals' own errors where none does.
+ * Calls all matching seals concurrently and returns the first root key that is unwrapped. Throws `failed-precondition`
+ * if no seal matches, or the seals' errors if all fail.
  */
 export async function openRootKey(
   configuration: SealConfiguration,
@@ -48,7 +48,7 @@ export async function openRootKey(
   }
 }
 
-/** One error that says what each seal said. Its fault is the first one's. */
+/** Combines the seals' messages into one error with the first error's category. */
 function oneOf(errors: readonly unknown[]): unknown {
   const [first] = errors;
   const messages = errors.map((error) => (error instanceof Error ? error.message : String(error)));

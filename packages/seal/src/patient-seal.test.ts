@@ -7,7 +7,7 @@ import { patientSeal, type SealCall } from './patient-seal.ts';
 const key = new Secret(Buffer.alloc(32, 1));
 const context = Buffer.from('c');
 
-/** A seal that fails in these ways, one after the other, and then does what it is for. */
+/** Creates a retrying seal whose calls fail with each of `faults` in turn and then succeed. */
 function failing(...faults: SealFault[]): { seal: AutoSeal; calls: SealCall[]; pauses: number[] } {
   const calls: SealCall[] = [];
   const pauses: number[] = [];
@@ -31,8 +31,8 @@ function failing(...faults: SealFault[]): { seal: AutoSeal; calls: SealCall[]; p
   return { seal, calls, pauses };
 }
 
-describe('a patient seal', () => {
-  test('tries again what may pass, after growing pauses, and tells of each try', async () => {
+describe('a retrying seal', () => {
+  test('retries transient failures with exponential backoff and reports each attempt', async () => {
     const { seal, calls, pauses } = failing('down', 'throttled', 'slow');
     expect(await seal.unwrap(Buffer.alloc(1), context, new AbortController().signal)).toBe(key);
     expect(pauses).toEqual([0.75, 1.5, 3].map((part) => part * sealPauseMs));
@@ -40,19 +40,19 @@ describe('a patient seal', () => {
     expect(calls[0]).toEqual({ seal: 'kms', operation: 'unwrap', outcome: 'down', seconds: 0 });
   });
 
-  test.each(['forbidden', 'nonsense'] as const)('gives up at once on what is %s', async (fault) => {
+  test.each(['forbidden', 'nonsense'] as const)('does not retry a %s failure', async (fault) => {
     const { seal, calls } = failing(fault);
     await expect(seal.wrap(key, context, new AbortController().signal)).rejects.toMatchObject({ fault });
     expect(calls).toHaveLength(1);
   });
 
-  test(`gives up after ${sealTriesMax} tries`, async () => {
+  test(`stops after ${sealTriesMax} attempts`, async () => {
     const { seal, calls } = failing(...Array.from({ length: sealTriesMax }, () => 'down' as const));
     await expect(seal.wrap(key, context, new AbortController().signal)).rejects.toMatchObject({ fault: 'down' });
     expect(calls).toHaveLength(sealTriesMax);
   });
 
-  test('ends a call that never does when its caller gives up', async () => {
+  test('ends a hung call when the caller aborts', async () => {
     const caller = new AbortController();
     const hanging: AutoSeal = { name: 'kms', kind: 'test', wrap: () => new Promise(() => {}), unwrap: async () => key };
     const calls: SealCall[] = [];

@@ -2,7 +2,7 @@ import { type AutoSeal, SealError, type SealFault } from '@lockstep/contract/sea
 import { untilAborted } from '@lockstep/contract/until-aborted';
 import { sealPauseMs, sealTriesMax, sealTryMs } from './limits.ts';
 
-/** One try, as it ended. */
+/** Outcome and duration of one wrap or unwrap attempt. */
 export interface SealCall {
   readonly seal: string;
   readonly operation: 'wrap' | 'unwrap';
@@ -11,19 +11,19 @@ export interface SealCall {
 }
 
 export interface Patience {
-  /** Monotonic milliseconds. */
+  /** Returns monotonic time in milliseconds. */
   readonly nowMs: () => number;
-  /** Resolves after that time, or rejects when the signal aborts. */
+  /** Resolves after `ms`, or rejects when the signal aborts. */
   readonly pause: (ms: number, signal: AbortSignal) => Promise<void>;
-  /** A number in [0, 1): nodes that start together must not ask together again. */
+  /** Returns a random number in [0, 1), so that nodes that start together do not retry simultaneously. */
   readonly chance: () => number;
   readonly onCall: (call: SealCall) => void;
 }
 
-/** What may go better a moment later. */
+/** Failures that a retry may resolve. */
 const passing: ReadonlySet<SealFault> = new Set(['down', 'throttled', 'slow']);
 
-/** A seal whose tries each have a deadline, and are repeated with growing pauses where that may help. Tells of each. */
+/** Adds per-attempt timeouts and retries with exponential backoff to a seal. Reports each attempt to `onCall`. */
 export function patientSeal(seal: AutoSeal, by: Patience): AutoSeal {
   const { name, kind } = seal;
   const often = async <T>(
@@ -55,7 +55,7 @@ export function patientSeal(seal: AutoSeal, by: Patience): AutoSeal {
   };
 }
 
-/** Ends a try at its deadline even where what was called doesn't heed the signal. */
+/** Runs one attempt and enforces its deadline, even if the callee ignores the abort signal. */
 async function within<T>(
   once: (signal: AbortSignal) => Promise<T>,
   of: { readonly name: string; readonly signal: AbortSignal },

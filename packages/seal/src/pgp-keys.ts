@@ -6,26 +6,29 @@ import { pgpKeyCharsMax } from './limits.ts';
 import { optionalPackage } from './optional-package.ts';
 import { shareTexts } from './shamir/share.ts';
 
-/** A public key: what is encrypted for it, only its holder reads. */
+/** A validated OpenPGP public key. */
 export interface PgpKey {
   readonly fingerprint: string;
   readonly base64: string;
 }
 
-/** Each as `gpg --export NAME | base64` gives it. Refuses with `invalid-input` what is no key, or none that anything can be encrypted for. */
+/**
+ * Parses public keys in the format of `gpg --export NAME | base64`. Throws `invalid-input` if a key is malformed or
+ * cannot encrypt.
+ */
 export async function readPgpKeys(field: string, given: readonly string[]): Promise<readonly PgpKey[]> {
   const keys: PgpKey[] = [];
   for (const text of given) {
     const base64 = text.replaceAll(/\s/g, '');
     if (base64.length > pgpKeyCharsMax) throw fieldError(field, `must be keys of at most ${pgpKeyCharsMax} characters`);
     if (!/^[A-Za-z0-9+/]+={0,2}$/.test(base64))
-      throw fieldError(field, 'must be public keys in base64, as gpg --export NAME | base64 gives them');
+      throw fieldError(field, 'must be public keys in base64, as produced by gpg --export NAME | base64');
     const binaryKey = Buffer.from(base64, 'base64');
     checkPgpKey(binaryKey, field);
     const pgp = await openPgp();
     try {
       const key = await pgp.readKey({ binaryKey });
-      // Once there are shares to encrypt it would be too late to learn that this can't be done.
+      // Test encryption now, because a failure after the shares are generated would lose them.
       await encryptedFor({ fingerprint: '', base64 }, Buffer.from('test'));
       keys.push({ fingerprint: key.getFingerprint(), base64 });
     } catch (cause) {
@@ -36,9 +39,9 @@ export async function readPgpKeys(field: string, given: readonly string[]): Prom
   return keys;
 }
 
-/** As `gpg --decrypt` reads it. */
+/** Encrypts data to a PGP key as a binary message that `gpg --decrypt` can read. */
 export async function encryptedFor({ base64 }: PgpKey, plain: Uint8Array): Promise<Buffer> {
-  // OpenPGP.js may run entirely in microtasks, and one request can have 255 keys.
+  // Yield to the event loop: OpenPGP.js may run entirely in microtasks, and a request can have 255 keys.
   await setImmediate();
   const pgp = await openPgp();
   const encryptionKeys = await pgp.readKey({ binaryKey: Buffer.from(base64, 'base64') });
@@ -50,15 +53,17 @@ async function openPgp(): Promise<typeof import('openpgp')> {
   return await optionalPackage('openpgp', () => import('openpgp'));
 }
 
-/** Shares as their holders are shown them, in hexadecimal and base64. */
+/** Key shares in hex and base64, as returned to operators. */
 export interface ShownShares {
   readonly hex: readonly string[];
   readonly base64: readonly string[];
-  /** Of those whom they are encrypted for; undefined where they are not. */
+  /** Fingerprints of the recipients' PGP keys. Undefined if the shares are not encrypted. */
   readonly fingerprints: readonly string[] | undefined;
 }
 
-/** Each share for one key, in order, or all of them in plain where there is no key. What a holder decrypts is the share in hexadecimal. */
+/**
+ * Formats shares for a response. If `keys` is not empty, encrypts each share's hex form to the key at the same index.
+ */
 export async function showShares(shares: readonly Secret[], keys: readonly PgpKey[]): Promise<ShownShares> {
   const texts = shares.map(shareTexts);
   if (keys.length === 0)
@@ -72,7 +77,7 @@ export async function showShares(shares: readonly Secret[], keys: readonly PgpKe
   };
 }
 
-/** Vault's rule: each share has its own holder. */
+/** Throws `invalid-input` unless there are no PGP keys or exactly one per share, as Vault requires. */
 export function requireKeyForEach(field: string, keys: readonly PgpKey[], shares: number): void {
   if (keys.length > 0 && keys.length !== shares)
     throw fieldError(field, `must be as many as there are shares: ${shares}, not ${keys.length}`);

@@ -1,10 +1,13 @@
 import { randomFillSync } from 'node:crypto';
 import { randomPoolBytes } from './limits.ts';
 
-/** Draws `size` unpredictable bytes that nobody else is given. */
+/** Returns `size` cryptographically secure random bytes that the caller owns. */
 export type Random = (size: number) => Buffer;
 
-/** The system's randomness, drawn in pools: 24 bytes cost 0.1 µs instead of 4. Bytes handed out are cleared from the pool's own hands by being the only copy. */
+/**
+ * Creates a buffered secure random source, which cuts the cost of 24 bytes from 4 µs to 0.1 µs. Results are views of
+ * the pool, so wiping one leaves no copy.
+ */
 export function pooledRandom(): Random {
   let pool = Buffer.alloc(0);
   let used = 0;

@@ -3,7 +3,7 @@ import { AdditionalData, BatchSealer, type Place, RecordOpener, saltBytes } from
 import type { Keyring, KeyUse } from './keyring.ts';
 import type { Random } from './random.ts';
 
-/** Seals and opens everything of one use (log, state, snapshot) with the keyring in force. */
+/** Encrypts and decrypts the records of one purpose (log, state or snapshot) with the current keyring. */
 export class RecordSealer {
   #keyring: Keyring;
   readonly #use: KeyUse;
@@ -23,20 +23,20 @@ export class RecordSealer {
     });
   }
 
-  /** The same keyring with a key version more. What was opened and sealed before stays as it is. */
+  /** Switches to a rotated keyring. Existing records remain readable. */
   renew(keyring: Keyring): void {
-    assert(keyring.clusterId === this.#keyring.clusterId, 'a keyring stays with its cluster');
+    assert(keyring.clusterId === this.#keyring.clusterId, 'the new keyring must belong to the same cluster');
     this.#keyring = keyring;
   }
 
-  /** A sealer for the records of one batch, under the active key version, or an older one. */
+  /** Returns a sealer for one batch of records. Uses the active key version by default. */
   startBatch(version: number = this.#keyring.activeVersion): BatchSealer {
     const useKey = this.#keyring.useKey(this.#use, version);
-    assert(useKey !== undefined, 'a keyring has each version up to its active one');
+    assert(useKey !== undefined, 'the key version must exist in the keyring');
     return new BatchSealer({ useKey, context: this.#context, salt: this.#random(saltBytes) });
   }
 
-  /** As `RecordOpener.open`. */
+  /** Decrypts a record. See `RecordOpener.open` for errors. */
   open(place: Place, record: Uint8Array): Buffer {
     return this.#opener.open(place, record);
   }

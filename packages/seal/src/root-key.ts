@@ -9,14 +9,14 @@ import type { WrappedRootKey } from '@lockstep/contract/log.generated';
 import { checkShareCounts } from './shamir/share-counts.ts';
 import { splitKey } from './shamir/split-key.ts';
 
-/** What guards the root key. */
+/** The mechanism that protects the root key: Shamir shares or an auto seal. */
 export type SealChoice =
   | { readonly kind: 'shamir'; readonly shares: number; readonly threshold: number }
   | { readonly kind: 'auto'; readonly seal: AutoSeal };
 
 export interface RootKeyGuard {
   readonly guarded: WrappedRootKey;
-  /** To be shown once; none of an AutoSeal. */
+  /** Key shares, to return to the operator once. Empty for an auto seal. */
   readonly shares: readonly Secret[];
 }
 
@@ -27,7 +27,10 @@ interface RootKeyPlace {
 
 const purpose = 'root-key';
 
-/** Wraps the root key by one seal, for one cluster, and proves that it unwraps it. Throws what the seal does, and `invalid-input` for shares outside Vault's rules. */
+/**
+ * Wraps the root key with one seal and, for an auto seal, verifies the round trip. Throws the seal's errors, or
+ * `invalid-input` for invalid share counts.
+ */
 export async function guardRootKey(options: {
   readonly rootKey: Secret;
   readonly clusterId: string;
@@ -42,7 +45,7 @@ export async function guardRootKey(options: {
   const setId = Buffer.from(random(setIdBytes));
   const wrappedRootKey = await by.seal.wrap(rootKey, contextOf({ clusterId, setId }), signal);
   const guarded = { name, kind, shares: 0, threshold: 0, setId, wrappedRootKey };
-  // Who may encrypt with a key needn't be allowed to decrypt. Better to learn it now than after a power cut.
+  // Permission to encrypt does not imply permission to decrypt. Detect that now rather than at the next restart.
   const opened = await unwrapWithSeal({ clusterId, guarded }, by.seal, signal);
   const isSame = opened.equals(rootKey);
   opened.wipe();
@@ -50,7 +53,7 @@ export async function guardRootKey(options: {
   return { guarded, shares: [] };
 }
 
-/** The root key wrapped by a fresh key, and that key in shares. */
+/** Wraps the root key with a new random key and splits that key into Shamir shares. */
 export function splitRootKey(options: {
   readonly rootKey: Secret;
   readonly clusterId: string;
@@ -71,7 +74,7 @@ export function splitRootKey(options: {
   }
 }
 
-/** Seals the root key under a wrapping key, for one cluster and one set of shares. */
+/** Encrypts the root key with a wrapping key, bound to one cluster and share set. */
 function wrapWithKey(options: {
   readonly rootKey: Secret;
   readonly wrappingKey: Secret;
@@ -85,7 +88,7 @@ function wrapWithKey(options: {
   return sealer.seal(place.setId, rootKey.reveal());
 }
 
-/** Refuses with `invalid-input` when the key that the shares gave is not the one that wraps the root key. */
+/** Decrypts the root key with the key reconstructed from shares. Throws `invalid-input` if that key is wrong. */
 export function unwrapWithKey(
   { clusterId, guarded }: { readonly clusterId: string; readonly guarded: WrappedRootKey },
   wrappingKey: Secret,
@@ -109,7 +112,7 @@ export function unwrapWithKey(
   }
 }
 
-/** Asks an AutoSeal for the root key. Throws the seal's own errors. */
+/** Unwraps the root key with an auto seal. Propagates the seal's errors. */
 export async function unwrapWithSeal(
   { clusterId, guarded }: { readonly clusterId: string; readonly guarded: WrappedRootKey },
   seal: AutoSeal,
@@ -122,7 +125,7 @@ export async function unwrapWithSeal(
   return rootKey;
 }
 
-/** What an AutoSeal binds the wrapped root key to. */
+/** Builds the associated data that binds a wrapped root key to its cluster and set ID. */
 function contextOf({ clusterId, setId }: RootKeyPlace): Buffer {
   return Buffer.concat([Buffer.from(`lockstep root key 1\0${clusterId}\0`), setId]);
 }

@@ -8,30 +8,38 @@ import { defaultRotation, type KeyRotation } from './key-rotation.ts';
 import { checkShareCounts } from './shamir/share-counts.ts';
 
 /**
- * How the cluster is sealed: replicated as an unsealed control entry, because a sealed node must read it. It holds no
- * plaintext key: the root key is wrapped by each seal, the keyring is sealed under the root key.
+ * The cluster's seal configuration. It is replicated as an unencrypted control entry, because sealed nodes must read
+ * it. It contains no plaintext keys: each seal wraps the root key, and the root key encrypts the keyring.
  */
 export interface SealConfiguration {
   readonly clusterId: string;
-  /** Grows by one with every change, so that an older configuration is never adopted over a newer. */
+  /** Incremented on every change, so that an older configuration never replaces a newer one. */
   readonly version: number;
-  /** One at least, and at most one of shares. */
+  /** One or more seals, of which at most one is a Shamir seal. */
   readonly seals: readonly WrappedRootKey[];
   readonly sealedKeyring: Uint8Array;
-  /** The cluster that took it over, by restoring another cluster's snapshot by force; empty where none did. */
+  /**
+   * ID of the cluster that adopted this configuration by force-restoring another cluster's snapshot. Otherwise empty.
+   */
   readonly restoredInto: string;
-  /** When the keyring gets a new key version by itself. */
+  /** Policy for automatic keyring rotation. */
   readonly rotation: KeyRotation;
-  /** The log's last entry when the newest key version was made. */
+  /** Last log index at the time the active key version was created. */
   readonly keyFromIndex: number;
-  /** Only where this change replaced the root key: the new one, sealed under the keyring of before, for nodes that are unsealed. */
+  /**
+   * The new root key, encrypted with the previous keyring for unsealed nodes. Empty unless this change replaced the
+   * root key.
+   */
   readonly encryptedNewRootKey: Uint8Array;
 }
 
 export const setIdBytes = 16;
 export const shamirKind = 'shamir';
 
-/** Those by which operators open the cluster and prove that they may; undefined where there are none. */
+/**
+ * Returns the Shamir seal, whose shares operators use to unseal and to authorize key operations, or undefined if there
+ * is none.
+ */
 export function sharesOf({ seals }: Pick<SealConfiguration, 'seals'>): WrappedRootKey | undefined {
   return seals.find(({ kind }) => kind === shamirKind);
 }
@@ -43,12 +51,12 @@ export function encodeSealConfiguration(configuration: SealConfiguration): Buffe
   return sealConfigurationCodec.encode({ ...rest, ...first, otherSeals });
 }
 
-/** Refuses with `invalid-input` anything but a complete, well-formed configuration. The arrays are copies. */
+/** Decodes a configuration, copying its byte arrays. Throws `invalid-input` if it is incomplete or malformed. */
 export function decodeSealConfiguration(input: Uint8Array): SealConfiguration {
   try {
     const { name, kind, shares, threshold, setId, wrappedRootKey, otherSeals, rotation, ...rest } =
       sealConfigurationCodec.decode(Buffer.from(input));
-    // While there was one seal it had no name.
+    // The single-seal format has no name field, so fall back to the kind.
     const first = { name: name === '' ? kind : name, kind, shares, threshold, setId, wrappedRootKey };
     return checked({ ...rest, seals: [first, ...otherSeals], rotation: rotation ?? defaultRotation });
   } catch (cause) {
@@ -78,7 +86,7 @@ function checked(configuration: SealConfiguration): SealConfiguration {
   return configuration;
 }
 
-/** What a seal may be called: it stands in paths, metrics and the log. */
+/** Pattern for valid seal names, which appear in paths, metrics and logs. */
 export const sealNameShape: RegExp = /^[a-z0-9][a-z0-9-]{0,31}$/;
 
 function checkSeal({ name, kind, shares, threshold, setId, wrappedRootKey }: WrappedRootKey): void {

@@ -1,20 +1,23 @@
 import type { AutoSeal } from '@lockstep/contract/seal';
 import { Secret } from '@lockstep/contract/secret';
 
-/** One entry of `seal` in a node's configuration, with the environment behind it. What is wrong is refused by its name and the rule. */
+/**
+ * Reads one `seal` entry of a node's configuration, with environment variable fallbacks. Errors name the invalid
+ * setting.
+ */
 export interface SealEntry {
-  /** The entry's own, or the type: two seals of one type need names. */
+  /** Seal name. Defaults to the type, so two seals of the same type need explicit names. */
   readonly name: string;
   readonly isDev: boolean;
-  /** Of the node. */
+  /** The node's data directory. */
   readonly dataDirectory: string;
   readonly env: { readonly [name: string]: string | undefined };
-  /** As given; else as the first of these variables says. */
+  /** Returns the configured value, or else the first of the environment `variables` that is set. */
   readonly setting: (key: string, ...variables: readonly string[]) => string | undefined;
   readonly required: (key: string, variable: string) => string;
-  /** What is in the file that the entry names; else in the one that the variable does. */
+  /** Returns the contents of the file named by the setting, or else by the environment variable. */
   readonly file: (key: string, variable?: string) => string | undefined;
-  /** Beside the configuration, where it is not absolute. */
+  /** Returns a path setting, resolved relative to the configuration file. */
   readonly path: (key: string) => string;
   readonly refuse: (key: string, rule: string) => never;
 }
@@ -24,18 +27,18 @@ export interface SealWorld {
   readonly wallMs: () => number;
 }
 
-/** A seal as one node is configured to use it. */
+/** A seal with its parsed settings from the node's configuration. */
 export interface ConfiguredSeal {
   readonly type: string;
   readonly name: string;
   readonly settings: object;
-  /** Asks nobody anything yet. */
+  /** Creates the seal without contacting its key service. */
   readonly open: (world: SealWorld) => Promise<AutoSeal>;
 }
 
-/** A kind of seal that needs no operator. */
+/** Definition of an auto seal type. */
 export interface SealKind {
-  /** As a configuration names it. */
+  /** Value of `type` in the configuration. */
   readonly type: string;
   /** Description of each configuration key, other than `type` and `name`. */
   readonly keys: { readonly [key: string]: string };

@@ -5,13 +5,13 @@ import { type EntryBody, entryBodyCodec } from '@lockstep/contract/log.generated
 import { transactionsPerEntryMax } from './limits.ts';
 import type { RecordSealer } from './record-sealer.ts';
 
-/** Where an entry stands in the log. It opens nowhere else. */
+/** An entry's position in the Raft log. The entry cannot be decrypted at any other position. */
 export interface EntryPlace {
   readonly index: LogIndex;
   readonly term: Term;
 }
 
-/** One record for the whole entry, under a derived key of its own, bound to cluster, index and term. */
+/** Encrypts a log entry as one record with its own derived key, bound to the cluster, index and term. */
 export function sealEntry(sealer: RecordSealer, entry: EntryPlace & EntryBody): Buffer {
   const { timeMs, transactions } = entry;
   if (transactions.length > transactionsPerEntryMax)
@@ -19,14 +19,17 @@ export function sealEntry(sealer: RecordSealer, entry: EntryPlace & EntryBody): 
   return sealer.startBatch().seal(placeOf(entry), entryBodyCodec.encode({ timeMs, transactions }));
 }
 
-/** Refuses with `internal` what was sealed for another place, cluster or key, and with `unavailable` an unknown key version. */
+/**
+ * Decrypts a log entry. Throws `internal` for a wrong position, cluster or key, and `unavailable` for an unknown key
+ * version.
+ */
 export function openEntry(sealer: RecordSealer, entry: EntryPlace & { readonly sealed: Uint8Array }): EntryBody {
   const plain = sealer.open(placeOf(entry), entry.sealed);
   try {
     return entryBodyCodec.decode(plain);
   } catch (cause) {
     if (!(cause instanceof WireError)) throw cause;
-    throw new LockstepError('internal', `the entry at index ${entry.index} opens to bytes that are not an entry`, {
+    throw new LockstepError('internal', `the decrypted entry at index ${entry.index} is malformed`, {
       cause,
     });
   }

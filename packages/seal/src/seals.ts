@@ -1,4 +1,4 @@
-// The kinds of seals there are, as a node's configuration names their types. Adding one is a folder and a line here.
+// Registry of auto seal types. To add a type, create a folder for it and export it here.
 export { awskms } from './aws-kms/seal.ts';
 export { azurekeyvault } from './azure-key-vault/seal.ts';
 export { gcpckms } from './gcp-kms/seal.ts';

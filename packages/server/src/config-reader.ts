@@ -52,7 +52,7 @@ export function checked<In, Out>(transform: (value: In) => Out): (value: In, con
   };
 }
 
-export const nonEmptyString: z.ZodString = z.string('must be a string, not empty').min(1);
+export const nonEmptyString: z.ZodString = z.string('must be a non-empty string').min(1);
 export const flag: z.ZodBoolean = z.boolean('must be true or false');
 export const sha256Hex: z.ZodString = matching(/^[0-9a-f]{64}$/, '64 hexadecimal digits');
 export const identifier: z.ZodString = matching(
@@ -114,10 +114,10 @@ export function readJsonFile(file: string): unknown {
   }
 }
 
-/** The parser quotes what is around the place that it doesn't understand, and a configuration may have a secret there: its line will do. */
+/** Replaces the source excerpt in a JSON parse error with a line number, because the excerpt may contain a secret. */
 function withoutQuote(message: string, text: string): string {
   const quote = /, (?:\.{3})?"(.+)"(?:\.{3})? is not valid JSON$/s.exec(message)?.[1];
   if (quote === undefined) return message;
   const upTo = text.slice(0, text.indexOf(quote) + Math.floor(quote.length / 2));
-  return `something unexpected in line ${upTo.split('\n').length}`;
+  return `unexpected token in line ${upTo.split('\n').length}`;
 }

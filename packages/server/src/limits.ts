@@ -1,39 +1,51 @@
-/** A request whose transaction meets a conflict is decided anew this often: enough for a hot role, few enough to end. */
+/** Maximum times a handler runs when its transaction conflicts. Enough for a heavily contended role. */
 export const decisionAttemptsMax = 8;
-/** A request without a deadline of its own gets this long: longer than two elections, shorter than clients' own 60 s. */
+/** Default request deadline. Longer than two elections and shorter than the 60 s timeout of Vault clients. */
 export const requestDeadlineMs = 30_000;
 
-/** Between two tries of a founder to initialize its cluster: it has to be elected first. */
+/** Delay between attempts to initialize a new cluster while the bootstrap node waits to be elected. */
 export const initialiseAgainMs = 250;
 /** Longest deadline that a caller may ask for; Vault's default_max_request_duration. */
 export const requestDeadlineMsMax = 90_000;
-/** Between tries to have something taken back that was made for nobody: a node that was paused finds its leader in less. */
+/** Delay between attempts to end an undelivered lease. A node that was paused finds the leader within this time. */
 export const abandonRetryMs = 250;
-/** What a request gives out is looked at again if it took longer than this: it may have been revoked meanwhile, or be over. */
+/** Request duration after which an issued credential is revalidated, because it may have expired or been revoked. */
 export const promptAnswerMs = 1_000;
-/** Requests under way on one node. At 2 ms each this is several seconds of work: more would only time out. */
+/** Maximum in-flight requests per node. At 2 ms each, a longer backlog would only time out. */
 export const requestsUnderWayMax = 20_000;
-/** Results of the newest entries are kept for origins whose answer comes after the apply: many turns' worth. */
+/**
+ * Number of recent entries whose results are cached, for proposals that are applied before the leader's response
+ * arrives.
+ */
 export const recentEntriesMax = 1024;
-/** How long an idempotency key is remembered, in log time (design: 10 minutes). */
+/** Lifetime of an idempotency record, in log time. */
 export const rememberedMs = 600_000;
-/** An idempotency key is hashed; longer ones are a mistake. */
+/** Maximum length of an idempotency key. Keys are hashed, so longer ones have no benefit. */
 export const idempotencyKeyLengthMax = 255;
-/** A repeat that would take a credential's place waits this long for word that its caller has hung up: some turns of a busy event loop. */
+/**
+ * Time a retry waits to detect a client disconnect before it replaces a credential. Covers several turns of a busy
+ * event loop.
+ */
 export const repeaterLeavesMs = 25;
-/** A stored reply above this is not remembered: the log is no cache. */
+/** Maximum size of a reply stored in an idempotency record, to keep the log small. */
 export const rememberedReplyBytesMax: number = 64 * 1024;
 /** The state is fsynced at least this often while it changes, so that compaction can proceed. */
 export const stateSyncMs = 1_000;
-/** Heavy work waiting for a worker, RSA keys and slow signatures; beyond it the caller is told to come back. A second's worth of the latter. */
+/** Maximum tasks, such as RSA key generation, queued for worker threads. About one second of signing. */
 export const offloadQueueMax = 512;
-/** The same for callers without a token, whose passwords are checked there: less than half a request's deadline, at 100 ms each. */
+/**
+ * Maximum queued worker tasks of unauthenticated clients. At 100 ms per password check, they take under half a request
+ * deadline.
+ */
 export const strangersOffloadQueueMax = 256;
-/** Slow tasks, such as SLH-DSA signatures, that wait for their one worker: a request's deadline, at half a second each. */
+/**
+ * Maximum queued slow tasks, such as SLH-DSA signatures. At half a second each, their single worker needs one request
+ * deadline.
+ */
 export const slowOffloadQueueMax = 64;
-/** What is begun for callers without a token in one turn of the event loop: a tenth of what a heartbeat may be late. */
+/** Time per event loop turn for starting unauthenticated requests. One tenth of the tolerated heartbeat delay. */
 export const strangersTurnMs = 5;
-/** Steps of one effect, each with its own entry of the log: a rotation has three. */
+/** Maximum steps of one effect, each with its own log entry. A rotation needs three. */
 export const effectStepsMax = 8;
 /** Maximum concurrent scheduled jobs that call external systems. */
 export const dueRunningMax = 1_024;
@@ -41,107 +53,145 @@ export const dueRunningMax = 1_024;
 export const dueSharedMax = 64;
 /** Maximum concurrent scheduled jobs per external system, such as one database connection. */
 export const dueRunningPerSystemMax = 16;
-/** Work that is due and waits for this cluster alone: so much shares one entry of the log and its fsync. */
+/** Maximum concurrent scheduled jobs that call no external system. They can share one log entry and fsync. */
 export const dueOwnRunningMax = 512;
-/** Keys that one look at the index of what is due takes. */
+/** Maximum keys read in one scan of the schedule index. */
 export const dueKeysMax = 1_024;
-/** How often the leader looks for what is due. */
+/** Interval between the leader's scans for due jobs. */
 export const dueEveryMs = 1_000;
-/** One piece of work that was due: what another system doesn't do in this time is tried again later. */
+/** Deadline for one scheduled job. A job that times out is retried later. */
 export const dueDeadlineMs = 60_000;
-/** Work that failed is tried again after a second, then after twice as long each time, up to this. */
+/** Maximum backoff for a failed job. The delay starts at one second and doubles. */
 export const dueRetryMsMax: number = 5 * 60_000;
-/** Characters of an error that is kept for operators. */
+/** Maximum characters stored of a failed job's error message. */
 export const dueCauseLengthMax = 500;
-/** Addresses whose requests are counted for quotas: some 10 MiB. */
+/** Maximum client addresses tracked for rate limit quotas (about 10 MiB). */
 export const countedAddressesMax = 50_000;
-/** Leases that one request lists or ends; more are done in turns. */
+/** Maximum leases listed or revoked in one batch. */
 export const leasesAtOnceMax = 1_000;
-/** What another system answers over HTTP: a cluster's keys or a token's review are some kilobytes. */
+/** Default size limit for responses to outbound HTTP requests. A key set or token review is a few kilobytes. */
 export const outsideAnswerBytesMax: number = 1024 * 1024;
-/** Worker threads for heavy work: a node shares its machine with consensus, which must not wait. */
+/** Maximum worker threads, kept low to leave CPU time for consensus. */
 export const offloadWorkersMax = 2;
-/** Resident memory of the process that runs user-supplied programs. About half is Node itself and the interpreter. */
+/** Maximum resident memory of the process that runs user-supplied programs. Node and the interpreter use about half. */
 export const isolatedMebibytesMax = 256;
-/** Its JavaScript heap: small enough that garbage is collected before the process reaches the limit above. */
+/**
+ * Maximum JavaScript heap of the isolated process, so that garbage is collected before `isolatedMebibytesMax` is
+ * reached.
+ */
 export const isolatedHeapMebibytesMax = 96;
-/** One job in that process, including start-up on a busy machine. Interpreters set shorter timeouts of their own. */
+/**
+ * Timeout for one job in the isolated process, including startup on a busy machine. Interpreters set shorter timeouts.
+ */
 export const isolatedMsMax = 15_000;
-/** Tokens of one mount that a list of leases looks through. More are refused with a word, since a cut list would look like a whole one. */
+/**
+ * Maximum tokens per mount scanned to list leases. Beyond it the request fails, because a truncated list would look
+ * complete.
+ */
 export const listedTokensMax = 100_000;
-/** What one transaction of the sweeper forgets: some tens of kilobytes, applied in a few milliseconds, so that requests go between. */
+/** Maximum keys deleted per sweep transaction. A batch applies in a few milliseconds, so it does not stall requests. */
 export const sweepKeysMax = 512;
-/** Tokens that one round looks at for those whose ancestors have ended: a million are walked in five hours, at no cost to speak of. */
+/** Maximum tokens checked per sweep round for revoked or expired ancestors, which keeps the full scan cheap. */
 export const sweepWalkMax = 256;
-/** Tokens that have ended whose dependents one round looks for. */
+/** Maximum ended tokens whose dependents are cleaned up per sweep round. */
 export const endedTokensMax = 64;
-/** Disabled mounts looked at in one round. One is enough: the next round takes the next. */
+/** Maximum disabled mounts purged per sweep round. */
 export const disabledMountsMax = 1;
 /**
- * After it was unmounted, what a request under way has asked of another system may still be done: for longer than any request lasts, and the
- * node's own tries to say so.
+ * How long an unmounted mount is retained, because in-flight external calls may still complete. Covers the longest
+ * request and its cleanup retries.
  */
 export const leftMountStaysMs: number = requestDeadlineMsMax + requestDeadlineMs;
-/** How often a leader looks for what is over. Tokens that have ended are refused at once; what they leased is taken back from here on. */
+/**
+ * Interval between the leader's scans for expired records. Expired tokens are rejected immediately, and the sweep
+ * revokes their leases.
+ */
 export const sweepEveryMs = 1_000;
-/** A round that takes longer has no quorum. */
+/** Deadline for one sweep round. Exceeding it indicates a lost quorum. */
 export const sweepDeadlineMs = 10_000;
-/** Whoever unmounts is told after so long that it goes on: within the time of a request, and before clients give up. */
+/**
+ * Maximum time an unmount request waits for lease revocation. Shorter than the request deadline and client timeouts.
+ */
 export const unmountWaitMs = 20_000;
-/** Between looks whether a mount is gone: other systems are asked meanwhile. */
+/** Polling interval while an unmount waits for lease revocation. */
 export const unmountLookMs = 100;
-/** A failing audit sink fails for every request: the log hears of it this often. */
+/** Minimum interval between log messages about a failing audit sink, which fails on every request. */
 export const sinkFailureLogMs = 10_000;
-/** One round of asking a sealed node's own seals, with their tries and pauses. */
+/** Timeout for one round of auto-unseal attempts, including retries. */
 export const unsealTryMs = 25_000;
-/** Between such rounds: soon after a short failure, and not at the rate of an attack on a KMS that is down for hours. */
+/**
+ * Initial delay between auto-unseal rounds. It grows to `unsealPauseMsMax` to avoid flooding a KMS during an outage.
+ */
 export const unsealPauseMs = 500;
 export const unsealPauseMsMax = 30_000;
-/** How often an unsealed node asks whether its seals would open it: as Vault does, and often enough for tokens of an hour. */
+/** Interval between seal health checks. Matches Vault, and is frequent enough for one-hour tokens. */
 export const sealWatchMs = 600_000;
-/** What operators do together (rekey, generate-root) is over so long after its last step: time for a phone call, not for a night. */
+/** Idle time after which a rekey or root token generation is canceled. Long enough for key holders to coordinate. */
 export const ceremonyIdleMs = 900_000;
-/** Steps towards a root token that one address may take in a minute without a token. Each is audited, and strangers must not fill a disk. */
+/**
+ * Maximum unauthenticated generate-root requests per address and minute. Each is audited, so a flood could fill the
+ * disk.
+ */
 export const openStepsPerMinute = 100;
-/** The seals of a new root key are asked this long: less than a node waits for the leader's answer. */
+/** Timeout for the seals to wrap a new root key. Shorter than a node's timeout for the leader's response. */
 export const ceremonySealMs = 8_000;
-/** How often a leader looks whether the keyring has done its time. Vault does each five minutes. */
+/** Interval between the leader's checks for a due keyring rotation. Vault checks every five minutes. */
 export const rotationCheckMs = 10_000;
 
-/** An audit device that can't be opened in this time does without the first lines: requests wait for it. */
+/** Maximum time requests wait for an audit device to open. A slower device misses the first lines. */
 export const deviceOpenMs = 2_000;
-/** It is tried again so often. */
+/** Delay between attempts to open an audit device. */
 export const deviceRetryMs = 10_000;
-/** How often a node tells the cluster of its newest audit lines, while there are new ones: a tail that is cut off is at most a second long. */
+/**
+ * Interval at which a node replicates the heads of its audit chains. Limits undetectable truncation to one second of
+ * lines.
+ */
 export const auditHeadsMs = 500;
 
-/** A stopping process exits after this, in order or not. It covers a leadership transfer, `closeGraceMs` and three `stoppingWaitMs`. */
+/**
+ * Maximum shutdown time before a forced exit. Covers a leadership transfer, `closeGraceMs` and three times
+ * `stoppingWaitMs`.
+ */
 export const stopMsMax = 10_000;
 /** How long a stopping node's requests wait for the log. Below `closeGraceMs`, so that they still get a response and an audit line. */
 export const drainingWaitMs = 3_000;
-/** How long a stopping node's background work waits for the log. A node that is sealed or has no quorum never gets the answer. */
+/**
+ * How long a stopping node's background work waits for the log. Without a limit, a sealed node or one without a quorum
+ * would hang.
+ */
 export const stoppingWaitMs = 1_500;
-/** Requests on one page of an audit's search: each costs about 1 kB, and a line of fingerprints in the audit itself. */
+/**
+ * Maximum requests per page of audit search results. Each adds about 1 kB to the response, and HMACs to its audit line.
+ */
 export const auditPageMax = 200;
 export const auditPageDefault = 50;
-/** Searches that wait for each other: a console's few, and not what a program could start. */
+/** Maximum queued audit searches. Sized for interactive use in the console. */
 export const auditSearchesMax = 8;
-/** A search of old files may take this long: less than a request may. */
+/** Timeout for a search of audit files. Shorter than the request deadline. */
 export const auditSearchMs = 20_000;
 
-/** Entries after a restore that may be sealed by the keys of before: far more than a leader appends while one is being committed. */
+/**
+ * Maximum entries after a restore that may still be encrypted with the old keys. Far more than a leader appends during
+ * one commit.
+ */
 export const sealedBeforeRestoreMax = 10_000;
 /** Keys that `sys/internal/counters` reads in one step: other requests run between the steps. */
 export const countedKeysAtOnce = 1_000;
 
-/** Events that are kept for who comes back: over a hundred thousand, minutes of a cluster that does nothing but write, days of others. */
+/**
+ * Maximum size of the replayable event history. It holds over 100,000 events: minutes at full write load, otherwise
+ * days.
+ */
 export const keptBytesMax: number = 16 * 1024 * 1024;
 
-/** A decoded path. Storage keys are made of it; LevelDB compares them in full. */
+/** Maximum size of a decoded path. Paths become storage keys, which LevelDB compares in full. */
 export const pathBytesMax: number = 4 * 1024;
 
-/** Segments of a path: policies are matched segment by segment. */
+/** Maximum number of path segments, which bounds the cost of policy matching. */
 export const segmentsMax = 64;
 
-/** Recoveries that the state remembers: each is a disaster, and the members' answer shows them all. */
+/**
+ * Maximum number of forced recoveries retained in the state. They are rare, and `sys/cluster/members` returns all of
+ * them.
+ */
 export const recoveriesKept = 16;

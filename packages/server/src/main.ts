@@ -1,4 +1,4 @@
-// One node as a process: node main.ts --config FILE
+// Entry point of a node process. Usage: `node main.ts --config FILE`.
 import { parseArgs } from 'node:util';
 import { failForeignCode } from '@lockstep/contract/foreign-code';
 import type { Secret } from '@lockstep/contract/secret';
@@ -47,7 +47,7 @@ export async function runServer(source: ConfigSource, options: ServerOptions = {
     log.info('stopping', { reason });
     setTimeout(exitUnclosed, stopMsMax, log).unref();
     waiting.abort();
-    // Leadership first: one slow client can use up all the time for draining.
+    // Transfer leadership first, because one slow client can use up all the time for draining.
     if (node !== undefined)
       void node
         .stepDown()
@@ -75,7 +75,7 @@ export async function runServer(source: ConfigSource, options: ServerOptions = {
   else if (options.firstStart !== undefined) await begin(node, config, { log, firstStart: options.firstStart });
 }
 
-/** Acknowledged writes are on disk already, so this loses none of them. */
+/** Exits after a shutdown timeout. Acknowledged writes are already on disk, so none is lost. */
 function exitUnclosed(log: Log): void {
   log.error('stop-timed-out');
   process.exit(0);

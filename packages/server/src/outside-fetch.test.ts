@@ -5,7 +5,7 @@ import { outsideFetch } from './outside-fetch.ts';
 let server: Server | undefined;
 afterEach(() => server?.close());
 
-/** Asks somebody who answers these very bytes. */
+/** Fetches from a server that responds with exactly `bytes`, and returns the status. */
 async function answered(bytes: string): Promise<number> {
   const own = createServer((socket) => {
     socket.on('error', () => socket.destroy());
@@ -18,7 +18,7 @@ async function answered(bytes: string): Promise<number> {
   return (await outsideFetch(`http://127.0.0.1:${port}/`, {}, AbortSignal.timeout(5_000))).status;
 }
 
-test('a usual answer is one', async () => {
+test('returns a well-formed response regardless of its status', async () => {
   expect(await answered('HTTP/1.1 404 No\r\nContent-Length: 2\r\n\r\nhi')).toBe(404);
 });
 
@@ -30,6 +30,6 @@ test.each([
   'HTTP/1.1 101 x\r\nConnection: upgrade\r\nUpgrade: a\r\n\r\n',
   'HTTP/1.1 200 x\r\nContent-Length: 9\r\n\r\nhalf',
   'nothing',
-])('%j is refused as no answer, and ends nobody', async (bytes) => {
+])('rejects the malformed response %j without crashing', async (bytes) => {
   await expect(answered(bytes)).rejects.toMatchObject({ code: 'unavailable' });
 });

@@ -6,8 +6,10 @@ import { outsideAnswerBytesMax } from './limits.ts';
 const client = new HttpClient();
 
 /**
- * A request to another system. Not by `fetch`, which can't be told whom to trust. Rejects with `unavailable`, naming the host, where there
- * is no answer in time; any status is an answer.
+ * Sends an HTTP request to an external system and resolves for any valid status. Unlike the global `fetch`, it accepts
+ * custom CA certificates.
+ *
+ * @throws {LockstepError} `unavailable` on a network error, a timeout or an oversized response.
  */
 export async function outsideFetch(url: string, asked: OutsideRequest, deadline: AbortSignal): Promise<Response> {
   const target = requireUrl(url);
@@ -16,7 +18,7 @@ export async function outsideFetch(url: string, asked: OutsideRequest, deadline:
   const request = { method, headers: { accept: 'application/json', ...asked.headers }, body, ca, signal };
   const response = await client.request(target, { ...request, responseBytesMax: bytesMax }).catch((cause: unknown) => {
     if (cause instanceof ResponseTooLargeError)
-      throw new LockstepError('unavailable', `${target.host} answers more than ${bytesMax} bytes`);
+      throw new LockstepError('unavailable', `${target.host} returned more than ${bytesMax} bytes`);
     throw new LockstepError('unavailable', `no answer from ${target.host}${reasonOf(cause, signal)}`, { cause });
   });
   const { status } = response;
@@ -29,11 +31,11 @@ export async function outsideFetch(url: string, asked: OutsideRequest, deadline:
 function requireUrl(url: string): URL {
   const target = URL.parse(url);
   if (target === null || !/^https?:$/.test(target.protocol))
-    throw new LockstepError('invalid-input', `"${url}" is no address such as https://host:port/path`);
+    throw new LockstepError('invalid-input', `"${url}" is not a URL such as https://host:port/path`);
   return target;
 }
 
-/** What an operator can act on; nothing of what was sent. */
+/** Returns a message suffix with the cause of a failure. It never includes request data. */
 function reasonOf(cause: unknown, signal: AbortSignal): string {
   if (signal.aborted) return ' in time';
   // undici's parser errors have no code.

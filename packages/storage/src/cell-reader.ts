@@ -7,15 +7,15 @@ import { damagedState } from './state-damage.ts';
 import { openCell, type StoredCell } from './stored-value.ts';
 
 export interface CellReaderOptions {
-  /** Undefined while the node is sealed. */
+  /** Returns the cipher for state values, or undefined while the node is sealed. */
   readonly values: () => RecordSealer | undefined;
-  /** A value as it is stored, or will be. */
+  /** Returns the encrypted value of a key, including writes that are still queued. */
   readonly stored: (fullKey: string) => Uint8Array | undefined;
-  /** A value is not what was written. */
+  /** Called when a stored value fails its integrity check. */
   readonly onDamaged: (why: string) => void;
 }
 
-/** Opens stored values, remembers them, and tells damage from a refusal. */
+/** Decrypts and caches stored values, and reports corruption. */
 export class CellReader {
   readonly #options: CellReaderOptions;
   readonly #cache = new PlaintextCache(cacheBytesMax);
@@ -24,14 +24,20 @@ export class CellReader {
     this.#options = options;
   }
 
-  /** As `load`, for handlers: they ask again and again for what may not be there. Apply asks whether a new serial is taken, once. */
+  /**
+   * Reads a value like `load`, but also caches misses. Handlers look up the same missing keys repeatedly, whereas apply
+   * checks a new key only once.
+   */
   read(fullKey: string): StoredCell | undefined {
     const cell = this.load(fullKey);
     if (cell === undefined && this.#cache.get(fullKey) === undefined) this.#cache.add(fullKey, absentCell);
     return cell;
   }
 
-  /** Refuses with `sealed` on a sealed node, and with `unavailable`, after telling of the damage, what doesn't open. */
+  /**
+   * Returns a decrypted value. Throws `sealed` on a sealed node. If decryption fails, reports corruption and throws
+   * `unavailable`.
+   */
   load(fullKey: string): StoredCell | undefined {
     const sealer = this.#options.values();
     if (sealer === undefined) throw new LockstepError('sealed', 'this node is sealed');
@@ -56,9 +62,9 @@ export class CellReader {
       const stored = this.#options.stored(fullKey);
       return stored === undefined ? undefined : openCell(sealer, fullKey, stored);
     } catch (cause) {
-      // An error of the disk itself is another matter: then nothing here can be relied on.
+      // Rethrow I/O errors: they indicate a failing disk rather than one corrupt value.
       if (!isCorruption(cause) && !(cause instanceof LockstepError && cause.code === 'internal')) throw cause;
-      const why = 'a value on its disk is not what was written there';
+      const why = 'a stored value failed its integrity check';
       this.#options.onDamaged(why);
       throw damagedState(why, cause);
     }

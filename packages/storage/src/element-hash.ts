@@ -5,13 +5,15 @@ export const digestBytes = 32;
 const lengthsBytes = 16;
 
 /**
- * Adds one key with its version and plaintext to the digest of a set, or takes it away: the same step (MSet-XOR-Hash; Clarke et al.
- * 2003). An element is SHA-256 over the contents between a key before and after (an envelope, RFC 1828), which is used for nothing
- * else: without it nothing can be told of the contents, and the same ones give unrelated elements in two clusters.
+ * Hashes state records (key, version and plaintext) into an incremental set digest (MSet-XOR-Hash; Clarke et al.,
+ * 2003). Adding and removing a record are the same XOR operation.
+ *
+ * Each record is hashed with SHA-256 between two copies of a dedicated secret key (the envelope method of RFC 1828).
+ * The digest therefore reveals nothing about the contents, and equal records hash differently in different clusters.
  */
 export class ElementHash {
   readonly #key: KeyObject;
-  /** The key, the lengths, the contents, and the key again. */
+  /** Reusable hash input: secret key, lengths and version, record, secret key. */
   #scratch: Buffer;
   readonly #keyBytes: number;
 
@@ -42,12 +44,12 @@ export class ElementHash {
     scratch.set(value, valueAt);
     const end = valueAt + value.length;
     scratch.copyWithin(end, 0, keyBytes);
-    // As text: making a buffer of it would take longer than the hash itself.
+    // Request a string, because allocating a Buffer takes longer than the hash itself.
     const element = hash('sha256', scratch.subarray(0, end + keyBytes), 'binary');
     for (let at = 0; at < digestBytes; at++) digest[at] = (digest[at] ?? 0) ^ element.charCodeAt(at);
   }
 
-  /** Forgets the key and what was hashed last. */
+  /** Zeroes the buffer that contains the key and the last hashed record. */
   wipe(): void {
     this.#scratch.fill(0);
   }
@@ -60,7 +62,7 @@ export class ElementHash {
   }
 }
 
-/** Adds what one digest has to another, or takes it away. */
+/** XORs `other` into `digest` in place. */
 export function toggleAll(digest: Uint8Array, other: Uint8Array): void {
   for (let at = 0; at < digestBytes; at++) digest[at] = (digest[at] ?? 0) ^ (other[at] ?? 0);
 }

@@ -9,21 +9,24 @@ import { setWake } from './wakes.ts';
 
 interface Undo {
   readonly fullKey: string;
-  /** What this entry had written there before; undefined: nothing. */
+  /** This entry's previous write to the key, if any. */
   readonly before: Written | undefined;
 }
 
-/** A value of undefined is a deletion. */
+/** A write that is not stored yet. An undefined value is a deletion. */
 interface Written {
   readonly value: Uint8Array | undefined;
 }
 
-/** Folds one log entry into the state. Reads see what the entry has written so far. Nothing is stored before the entry ends. */
+/**
+ * Buffers the writes of one log entry. Reads see the buffered writes, and nothing is stored until the entry is
+ * complete.
+ */
 export class EntryWriter {
-  /** What every value that the entry writes has. */
+  /** Version assigned to every value that this entry writes. */
   readonly #version: number;
   readonly #load: (fullKey: string) => StoredCell | undefined;
-  /** What was read, once. */
+  /** Cache of the values as they were before this entry. */
   readonly #loaded = new Map<string, StoredCell | undefined>();
   readonly #writes = new Map<string, Written>();
   readonly #mounts = new Map<string, WritableState>();
@@ -37,18 +40,18 @@ export class EntryWriter {
 
   /** Begins a transaction; the one before must have ended. */
   begin(): void {
-    assert(this.#savepoint === undefined, 'a transaction begins after the one before has ended');
+    assert(this.#savepoint === undefined, 'the previous transaction is still open');
     this.#savepoint = this.#undo.length;
   }
 
   commit(): void {
-    assert(this.#savepoint !== undefined, 'a transaction is committed after it began');
+    assert(this.#savepoint !== undefined, 'commit requires an open transaction');
     this.#savepoint = undefined;
   }
 
-  /** Takes back all that was written since `begin`. */
+  /** Discards all writes since `begin`. */
   rollback(): void {
-    assert(this.#savepoint !== undefined, 'a transaction is rolled back after it began');
+    assert(this.#savepoint !== undefined, 'rollback requires an open transaction');
     while (this.#undo.length > this.#savepoint) {
       const last = this.#undo.pop();
       if (last === undefined) break;
@@ -58,7 +61,10 @@ export class EntryWriter {
     this.#savepoint = undefined;
   }
 
-  /** The mount's state, to read and write. `put` and `delete` refuse bad keys and values by bounds that are the same on every node. */
+  /**
+   * Returns a mount's writable state. `put` and `delete` validate keys and values against limits that are identical on
+   * every node.
+   */
   mount(mount: MountId, namespace: NamespaceId = rootNamespace): WritableState {
     const prefix = mountPrefix(namespace, mount);
     const known = this.#mounts.get(prefix);
@@ -73,7 +79,7 @@ export class EntryWriter {
     return state;
   }
 
-  /** Tells the last write from all others, this entry's included; 0 when the key is absent. */
+  /** Returns a key's version, including this entry's writes, or 0 if the key is absent. */
   version(mount: MountId, key: string, namespace: NamespaceId = rootNamespace): number {
     const fullKey = mountPrefix(namespace, mount) + key;
     const written = this.#writes.get(fullKey);
@@ -81,7 +87,7 @@ export class EntryWriter {
     return this.before(fullKey)?.version ?? 0;
   }
 
-  /** What stood there before the entry. */
+  /** Returns the value that a key had before this entry. */
   before(fullKey: string): StoredCell | undefined {
     if (this.#loaded.has(fullKey)) return this.#loaded.get(fullKey);
     const cell = this.#load(fullKey);
@@ -89,9 +95,9 @@ export class EntryWriter {
     return cell;
   }
 
-  /** What the entry comes to, by full key. */
+  /** Returns the entry's final writes by full key. */
   writes(): ReadonlyMap<string, Written> {
-    assert(this.#savepoint === undefined, 'an entry ends after its transactions');
+    assert(this.#savepoint === undefined, 'the entry has an unfinished transaction');
     return this.#writes;
   }
 
@@ -102,7 +108,7 @@ export class EntryWriter {
 
   #put(prefix: string, key: string, value: Uint8Array): void {
     if (value.length > valueBytesMax)
-      throw new LockstepError('too-large', `a state value has at most ${valueBytesMax} bytes, not ${value.length}`);
+      throw new LockstepError('too-large', `a state value must be at most ${valueBytesMax} bytes, got ${value.length}`);
     this.#write(prefix, key, value);
   }
 

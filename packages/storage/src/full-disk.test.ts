@@ -22,7 +22,7 @@ const keyBytes = 5;
 const keyringOf = (): Keyring =>
   new Keyring(clusterId, [{ version: 1, key: new Secret(Buffer.alloc(32, keyBytes)), createdMs: 1 }]);
 
-/** Applies entries, each synced, until the disk takes no more; prints the last index that was reported durable. */
+/** Script that applies and syncs entries until the disk is full, then prints the last index reported as durable. */
 const writer = `
   const at = (path) => import(new URL(path, process.argv[2]).href);
   const [{ openState }, { Keyring }, { RecordSealer }, { pooledRandom }, { Secret }] = await Promise.all([
@@ -44,9 +44,10 @@ const writer = `
   }
   console.log('never full');`;
 
-it('a node whose disk is full stops at the first failed write, and lost nothing that it called durable', async () => {
+it('stops at the first failed write on a full disk and loses no durable entry', async () => {
   const directory = join(folder, 'state');
-  // A limit on the size of files stands for a full disk. LevelDB would go on after the failure, and lose what it acknowledged then.
+  // A file size limit simulates a full disk. LevelDB itself would continue after the failure and lose later
+  // acknowledged writes.
   const script = 'ulimit -f 200 && exec "$0" --input-type=module -e "$1" "$2" "$3"';
   const run = spawnSync('sh', ['-c', script, process.execPath, writer, directory, import.meta.url], {
     encoding: 'utf8',
@@ -63,7 +64,7 @@ it('a node whose disk is full stops at the first failed write, and lost nothing 
   };
   const state = await openState({ directory, clusterId, values: () => sealer, hashKey, onFatal });
   const kv = state.mountState(rootNamespace, MountId('kv'));
-  // The write that failed may be there after all, never more than that.
+  // The failed write may have reached the disk, but no later write can have.
   expect([synced, synced + 1]).toContain(state.appliedIndex);
   for (let n = 1; n <= synced; n++) expect(kv.get(`k${n}`)?.length, `k${n}`).toBe(1000);
   await state.close();

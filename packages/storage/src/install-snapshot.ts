@@ -14,8 +14,8 @@ import {
 import { statePrefix } from './state-key.ts';
 
 /**
- * Makes a database in `target` out of a snapshot that another node of this cluster gave, as `buildDatabase` does. Refuses with
- * `invalid-input` also one of another cluster, or not the one asked for.
+ * Builds a database in `target` from a peer's snapshot, using `buildDatabase`. Also throws `invalid-input` if the
+ * snapshot belongs to another cluster or has the wrong index.
  */
 export async function buildFromSnapshot(options: {
   readonly snapshotPath: string;
@@ -27,7 +27,7 @@ export async function buildFromSnapshot(options: {
   const { snapshotPath, meta, clusterId, target, keys } = options;
   const headOf = (header: SnapshotHeader): StateHead => {
     if (header.clusterId !== clusterId) throw refused(`belongs to cluster ${header.clusterId}, not ${clusterId}`);
-    if (header.applied !== meta.index) throw refused(`holds the state at ${header.applied}, not ${meta.index}`);
+    if (header.applied !== meta.index) throw refused(`has index ${header.applied}, expected ${meta.index}`);
     const { applied, control, restored, digest } = header;
     return { applied, control, installed: meta, restored, digest };
   };
@@ -35,15 +35,19 @@ export async function buildFromSnapshot(options: {
 }
 
 /**
- * Makes a database in `target` out of a snapshot's records and a head of the caller's, checked in full and durable, but not yet in
- * force: `pointTo` is what puts it in force. Refuses with `invalid-input` a snapshot that is damaged, cut, or not the one that `id`
- * names, and what `headOf` refuses; then nothing is left of the target. Needs no key; with `keys`, also refuses with `damaged` what does
- * not open, or has another digest than it says.
+ * Builds a verified, durable database in `target` from a snapshot's records. Call `setCurrentDatabase` to activate it.
+ * On failure, `target` is removed.
+ *
+ * Works on a sealed node. If `keys` are available, also throws a corruption error if a value fails to decrypt or the
+ * digest does not match.
+ *
+ * @throws {LockstepError} `invalid-input` if the file is corrupt, truncated or does not match `id`. Errors from
+ * `buildMetadata` propagate.
  */
 export async function buildDatabase(options: {
   readonly snapshotPath: string;
   readonly id: string;
-  /** This cluster's. */
+  /** ID of the local cluster, which may differ from the ID in the snapshot. */
   readonly clusterId: string;
   readonly target: string;
   readonly headOf: (header: SnapshotHeader) => StateHead;
@@ -73,7 +77,7 @@ export async function buildDatabase(options: {
   }
 }
 
-/** Answers the digest of what was copied, where there are keys to know it by. */
+/** Copies a snapshot's records into the database. Returns their digest, or undefined if the keys are unavailable. */
 async function copyRecords(
   reader: SnapshotReader,
   database: StateDatabase,
@@ -85,7 +89,7 @@ async function copyRecords(
   for await (const records of reader.records()) {
     const batch = database.batch();
     for (const { key, value } of records) {
-      if (!key.subarray(0, prefix.length).equals(prefix)) throw refused('holds a key that is no part of the state');
+      if (!key.subarray(0, prefix.length).equals(prefix)) throw refused('contains a key outside the state prefix');
       batch.put(key, value, { keyEncoding: 'view' });
     }
     await batch.write();

@@ -1,70 +1,83 @@
 const KiB = 1024;
 const MiB = 1024 * KiB;
 
-/** A key within its mount. With namespace and mount id it fits the place that a sealed record is bound to (4 KiB). */
+/**
+ * Maximum size of a key within a mount. With the namespace and mount IDs, it fits the 4 KiB limit on an encryption
+ * context.
+ */
 export const keyBytesMax: number = 3 * KiB;
 
-/** A namespace's or a mount's id: random ids are 36 characters. */
+/** Maximum length of a namespace or mount ID. Generated IDs have 36 characters. */
 export const idCharsMax = 128;
 
-/** One value: no larger than a log entry, so that whatever was recorded can be stored. */
+/** Maximum size of a value. Matches the log entry limit, so that any committed value can be stored. */
 export const valueBytesMax: number = 4 * MiB;
 
-/** Plaintext kept in memory for reads: at 2 KiB a value, 32,000 tokens, roles, policies and secrets. The least recently read go first. */
+/**
+ * Capacity of the plaintext read cache: about 32,000 values of 2 KiB. The least recently read values are evicted first.
+ */
 export const cacheBytesMax: number = 64 * MiB;
 
-/** What a cached value costs beside its bytes: the map's row, the array's head. */
+/** Estimated memory overhead of a cached value, for its map entry and array header. */
 export const cacheRowBytes = 256;
 
-/** Writes not yet in LevelDB. Above it `isBehind` is true, and the caller stops applying until `onCaughtUp`: about two seconds of a busy disk. */
+/**
+ * Maximum size of writes queued for LevelDB, about two seconds of work for a busy disk. Above it, `isBehind` is true
+ * and apply pauses until `onCaughtUp`.
+ */
 export const pendingBytesMax: number = 64 * MiB;
 
-/** Keys in one answer of `keys`: a listing of 100,000 is some megabytes of JSON, and one more tells whether there are more. */
+/** Maximum keys per range query: 100,000 (a few megabytes of JSON), plus one to detect truncation. */
 export const keysPerRangeMax = 100_001;
 
-/** LevelDB holds up to two such buffers in memory; a larger one means fewer table files and a longer recovery. */
+/**
+ * Size of a LevelDB write buffer; up to two are in memory. Larger buffers mean fewer table files but slower recovery.
+ */
 export const writeBufferBytes: number = 16 * MiB;
 
-/** LevelDB's cache of blocks, which hold ciphertext. */
+/** Size of LevelDB's block cache, which contains ciphertext. */
 export const blockCacheBytes: number = 32 * MiB;
 
-/** Table files of LevelDB: at 2 MiB, its default, ten gigabytes are five thousand files. */
+/** Size of a LevelDB table file. With the default of 2 MiB, 10 GB would need 5,000 files. */
 export const tableFileBytes: number = 8 * MiB;
 
-/** Bytes of a snapshot that are read, hashed and written at once: less than a millisecond of the loop. */
+/** Chunk size for snapshot I/O and hashing. One chunk blocks the event loop for less than a millisecond. */
 export const snapshotChunkBytes: number = 256 * KiB;
 
-/** A snapshot's header, which carries the control record: no larger than a log entry. */
+/** Maximum size of a snapshot header. It must fit the control record, which can be as large as a log entry. */
 export const snapshotHeaderBytesMax: number = 5 * MiB;
 
-/** Snapshots kept on disk: the newest, and the one that a follower may be reading still. */
+/** Number of snapshots retained on disk: the newest, and one that a follower may still be reading. */
 export const snapshotsKept = 2;
 
-/** A snapshot on its way in: far above any state that one node should hold; a peer can't fill the disk for ever. */
+/** Maximum size of an incoming snapshot. Far above any realistic state, but stops a peer from sending without limit. */
 export const receivedBytesMax: number = 1024 * 1024 * MiB;
 
-/** Log files of LevelDB that recovery may set aside; there are two, hardly ever three. */
+/** Maximum LevelDB log files that recovery may quarantine. A database has two, rarely three. */
 export const logFilesSetAsideMax = 8;
 
-/** States of mounts that are remembered as objects; beyond it they are made anew. */
+/** Maximum cached per-mount state views. The cache is cleared when full. */
 export const mountStatesKept = 4096;
 
-/** Entries whose digest is remembered: a second of the highest rate, so that a node that is a little ahead can be compared with. */
+/**
+ * Number of recent entries whose state digest is retained. Covers one second at peak load, so that nodes at slightly
+ * different indexes can compare digests.
+ */
 export const digestsKept = 4096;
 
-/** Bytes and records that a scan of the state reads at once: a few milliseconds of the loop to open and hash. */
+/** Chunk size of a state scan. Decrypting and hashing one chunk blocks the event loop for a few milliseconds. */
 export const scanChunkBytes: number = 256 * KiB;
 export const scanRecordsPerRead = 500;
 
-/** Bytes a second of a scrub: 10 GB in 40 minutes, a small part of what any disk reads. */
+/** Read rate of a background scrub: 10 GB in 40 minutes, a small fraction of disk bandwidth. */
 export const scrubBytesPerSecond: number = 4 * MiB;
-/** The same for a scan that something waits for; still no more than a loop can open and hash beside its work. */
+/** Read rate of an urgent scrub. Low enough that the event loop can still serve requests. */
 export const urgentBytesPerSecond: number = 32 * MiB;
-/** From the end of a pass to the beginning of the next. */
+/** Interval between the end of one scrub and the start of the next. */
 export const scrubEveryMs: number = 6 * 3_600_000;
-/** A node that has just started has other work. */
+/** Delay before the first scrub, so that it does not compete with startup. */
 export const scrubFirstMs = 600_000;
-/** How often it is looked whether a pass is due. */
+/** Interval between checks for whether a scrub is due. */
 export const scrubRetryMs = 2_000;
 /** Unused bytes that a cached value's buffer may have. Covers the version prefix, so decrypted values need no copy. */
 export const cacheSlackBytesMax = 32;

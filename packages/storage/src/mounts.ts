@@ -1,25 +1,25 @@
 import { MountId } from '@lockstep/contract/ids';
 
-/** The mounts that a namespace has from its beginning; their ids are for ever. */
+/** The built-in mounts of a namespace. Their ids never change. */
 export interface FixedMounts {
   readonly system: MountId;
   readonly policy: MountId;
   readonly token: MountId;
-  /** What was given out and ends by itself. */
+  /** Leases of issued credentials. */
   readonly lease: MountId;
-  /** What each token keeps for itself. */
+  /** Private storage of each token. */
   readonly cubbyhole: MountId;
-  /** Who somebody is, whatever he logs in by. */
+  /** Entities, aliases and groups. */
   readonly identity: MountId;
-  /** Where requests are audited, and what proves it. */
+  /** Audit device configuration and hash chain heads. */
   readonly audit: MountId;
-  /** What is still at the Vault that the cluster moves in from. */
+  /** Forwarding configuration for a migration from Vault. */
   readonly forwarding: MountId;
-  /** What happened, for subscribers, and who is told of it. */
+  /** Event history and webhooks. */
   readonly event: MountId;
 }
 
-/** Of the root namespace, the only one so far. What serves a request asks its host instead: `host.mounts`. */
+/** Built-in mounts of the root namespace, currently the only one. Request handling should use `host.mounts` instead. */
 export const rootMounts: FixedMounts = {
   system: MountId('sys'),
   policy: MountId('policy'),
@@ -32,5 +32,5 @@ export const rootMounts: FixedMounts = {
   event: MountId('event'),
 };
 
-/** The host's own: remembered outcomes, the log's time. What falls due. No route leads to it. */
+/** Internal mount for idempotency records, the log time and the job schedule. Clients cannot address it. */
 export const hostMount: MountId = MountId('host');

@@ -8,8 +8,8 @@ const rowBytes = cacheRowBytes + 2 + 10;
 const cellOf = (version: number): StoredCell => ({ value: new Uint8Array(10).fill(version), version });
 const key = (at: number): string => `k${at}`;
 
-describe('values that were read', () => {
-  test('stay, as the same array, while half of the room is enough for them', () => {
+describe('cache reads', () => {
+  test('return the same object while the values fit in half the capacity', () => {
     const cache = new PlaintextCache(rowBytes * 8);
     const cells = [1, 2, 3, 4].map(cellOf);
     cells.forEach((cell, at) => cache.add(key(at), cell));
@@ -17,7 +17,7 @@ describe('values that were read', () => {
     expect(cache.bytes).toBe(rowBytes * 4);
   });
 
-  test('go when others have filled half of the room since they were read last', () => {
+  test('miss values that were evicted because they were not read recently', () => {
     const cache = new PlaintextCache(rowBytes * 8);
     cache.add(key(0), cellOf(1));
     cache.add(key(1), cellOf(2));
@@ -29,7 +29,7 @@ describe('values that were read', () => {
     expect(cache.get(key(1))).toBeUndefined();
   });
 
-  test('are not kept where one alone is larger than half of the room', () => {
+  test('miss a value larger than half the capacity', () => {
     const cache = new PlaintextCache(2 * rowBytes);
     cache.add(key(0), cellOf(1));
     expect(cache.get(key(0))?.version).toBe(1);
@@ -40,7 +40,7 @@ describe('values that were read', () => {
 });
 
 describe('a write', () => {
-  test('replaces what is remembered, with a copy, and forgets what is deleted', () => {
+  test('replaces cached values with a copy and evicts deleted keys', () => {
     const cache = new PlaintextCache(rowBytes * 8);
     const large = new Uint8Array(1_000).fill(7);
     cache.add(key(0), cellOf(1));
@@ -57,7 +57,7 @@ describe('a write', () => {
   });
 });
 
-test('whatever happens, an answer is what was stored last, and the bytes are those of what is kept', () => {
+test('never returns a stale value and tracks its size under random operations', () => {
   const step = fc.record({ of: fc.nat(8), does: fc.constantFrom('add', 'read', 'write', 'delete'), size: fc.nat(300) });
   fc.assert(
     fc.property(fc.array(step, { maxLength: 200 }), (steps) => {
@@ -80,7 +80,7 @@ test('whatever happens, an answer is what was stored last, and the bytes are tho
   );
 });
 
-test.each(['add', 'written'] as const)('%s does not retain the buffer that a value is a view of', (method) => {
+test.each(['add', 'onWrite'] as const)('%s does not retain the buffer that a value is a view of', (method) => {
   const cache = new PlaintextCache(rowBytes * 8);
   cache.add(key(0), absentCell);
   cache[method](key(0), { value: Buffer.alloc(1024 * 1024, 7).subarray(100, 110), version: 1 });

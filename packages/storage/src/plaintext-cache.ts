@@ -2,12 +2,13 @@ import { emptyValue } from '@lockstep/contract/state';
 import { cacheRowBytes, cacheSlackBytesMax } from './limits.ts';
 import type { StoredCell } from './stored-value.ts';
 
-/** Stands for a key that is known not to be there. No written cell has this version. */
+/** Cache marker for a key that is known to be absent. No stored value has version 0. */
 export const absentCell: StoredCell = { value: emptyValue, version: 0 };
 
 /**
- * Values that were read, bounded by bytes. What was not read for longest goes first, by halves: whatever is read moves to the young
- * half; when that is full, it becomes the old one, and what is left of the old one goes. So a hit costs one look-up and moves nothing.
+ * A size-bounded cache of decrypted values that approximates LRU with two generations. Reads promote values to the
+ * young generation. When it is full, it replaces the old generation, which is evicted. A hit in the young generation
+ * costs one map lookup.
  */
 export class PlaintextCache {
   readonly #halfBytesMax: number;
@@ -24,7 +25,7 @@ export class PlaintextCache {
     return this.#youngBytes + this.#oldBytes;
   }
 
-  /** The same array for as long as the value is unchanged and remembered. */
+  /** Returns the cached value. Its array keeps the same identity until the value changes or is evicted. */
   get(fullKey: string): StoredCell | undefined {
     const young = this.#young.get(fullKey);
     if (young !== undefined) return young;
@@ -48,8 +49,8 @@ export class PlaintextCache {
   }
 
   /**
-   * A write: remembered where the old value was (or where it is known that there was none), forgotten where it is gone. A value that
-   * nobody has read is not remembered, so that a thousand certificates a second don't push out what is read with each.
+   * Updates or evicts a cached key after a write. Uncached keys are not added, so that heavy writes such as certificate
+   * issuance do not evict frequently read values.
    */
   written(fullKey: string, cell: StoredCell | undefined): void {
     if (!this.#young.has(fullKey) && !this.#old.has(fullKey)) return;

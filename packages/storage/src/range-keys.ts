@@ -5,14 +5,14 @@ import type { StateDatabase } from './state-directory.ts';
 import { endOfPrefix } from './state-key.ts';
 
 /**
- * A mount's keys in a range, in byte order: LevelDB's, and those of writes that it doesn't have yet. The view is that of the call.
- * Refuses a limit above `keysPerRangeMax` with `invalid-input`.
+ * Lists a mount's keys in byte order as of the call, merging LevelDB with queued writes. Throws `invalid-input` if the
+ * limit exceeds `keysPerRangeMax`.
  */
 export async function rangeKeys(from: {
   readonly database: StateDatabase;
-  /** Full keys not yet in LevelDB: true where put, false where deleted. */
+  /** Queued writes by full key: true for a put, false for a deletion. */
   readonly pending: ReadonlyMap<string, boolean>;
-  /** What the mount's keys begin with. */
+  /** Key prefix of the mount. */
   readonly prefix: string;
   readonly range: KeyRange;
 }): Promise<readonly string[]> {
@@ -28,7 +28,7 @@ export async function rangeKeys(from: {
     const key = Buffer.from(fullKey);
     if (isPut && Buffer.compare(key, start) >= 0) added.push(key);
   }
-  // As many as could be wanted, even if the pending deletions all fall into the first of them.
+  // Read extra keys, because each queued deletion may remove one from the result.
   const stored = await database
     .keys<Uint8Array>({
       gte: start,

@@ -6,10 +6,10 @@ import type { StateDatabase } from './state-directory.ts';
 import { endOfPrefix, statePrefix } from './state-key.ts';
 import { openCell } from './stored-value.ts';
 
-/** What a scan reads with; undefined once the node is sealed, which ends the scan. */
+/** Returns the cipher and hasher for a state scan. Returns undefined once the node is sealed, which aborts the scan. */
 export type ScanKeys = () => { readonly sealer: RecordSealer; readonly element: ElementHash } | undefined;
 
-/** Adds sealed records to the digest of a state. Throws `damaged` for one that doesn't open. */
+/** Computes the state digest from encrypted records. Throws a corruption error if a record fails to decrypt. */
 export class StateScan {
   readonly digest: Buffer = Buffer.alloc(digestBytes);
   records = 0;
@@ -19,7 +19,7 @@ export class StateScan {
     this.#keys = keys;
   }
 
-  /** False where the node is sealed: then this scan comes to nothing. */
+  /** Adds records to the digest. Returns false if the node is sealed, in which case the digest is incomplete. */
   add(records: readonly (readonly [Uint8Array, Uint8Array])[]): boolean {
     const keys = this.#keys();
     if (keys === undefined) return false;
@@ -36,13 +36,13 @@ function opened(sealer: RecordSealer, fullKey: string, value: Uint8Array): Retur
   try {
     return openCell(sealer, fullKey, value);
   } catch (cause) {
-    throw new LockstepError('damaged', 'a value of the state is not what was written', { cause });
+    throw new LockstepError('damaged', 'a stored value failed its integrity check', { cause });
   }
 }
 
 /**
- * The digest of everything in one view of the database; undefined where the node was sealed meanwhile, or `pace` says to stop.
- * `pace` is waited for after each chunk, so that a scan takes no more of the disk than it may.
+ * Computes the digest of a LevelDB snapshot, awaiting `throttle` after each chunk to limit disk load. Returns undefined
+ * if the node is sealed or `throttle` stops the scan.
  */
 export async function scanState(of: {
   readonly database: StateDatabase;

@@ -8,16 +8,19 @@ import { snapshotChunkBytes, snapshotHeaderBytesMax, valueBytesMax } from './lim
 import { type ControlRecord, type RestoredRecord, restoredOf } from './state-records.ts';
 import { snapshotHeaderCodec } from '@lockstep/contract/log.generated';
 
-// file   := "LKSS" format:u8 length:u32 header record* 0x00 records:u64 sha256(32) of all before it
-// record := 0x01 length:u16 key length:u32 value          keys in byte order, values sealed, as the database has them
-// The file's id is its index and that hash, so that whoever has the id can tell the file from any other.
+// Snapshot file format:
+// file := "LKSS" format:u8 length:u32 header record* 0x00 records:u64 sha256(32)
+// record := 0x01 length:u16 key length:u32 value
+//
+// Keys are in byte order, and values stay encrypted as in the database. The hash covers all preceding bytes. A
+// snapshot's ID consists of its index and this hash, so it identifies the exact file.
 
 export interface SnapshotHeader {
   readonly clusterId: string;
   readonly applied: LogIndex;
   readonly control: ControlRecord | undefined;
   readonly restored: RestoredRecord | undefined;
-  /** Of the records, keyed (state-hash.ts); undefined where the node that took it did not know. */
+  /** Keyed digest of the records (see state-hash.ts). Undefined if the source node did not know its digest. */
   readonly digest: Uint8Array | undefined;
 }
 
@@ -34,19 +37,22 @@ const hashBytes = 32;
 export const trailerBytes: number = 1 + 8 + hashBytes;
 const storedValueBytesMax: number = valueBytesMax + recordOverheadBytes + 8;
 
-/** Sixteen digits, so that ids sort as indexes do. */
+/** Formats a snapshot ID. The index is padded to 16 digits so that IDs sort by index. */
 export function snapshotId(index: LogIndex, hash: Buffer): string {
   return `${String(index).padStart(16, '0')}-${hash.toString('hex')}`;
 }
 
-/** The index in an id; undefined where that is no snapshot's id. Ids become file names: nothing else may pass. */
+/**
+ * Returns the log index in a snapshot ID, or undefined if the ID is malformed. The check is strict because IDs become
+ * file names.
+ */
 export function indexOfSnapshot(id: string): LogIndex | undefined {
   const digits = /^(\d{16})-[0-9a-f]{64}$/.exec(id)?.[1];
   const index = digits === undefined ? Number.NaN : Number(digits);
   return Number.isSafeInteger(index) ? LogIndex(index) : undefined;
 }
 
-/** How many records a complete file holds, by its end. */
+/** Returns the record count from the trailer of a snapshot file. */
 export function recordsInTrailer(trailer: Uint8Array): number {
   return Number(Buffer.from(trailer).readBigUInt64BE(1));
 }
@@ -63,7 +69,7 @@ export class SnapshotWriter {
     this.#file = file;
   }
 
-  /** Begins a file that must not be there yet. */
+  /** Creates a snapshot file. Throws if it already exists. */
   static async create(path: string, header: SnapshotHeader): Promise<SnapshotWriter> {
     const writer = new SnapshotWriter(await open(path, 'wx', 0o600));
     const { clusterId, applied, control, restored, digest } = header;
@@ -84,7 +90,7 @@ export class SnapshotWriter {
     return writer;
   }
 
-  /** In byte order of keys. */
+  /** Appends records, which must be in byte order of their keys. */
   async add(records: readonly (readonly [Uint8Array, Uint8Array])[]): Promise<void> {
     for (const [key, value] of records) {
       const head = Buffer.allocUnsafe(7 + key.length);
@@ -130,8 +136,8 @@ export class SnapshotWriter {
 }
 
 /**
- * Reads a snapshot's file from its beginning to its end, checking all of it. Nothing read may be relied on before `records` has
- * ended without an error. Refuses with `invalid-input` what is no whole snapshot, or not the one that `id` names.
+ * Reads and verifies a snapshot file sequentially. Do not trust the data until `records` has finished without an error.
+ * Throws `invalid-input` if the file is malformed, truncated or does not match `id`.
  */
 export class SnapshotReader {
   readonly #file: FileHandle;
@@ -156,13 +162,13 @@ export class SnapshotReader {
     const file = await open(path, 'r');
     try {
       const head = await exactly(file, 9);
-      if (!head.subarray(0, 4).equals(magic)) throw bad('is no snapshot');
+      if (!head.subarray(0, 4).equals(magic)) throw bad('has an invalid magic number');
       if (head[4] !== format) throw bad(`has format ${head[4]}, not ${format}`);
       const length = head.readUInt32BE(5);
       if (length > snapshotHeaderBytesMax) throw bad(`has a header of ${length} bytes`);
       const body = await exactly(file, length);
       const header = headerOf(body);
-      if (header.applied !== indexOfSnapshot(id)) throw bad('has another index than its id says');
+      if (header.applied !== indexOfSnapshot(id)) throw bad('has an index that differs from its id');
       return new SnapshotReader(file, id, { header, head: Buffer.concat([head, body]) });
     } catch (error) {
       await file.close();
@@ -170,7 +176,7 @@ export class SnapshotReader {
     }
   }
 
-  /** The records, some at a time, in order. Ends only when everything was checked. */
+  /** Yields batches of records in key order, then verifies the file's hash. */
   async *records(): AsyncGenerator<readonly SnapshotRecord[]> {
     let count = 0;
     let last: Buffer | undefined;
@@ -193,7 +199,7 @@ export class SnapshotReader {
     await this.#file.close();
   }
 
-  /** The next whole record in the buffer. */
+  /** Returns the next record, or undefined if the buffer has no complete record. */
   #record(): SnapshotRecord | undefined {
     const left = this.#buffer.length - this.#at;
     if (left === 0 || this.#buffer[this.#at] === endMark) return undefined;
@@ -218,8 +224,8 @@ export class SnapshotReader {
   async #fill(): Promise<void> {
     const chunk = Buffer.allocUnsafe(snapshotChunkBytes);
     const { bytesRead } = await this.#file.read(chunk, 0, chunk.length, null);
-    if (bytesRead === 0) throw bad('is cut short');
-    // A new buffer: the records given out before point into the old one.
+    if (bytesRead === 0) throw bad('is truncated');
+    // Allocate a new buffer, because records already yielded are views of the old one.
     this.#buffer = Buffer.concat([this.#buffer.subarray(this.#at), chunk.subarray(0, bytesRead)]);
     this.#at = 0;
   }
@@ -227,10 +233,10 @@ export class SnapshotReader {
   async #checkTrailer(count: number): Promise<void> {
     const trailer = this.#buffer.subarray(this.#at);
     const { bytesRead } = await this.#file.read(Buffer.alloc(1), 0, 1, null);
-    if (trailer.length !== trailerBytes || bytesRead > 0) throw bad('has bytes after its end');
-    if (trailer.readBigUInt64BE(1) !== BigInt(count)) throw bad('has another number of records than it says');
+    if (trailer.length !== trailerBytes || bytesRead > 0) throw bad('has trailing data');
+    if (trailer.readBigUInt64BE(1) !== BigInt(count)) throw bad('has an incorrect record count');
     const hash = this.#hash.update(trailer.subarray(0, 9)).digest();
-    if (!timingSafeEqual(hash, trailer.subarray(9))) throw bad('was changed: its hash differs');
+    if (!timingSafeEqual(hash, trailer.subarray(9))) throw bad('does not match its hash');
     if (snapshotId(this.header.applied, hash) !== this.#id) throw bad('does not match its id');
   }
 }
@@ -239,7 +245,7 @@ async function exactly(file: FileHandle, length: number): Promise<Buffer> {
   const target = Buffer.alloc(length);
   for (let at = 0; at < length; ) {
     const { bytesRead } = await file.read(target, at, length - at, null);
-    if (bytesRead === 0) throw bad('is cut short');
+    if (bytesRead === 0) throw bad('is truncated');
     at += bytesRead;
   }
   return target;

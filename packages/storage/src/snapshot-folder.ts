@@ -6,11 +6,12 @@ import { receivedBytesMax, snapshotsKept } from './limits.ts';
 import { syncPath } from './state-directory.ts';
 import { indexOfSnapshot, type SnapshotHeader, snapshotId, SnapshotWriter } from './snapshot-file.ts';
 
-//   <id>.snap       complete, taken here or installed
-//   <id>.part       on its way in
-//   taking.new      being written; left over from a crash when nothing is
+// Files in the snapshot directory:
+// - <id>.snap: a complete snapshot, taken locally or installed from a peer
+// - <id>.part: a snapshot that is being received
+// - taking.new: a snapshot that is being written, or was interrupted by a crash
 
-/** The snapshots on a node's disk. They hold ciphertext only, so all of this works while sealed. */
+/** Stores a node's Raft snapshots. Values stay encrypted, so all methods work while the node is sealed. */
 export class SnapshotFolder {
   readonly directory: string;
 
@@ -18,7 +19,7 @@ export class SnapshotFolder {
     this.directory = directory;
   }
 
-  /** Writes one: `fill` is given the writer. Keeps the newest two. Returns its id. */
+  /** Writes a snapshot with the records that `fill` adds, prunes all but the newest two, and returns the ID. */
   async write(header: SnapshotHeader, fill: (writer: SnapshotWriter) => Promise<void>): Promise<string> {
     const temporary = join(this.directory, 'taking.new');
     await rm(temporary, { force: true });
@@ -38,7 +39,7 @@ export class SnapshotFolder {
     }
   }
 
-  /** Bytes of a complete snapshot; undefined when it isn't here (any more) or ends before `offset`. */
+  /** Reads a chunk of a snapshot. Returns undefined if the snapshot does not exist or ends before `offset`. */
   async read(at: {
     readonly id: string;
     readonly offset: number;
@@ -58,24 +59,24 @@ export class SnapshotFolder {
     }
   }
 
-  /** A complete snapshot, to be read through to its end even when it is pruned meanwhile; undefined when it is gone. */
+  /** Opens a snapshot, or returns undefined if it does not exist. The handle stays readable if the file is pruned. */
   async open(id: string): Promise<FileHandle | undefined> {
     return indexOfSnapshot(id) === undefined ? undefined : await open(this.#path(id, 'snap'), 'r').catch(ifMissing);
   }
 
-  /** Appends to what has been received. Refuses with `invalid-input` an id that is none, and bytes that don't follow. */
+  /** Appends a chunk to an incoming snapshot. Throws `invalid-input` for a malformed ID or an unexpected offset. */
   async receive(at: { readonly id: string; readonly offset: number; readonly data: Uint8Array }): Promise<void> {
     const { id, offset, data } = at;
     if (indexOfSnapshot(id) === undefined)
-      throw new LockstepError('invalid-input', 'a snapshot id is an index and a hash');
+      throw new LockstepError('invalid-input', 'invalid snapshot id: expected an index and a hash');
     const received = this.receivedBytes(id);
     if (offset !== received)
       throw new LockstepError(
         'invalid-input',
-        `snapshot bytes from ${offset} on do not follow the ${received} received`,
+        `snapshot chunk has offset ${offset}, expected ${received}`,
       );
     if (offset + data.length > receivedBytesMax)
-      throw new LockstepError('too-large', `a snapshot has at most ${receivedBytesMax} bytes`);
+      throw new LockstepError('too-large', `snapshot exceeds ${receivedBytesMax} bytes`);
     if (offset === 0) await this.#removeParts(id);
     const file = await open(this.#path(id, 'part'), 'a', 0o600);
     try {
@@ -98,7 +99,7 @@ export class SnapshotFolder {
     await rm(this.#path(id, 'part'), { force: true });
   }
 
-  /** A received snapshot that was checked and installed becomes one that others can be given. */
+  /** Marks a received and installed snapshot as complete, so that it can be served to peers. */
   async keepReceived(id: string): Promise<void> {
     await rename(this.#path(id, 'part'), this.#path(id, 'snap'));
     await this.prune();
@@ -109,7 +110,7 @@ export class SnapshotFolder {
     for (const name of ids.slice(0, -snapshotsKept)) await rm(join(this.directory, name), { force: true });
   }
 
-  /** One snapshot at a time is received: what is left of others goes. */
+  /** Deletes other partial snapshots, because only one is received at a time. */
   async #removeParts(id: string): Promise<void> {
     for (const name of await readdir(this.directory)) {
       if (name.endsWith('.part') && name !== `${id}.part`) await rm(join(this.directory, name), { force: true });

@@ -5,22 +5,22 @@ import { LockstepError } from '@lockstep/contract/errors';
 
 const damagedName = 'damaged';
 
-/** Why the state in `directory` can't be used; kept beside it until another node's has taken its place. */
+/** A file that records why the state is corrupt. It remains until a peer's snapshot replaces the state. */
 export class StateDamage {
   readonly #path: string;
   #why: string | undefined;
 
   constructor(directory: string) {
     this.#path = join(directory, damagedName);
-    if (existsSync(this.#path)) this.#why = readFileSync(this.#path, 'utf8').trim() || 'it was found so before';
+    if (existsSync(this.#path)) this.#why = readFileSync(this.#path, 'utf8').trim() || 'detected in an earlier run';
   }
 
-  /** Undefined where the state is sound, as far as is known. */
+  /** Reason that the state is corrupt, or undefined if no corruption was detected. */
   get why(): string | undefined {
     return this.#why;
   }
 
-  /** The state is not used again, not after a restart either. False where that was known. */
+  /** Durably marks the state as corrupt. Returns false if it was already marked. */
   found(why: string): boolean {
     if (this.#why !== undefined) return false;
     this.#why = why;
@@ -34,7 +34,7 @@ export class StateDamage {
     return true;
   }
 
-  /** A sound state is in its place, durably. */
+  /** Removes the marker. Call only after a valid state has been durably installed. */
   mended(): void {
     rmSync(this.#path, { force: true });
     this.#why = undefined;
@@ -45,17 +45,17 @@ export class StateDamage {
   }
 }
 
-/** There was a state in `directory`, and there is none: what is opened there next must not be taken for one before the first entry. */
+/** Marks a missing state as corrupt, so that its empty replacement is not mistaken for the state of a new node. */
 export async function markGone(directory: string): Promise<void> {
   await mkdir(directory, { recursive: true, mode: 0o700 });
-  new StateDamage(directory).found('it was gone from its directory');
+  new StateDamage(directory).found('the state is missing from its directory');
 }
 
-/** What a caller is told meanwhile. */
+/** Builds the `unavailable` error that clients receive while the state is corrupt. */
 export function damagedState(why: string, cause?: unknown): LockstepError {
   return new LockstepError(
     'unavailable',
-    `this node's copy of the state is damaged (${why}), and is being replaced by another node's; ask another node`,
+    `this node's copy of the state is corrupt (${why}) and is being replaced from a peer; try another node`,
     { cause },
   );
 }

@@ -75,7 +75,7 @@ const snapshotOf = async (state: StateDb): Promise<SnapshotMeta> => {
   };
   return { id: taken!.id, index: taken!.index, term: Term(3), membership };
 };
-/** Brings a snapshot's bytes over, in chunks. */
+/** Copies a snapshot between two states in chunks. */
 async function bring(
   id: string,
   from: StateDb,
@@ -94,7 +94,7 @@ async function bring(
 }
 const install = (state: StateDb, meta: SnapshotMeta): Promise<boolean> =>
   called((done) => state.installSnapshot(meta, done));
-/** Opens the closed database itself. */
+/** Opens the LevelDB database of a closed state directly. */
 async function raw<R>(directory: string, use: (database: Level<string, Uint8Array>) => Promise<R>): Promise<R> {
   const name = readFileSync(join(directory, 'current'), 'utf8').trim();
   const database = new Level<string, Uint8Array>(join(directory, name), { valueEncoding: 'view', compression: false });
@@ -104,15 +104,15 @@ async function raw<R>(directory: string, use: (database: Level<string, Uint8Arra
   return result;
 }
 
-describe('one entry', () => {
-  it('must follow the one before', async () => {
+describe('applyEntry', () => {
+  it('requires consecutive indexes', async () => {
     const state = await open(folder());
     expect(() => state.applyEntry(LogIndex(2), () => undefined)).toThrow(/entry 2 is applied after 0/);
     put(state, {});
     expect(() => state.applyEntry(LogIndex(1), () => undefined)).toThrow(/entry 1 is applied after 1/);
   });
 
-  it('is seen by reads at once, and is there after a restart', async () => {
+  it('makes writes visible immediately and persists them across a restart', async () => {
     const directory = folder();
     const state = await open(directory);
     put(state, { a: 'one', empty: '' });
@@ -129,7 +129,7 @@ describe('one entry', () => {
     expect([text(kvOf(again).get('a')), text(kvOf(again).get('empty'))]).toEqual(['two', '']);
   });
 
-  it('a transaction that is rolled back leaves nothing, those beside it stay', async () => {
+  it('rolls back one transaction without affecting the others', async () => {
     const state = await open(folder());
     put(state, { kept: 'old', gone: 'old' });
     apply(state, (writer) => {
@@ -153,7 +153,7 @@ describe('one entry', () => {
     expect(text(kvOf(state).get('kept'))).toBe('first');
   });
 
-  it('whose fold throws did not happen', async () => {
+  it('has no effect if the callback throws', async () => {
     const state = await open(folder());
     const boom = new Error('boom');
     expect(() =>
@@ -165,15 +165,15 @@ describe('one entry', () => {
     expect([state.appliedIndex, kvOf(state).get('a')]).toEqual([0, undefined]);
   });
 
-  it('has its transactions one after the other', async () => {
+  it('rejects nested and unbalanced transactions', async () => {
     const state = await open(folder());
-    expect(() => apply(state, (writer) => writer.commit())).toThrow(/after it began/);
-    expect(() => apply(state, (writer) => writer.rollback())).toThrow(/after it began/);
-    expect(() => apply(state, (writer) => (writer.begin(), writer.begin()))).toThrow(/has ended/);
-    expect(() => apply(state, (writer) => writer.begin())).toThrow(/ends after its transactions/);
+    expect(() => apply(state, (writer) => writer.commit())).toThrow(/requires an open transaction/);
+    expect(() => apply(state, (writer) => writer.rollback())).toThrow(/requires an open transaction/);
+    expect(() => apply(state, (writer) => (writer.begin(), writer.begin()))).toThrow(/is still open/);
+    expect(() => apply(state, (writer) => writer.begin())).toThrow(/unfinished transaction/);
   });
 
-  it('on a sealed node is refused, and so are reads', async () => {
+  it('rejects writes and reads on a sealed node', async () => {
     let isSealed = false;
     const state = await open(folder(), { values: () => (isSealed ? undefined : sealer) });
     put(state, { a: 'x' });
@@ -188,7 +188,7 @@ describe('one entry', () => {
   });
 });
 
-describe('bounds of keys and values', () => {
+describe('key and value limits', () => {
   const refusal = async (key: string, value: Uint8Array): Promise<unknown> => {
     const state = await open(folder());
     try {
@@ -211,22 +211,22 @@ describe('bounds of keys and values', () => {
     expect(await refusal('k', Buffer.alloc(valueBytesMax + 1))).toMatchObject({ code: 'too-large' });
   });
 
-  it('a lone surrogate reads as absent, not as the key that it would become on disk', async () => {
+  it('treats a key with a lone surrogate as absent instead of reading its replacement character', async () => {
     const state = await open(folder());
     put(state, { 'a\ufffd': 'x' });
     await state.sync();
     expect(kvOf(state).get('a\ud800')).toBeUndefined();
   });
 
-  it('ids of namespaces and mounts hold no slash', async () => {
+  it('rejects namespace and mount IDs that are empty or contain a slash', async () => {
     const state = await open(folder());
-    expect(() => state.mountState(NamespaceId('a/b'), kv)).toThrow(/no id/);
-    expect(() => state.mountState(rootNamespace, MountId(''))).toThrow(/no id/);
+    expect(() => state.mountState(NamespaceId('a/b'), kv)).toThrow(/invalid namespace or mount id/);
+    expect(() => state.mountState(rootNamespace, MountId(''))).toThrow(/invalid namespace or mount id/);
   });
 });
 
 describe('reads', () => {
-  it('a version is the index of the last write, for empty values too, on disk and before it', async () => {
+  it('return the index of the last write as the version, for queued, stored and empty values', async () => {
     const directory = folder();
     const state = await open(directory);
     put(state, { a: '1', index: '' });
@@ -244,7 +244,7 @@ describe('reads', () => {
     expect(versions(again)).toEqual([0, 4, 1, 0]);
   });
 
-  it('give the same array while a value is unchanged, and another when it is not', async () => {
+  it('return the same array until the value changes', async () => {
     const state = await open(folder());
     put(state, { a: 'one', b: 'x' });
     await state.sync();
@@ -260,7 +260,7 @@ describe('reads', () => {
     expect(read()).toEqual({ n: 2, text: 'two' });
   });
 
-  it('of one mount or namespace never see another', async () => {
+  it('are isolated by mount and namespace', async () => {
     const state = await open(folder());
     const other = MountId('kv2');
     const tenant = NamespaceId('tenant');
@@ -282,7 +282,7 @@ describe('reads', () => {
     ]);
   });
 
-  it('ranges are in byte order, from a key on, within a prefix, up to a limit', async () => {
+  it('list keys in byte order, honoring prefix, start key and limit', async () => {
     const state = await open(folder());
     put(state, { 'p/a': '', 'p/\u{10ffff}x': '', 'p/\uff5e': '', p: '', p0: '', 'p/': '' });
     const all = ['p/', 'p/a', 'p/\uff5e', 'p/\u{10ffff}x'];
@@ -300,7 +300,7 @@ describe('reads', () => {
     });
   });
 
-  it('agree with a plain map, whatever is written and whenever it reaches the disk', async () => {
+  it('match a Map under random writes, syncs and restarts', async () => {
     const key = fc.constantFrom('a', 'b', 'b/1', 'b/2', 'c', 'é');
     const write = fc.tuple(key, fc.option(fc.string({ maxLength: 4 }), { nil: undefined }));
     const entry = fc.record({ writes: fc.array(write, { maxLength: 5 }), sync: fc.boolean(), reopen: fc.boolean() });
@@ -342,7 +342,7 @@ describe('reads', () => {
 });
 
 describe('on disk', () => {
-  it('no value is readable, and none can be moved to another key or changed', async () => {
+  it('encrypts values and detects moved or modified ones', async () => {
     const directory = folder();
     const state = await open(directory);
     put(state, { poor: 'role: none', rich: 'role: everything' });
@@ -357,12 +357,12 @@ describe('on disk', () => {
       await database.put('s/root/kv/rich', rich.with(-1, rich.at(-1)! ^ 1));
     });
     const again = await open(directory);
-    // Who comes upon it is told to ask another node, as everybody after.
+    // The read that detects the corruption fails with `unavailable`, as do all later reads.
     expect(() => kvOf(again).get('poor')).toThrow(expect.objectContaining({ code: 'unavailable' }));
     expect(() => kvOf(again).get('rich')).toThrow(expect.objectContaining({ code: 'unavailable' }));
   });
 
-  it('a value that does not open is found by apply, before anything is stored, and the state takes no entry any more', async () => {
+  it('detects a corrupt value during apply, stores nothing and rejects later entries', async () => {
     const directory = folder();
     put(await open(directory), { a: '1' });
     await opened.pop()!.close();
@@ -379,17 +379,17 @@ describe('on disk', () => {
         writer.mount(kv).put('faulted', Buffer.from('yes'));
       }
     };
-    expect(() => apply(state, swallowing)).toThrow(/copy of the state is damaged/);
-    expect(() => put(state, { b: '1' })).toThrow(/copy of the state is damaged/);
-    expect(() => kvOf(state).get('none')).toThrow(/ask another node/);
+    expect(() => apply(state, swallowing)).toThrow(/copy of the state is corrupt/);
+    expect(() => put(state, { b: '1' })).toThrow(/copy of the state is corrupt/);
+    expect(() => kvOf(state).get('none')).toThrow(/try another node/);
     await expect(kvOf(state).keys({ prefix: '', limit: 1 })).rejects.toMatchObject({ code: 'unavailable' });
-    expect(damage).toEqual(['a value on its disk is not what was written there']);
+    expect(damage).toEqual(['a stored value failed its integrity check']);
     await opened.pop()!.close();
     const again = await open(directory);
     expect([again.appliedIndex, again.integrity.damage]).toEqual([1, damage[0]]);
   });
 
-  it('a flipped bit in LevelDB’s log is refused, not skipped', async () => {
+  it('rejects a flipped bit in the LevelDB log', async () => {
     const directory = folder();
     const state = await open(directory);
     for (let i = 0; i < 50; i++) {
@@ -405,7 +405,7 @@ describe('on disk', () => {
     await expect(open(directory)).rejects.toMatchObject({ code: 'damaged' });
   });
 
-  it('a flipped bit in a table is refused where the process did not close the database: LevelDB may abort at it', async () => {
+  it('rejects a flipped bit in a table file after an unclean shutdown', async () => {
     const directory = folder();
     for (let run = 0; run < 2; run++) {
       const state = await open(directory);
@@ -421,7 +421,7 @@ describe('on disk', () => {
     await expect(open(directory)).rejects.toMatchObject({ code: 'damaged', message: expect.stringContaining(path) });
   });
 
-  it('the mark of a clean close is gone while the database is open', async () => {
+  it('removes the clean shutdown marker while the database is open', async () => {
     const directory = folder();
     await open(directory);
     await opened.pop()!.close();
@@ -430,20 +430,20 @@ describe('on disk', () => {
     expect(readdirSync(directory)).not.toContain('closed');
   });
 
-  it('a later log whose forerunner lost its unsynced end is set aside, and the state is one that it has been', async () => {
+  it('quarantines a log file after a sequence gap and recovers a consistent state', async () => {
     const directory = folder();
     put(await open(directory), { a: '1' });
     await opened.pop()!.close();
     const path = join(directory, 'state-1');
     const [log] = readdirSync(path).filter((name) => name.endsWith('.log'));
-    // The same writes again: a log that begins earlier than the one before has ended.
+    // Copy the log file so that the sequence numbers of the two files are not contiguous.
     copyFileSync(join(path, log!), join(path, '999990.log'));
     const state = await open(directory);
     expect([state.appliedIndex, text(kvOf(state).get('a'))]).toEqual([1, '1']);
     expect(readdirSync(path)).toContain('999990.log.unsynced');
   });
 
-  it('another cluster’s state, a state without its pointer, and an installed database that is empty are refused', async () => {
+  it('rejects a state from another cluster, a bad pointer file and an empty installed database', async () => {
     const directory = folder();
     put(await open(directory), { a: '1' });
     await opened.pop()!.close();
@@ -456,7 +456,7 @@ describe('on disk', () => {
     await expect(open(directory)).rejects.toThrow(/is empty, though it was installed/);
   });
 
-  it('a damaged applied index is refused', async () => {
+  it('rejects a corrupt applied index', async () => {
     const directory = folder();
     put(await open(directory), { a: '1' });
     await opened.pop()!.close();
@@ -464,17 +464,17 @@ describe('on disk', () => {
       const record = (await database.get('m/applied'))!;
       await database.put('m/applied', record.with(-1, record.at(-1)! ^ 4));
     });
-    await expect(open(directory)).rejects.toThrow(/applied index is damaged/);
+    await expect(open(directory)).rejects.toThrow(/applied index record is corrupt/);
   });
 
-  it('is open to its owner only, and to one process at a time', async () => {
+  it('restricts access to the owner and to one process at a time', async () => {
     const directory = folder();
     await open(directory);
     expect(statSync(join(directory, 'state-1')).mode & 0o777).toBe(0o700);
     await expect(open(directory)).rejects.toMatchObject({ code: 'failed-precondition' });
   });
 
-  it('the control record survives, and an older one never replaces it', async () => {
+  it('persists the control record and ignores older ones', async () => {
     const directory = folder();
     const state = await open(directory, { values: () => undefined });
     expect([state.controlIndex, state.controlRecord]).toEqual([0, undefined]);
@@ -486,7 +486,7 @@ describe('on disk', () => {
     expect([again.controlIndex, text(again.controlRecord), again.appliedIndex]).toEqual([5, 'five', 0]);
   });
 
-  it('sync answers with the index that is durable', async () => {
+  it('returns the durable index from sync', async () => {
     const state = await open(folder());
     put(state, { a: '1' });
     const first = state.sync();
@@ -505,7 +505,7 @@ describe('snapshots', () => {
     return snapshotOf(state);
   };
 
-  it('bring a sealed, empty node to the state of another', async () => {
+  it('transfer the state to a sealed, empty node', async () => {
     const from = await open(folder());
     const directory = folder();
     const to = await open(directory, { values: () => undefined });
@@ -526,7 +526,7 @@ describe('snapshots', () => {
     expect(await kvOf(again).keys({ prefix: '', limit: 9 })).toEqual(['a', 'b', 'big', 'c', 'index']);
   });
 
-  it('replace what was there, and what was installed can be handed on', async () => {
+  it('replace the existing state and can then be served to other nodes', async () => {
     const from = await open(folder());
     const to = await open(folder());
     const third = await open(folder());
@@ -544,7 +544,7 @@ describe('snapshots', () => {
     expect(text(kvOf(third).get('b'))).toBe('two');
   });
 
-  it('with any byte flipped are refused, and the old state stays', async () => {
+  it('are rejected if a byte is flipped, leaving the state unchanged', async () => {
     const from = await open(folder());
     const snapshot = await meta(from);
     const failures: unknown[] = [];
@@ -581,7 +581,7 @@ describe('snapshots', () => {
     expect(await install(to, snapshot)).toBe(true);
   });
 
-  it('cut short, missing, of another cluster, under another id or older than the state are refused', async () => {
+  it('are rejected if truncated, missing, stale, from another cluster or under the wrong ID', async () => {
     const from = await open(folder());
     const snapshot = await meta(from);
     const failures: string[] = [];
@@ -593,7 +593,7 @@ describe('snapshots', () => {
     );
     await called((done) => to.receiveSnapshot({ id: snapshot.id, offset: 0, data: chunk!.data }, done));
     expect(await install(to, snapshot)).toBe(false);
-    expect(failures.at(-1)).toMatch(/cut short/);
+    expect(failures.at(-1)).toMatch(/is truncated/);
     const id = `${snapshot.id.slice(0, -1)}${snapshot.id.endsWith('0') ? '1' : '0'}`;
     await bring(snapshot.id, from, to);
     copyFileSync(
@@ -610,10 +610,10 @@ describe('snapshots', () => {
     for (let i = 0; i < 3; i++) put(to, {});
     await bring(snapshot.id, from, to);
     expect(await install(to, snapshot)).toBe(false);
-    expect(failures.at(-1)).toMatch(/is of 2, the state at 3 already/);
+    expect(failures.at(-1)).toMatch(/index 2 is not newer than applied index 3/);
   });
 
-  it('are received in order only, and under names that are ids', async () => {
+  it('require chunks in order and a valid ID', async () => {
     const failures: string[] = [];
     const state = await open(folder(), { onSnapshotFailure: (error) => failures.push(String(error)) });
     const id = `${'0'.repeat(15)}1-${'a'.repeat(64)}`;
@@ -633,7 +633,7 @@ describe('snapshots', () => {
     expect(state.receivedBytes(id)).toBe(0);
   });
 
-  it('hold the state as of the call, whatever is applied meanwhile, and two are kept', async () => {
+  it('can be taken during writes, and only the newest two are retained', async () => {
     const state = await open(folder());
     const ids: string[] = [];
     for (let round = 0; round < 3; round++) {
@@ -650,7 +650,7 @@ describe('snapshots', () => {
     expect(there.map((chunk) => chunk !== undefined)).toEqual([false, true, true]);
   });
 
-  it('keep a control record that is newer than the snapshot’s', async () => {
+  it('do not overwrite a newer control record', async () => {
     const from = await open(folder());
     const directory = folder();
     const to = await open(directory);
@@ -665,7 +665,7 @@ describe('snapshots', () => {
     expect([again.controlIndex, text(again.controlRecord)]).toEqual([7, 'seven']);
   });
 
-  it('a crash at any step of an install leaves the old state or the new one', async () => {
+  it('install atomically despite a crash at any step', async () => {
     const from = await open(folder());
     const snapshot = await meta(from);
     const directory = folder();
@@ -687,20 +687,20 @@ describe('snapshots', () => {
     const old = [1, 'mine', undefined, undefined];
     const snapshotPath = join(directory, 'snapshots', `${snapshot.id}.part`);
     const target = join(directory, 'state-2');
-    // Half a database was built.
+    // Crash while building the new database.
     const half = new Level<string, string>(target);
     await half.put('s/root/kv/own', 'half');
     await half.close();
     expect(await reopened()).toEqual(old);
     expect(readdirSync(directory)).not.toContain('state-2');
-    // All of it was built, but not pointed to.
+    // Crash after building the database but before writing the pointer file.
     await buildFromSnapshot({ snapshotPath, meta: snapshot, clusterId, target, keys: () => undefined });
     expect(await reopened()).toEqual(old);
-    // The pointer was written beside the old one, but not renamed.
+    // Crash after writing the new pointer file but before renaming it.
     await buildFromSnapshot({ snapshotPath, meta: snapshot, clusterId, target, keys: () => undefined });
     writeFileSync(join(directory, 'current.new'), 'state-2\n');
     expect(await reopened()).toEqual(old);
-    // It was renamed, and nothing was cleaned up.
+    // Crash after the rename but before cleanup.
     await buildFromSnapshot({ snapshotPath, meta: snapshot, clusterId, target, keys: () => undefined });
     await pointTo(directory, 2);
     expect(await reopened()).toEqual([2, undefined, 'one', snapshot.id]);

@@ -35,8 +35,10 @@ import { WriteQueue } from './write-queue.ts';
 export type { EntryWriter } from './entry-writer.ts';
 
 /**
- * Opens the replicated state of one node, strictly: LevelDB's own files are scanned first. Refuses with `damaged` a
- * state that is not what was written, and with `failed-precondition` one of another cluster, or open in another process.
+ * Verifies the LevelDB files and opens a node's replicated state.
+ *
+ * @throws {LockstepError} A corruption error if verification fails and `resetIfCorrupt` is not set, or
+ * `failed-precondition` if the state belongs to another cluster or is open in another process.
  */
 export async function openState(options: StateOptions): Promise<StateDb> {
   const { directory, clusterId, mayBeginAnew = false } = options;
@@ -44,13 +46,16 @@ export async function openState(options: StateOptions): Promise<StateDb> {
     return new StateDb(options, await openCurrent(directory, clusterId));
   } catch (error) {
     if (!mayBeginAnew || !(error instanceof LockstepError) || error.code !== 'damaged') throw error;
-    // First: an empty state that isn't marked would be taken for one before the first entry.
+    // Write the marker first. After a crash, an unmarked empty state would be mistaken for that of a new node.
     new StateDamage(directory).found(error.message);
     return new StateDb(options, await beginAnew(directory, clusterId));
   }
 }
 
-/** The replicated state of one node. Values are sealed on disk, each bound to its key; entries are applied one after the other. */
+/**
+ * The replicated state of one node. Values are encrypted on disk and bound to their keys. Entries are applied in log
+ * order.
+ */
 export class StateDb {
   readonly #options: StateOptions;
   readonly #queue: WriteQueue;
@@ -65,7 +70,7 @@ export class StateDb {
   #installed: SnapshotMeta | undefined;
   #restored: RestoredRecord | undefined;
   #isTaking = false;
-  /** One database is built and switched to at a time. */
+  /** Serializes database replacements. */
   #replacing: Promise<unknown> = Promise.resolve();
 
   constructor(options: StateOptions, opened: OpenedDatabase) {
@@ -100,12 +105,12 @@ export class StateDb {
     );
   }
 
-  /** The last entry that reads see. It may not be on disk yet: see `sync`. */
+  /** Index of the last entry visible to reads. It may not be durable yet; see `sync`. */
   get appliedIndex(): LogIndex {
     return this.#applied;
   }
 
-  /** Where the control record in force was committed; 0 before there is one. */
+  /** Log index of the current control record, or 0 if there is none. */
   get controlIndex(): LogIndex {
     return this.#control?.index ?? LogIndex(0);
   }
@@ -114,17 +119,17 @@ export class StateDb {
     return this.#control?.data;
   }
 
-  /** The last snapshot that was swapped in, stored in the same step. */
+  /** Metadata of the last installed Raft snapshot, stored atomically with its data. */
   get installedSnapshot(): SnapshotMeta | undefined {
     return this.#installed;
   }
 
-  /** How the state came from a saved snapshot; undefined where it never did. */
+  /** Details of the last restore from a saved snapshot, if any. */
   get restored(): RestoredRecord | undefined {
     return this.#restored;
   }
 
-  /** Too much is applied and not yet written: apply nothing until `onCaughtUp`. */
+  /** Whether the write queue is full. If so, stop applying entries until `onCaughtUp` is called. */
   get isBehind(): boolean {
     return this.#queue.isFull;
   }
@@ -135,8 +140,8 @@ export class StateDb {
   }
 
   /**
-   * What handlers read. Refuses with `sealed` on a sealed node, with `damaged` a value that was changed on disk or moved from another
-   * key, and from then on with `unavailable`.
+   * Returns a read-only view of a mount's state. Reads throw `sealed` on a sealed node, and `unavailable` once
+   * corruption is detected.
    */
   mountState(namespace: NamespaceId, mount: MountId): ReadableState {
     const prefix = mountPrefix(namespace, mount);
@@ -153,14 +158,16 @@ export class StateDb {
   }
 
   /**
-   * Folds the next entry into the state: `fold` writes, and when it returns, reads see all of it. It is written to disk
-   * afterwards, in order. When `fold` throws, nothing of the entry happened; the same where the node is sealed (`sealed`), and where
-   * the state is damaged or is found to be (`unavailable`).
+   * Applies the next log entry atomically. The callback's writes are visible on return and reach the disk
+   * asynchronously, in order. If this method or the callback throws, the entry has no effect.
+   *
+   * @throws {LockstepError} `sealed` if the node is sealed, or `unavailable` if the state is corrupt or the disk has
+   * failed.
    */
   applyEntry(index: LogIndex, fold: (writer: EntryWriter) => void): void {
     assert(index === this.#applied + 1, `entry ${index} is applied after ${this.#applied}`);
     if (this.#queue.hasFailed)
-      throw new LockstepError('unavailable', 'the state could not be written; this node stops');
+      throw new LockstepError('unavailable', 'failed to write the state; this node is stopping');
     this.integrity.requireSound();
     const [sealer, hashKey] = [this.#options.values(), this.#options.hashKey()];
     if (sealer === undefined || hashKey === undefined) throw new LockstepError('sealed', 'this node is sealed');
@@ -168,9 +175,10 @@ export class StateDb {
     const writer = new EntryWriter(version, (fullKey) => this.#loadForApply(fullKey));
     fold(writer);
     const writes = writer.writes();
-    // All is read before anything changes: what can't be read is damage, which the fold may have taken for an engine's refusal.
+    // Load all previous values and recheck integrity before changing anything. The callback may have caught a
+    // corruption error and treated it as an engine error.
     for (const fullKey of writes.keys()) writer.before(fullKey);
-    if (this.#queue.hasFailed) throw new LockstepError('unavailable', 'the state could not be read; this node stops');
+    if (this.#queue.hasFailed) throw new LockstepError('unavailable', 'failed to read the state; this node is stopping');
     this.integrity.requireSound();
     const batch = sealer.startBatch();
     const stored = new Map<string, Uint8Array | undefined>();
@@ -185,27 +193,30 @@ export class StateDb {
     this.#queue.add(index, stored, this.integrity.digest);
   }
 
-  /** Stores the control record in force, synced. An older one than the present changes nothing. */
+  /** Queues a synced write of the control record. Ignores a record that is not newer than the current one. */
   writeControl(index: LogIndex, data: Uint8Array): void {
     if (index <= this.controlIndex) return;
     this.#control = { index, data: Buffer.from(data) };
     this.#queue.addControl(this.#control);
   }
 
-  /** Resolves once all that is applied now is durable, with its index. Never resolves once a write has failed: the process ends then. */
+  /**
+   * Resolves with the current applied index once it is durable. Never resolves after a write failure, because the
+   * process exits.
+   */
   sync(): Promise<LogIndex> {
     return this.#queue.sync();
   }
 
-  /** Forgets every plaintext: for a node that is being sealed. */
+  /** Clears cached plaintext and the digest key when the node is sealed. */
   forgetPlaintext(): void {
     this.#cells.clear();
     this.integrity.forgetKey();
   }
 
   /**
-   * Writes what is applied, durably, into a snapshot file. One at a time: `done(undefined)` while another is being taken, or when it
-   * failed, as it does where the state turns out to be damaged.
+   * Writes the applied state to a durable snapshot file. Calls `done(undefined)` if another snapshot is in progress,
+   * the state is corrupt or the write fails.
    */
   takeSnapshot(done: (snapshot: { readonly id: string; readonly index: LogIndex } | undefined) => void): void {
     if (this.#isTaking || this.integrity.damage !== undefined) return done(undefined);
@@ -216,12 +227,12 @@ export class StateDb {
     });
   }
 
-  /** A snapshot that was taken here, whole; undefined when it is gone. The caller closes it. */
+  /** Opens a local snapshot, or returns undefined if it does not exist. The caller must close the handle. */
   openSnapshot(id: string): Promise<FileHandle | undefined> {
     return this.#snapshots.open(id);
   }
 
-  /** Bytes of a snapshot that is here; undefined when it is gone. */
+  /** Reads a chunk of a local snapshot. Calls `done(undefined)` if the snapshot does not exist. */
   readSnapshot(
     at: { readonly id: string; readonly offset: number; readonly bytesMax: number },
     done: (chunk: { readonly data: Uint8Array; readonly total: number } | undefined) => void,
@@ -229,7 +240,7 @@ export class StateDb {
     this.#answer(this.#snapshots.read(at), done);
   }
 
-  /** Appends bytes of another node's snapshot: `done(false)` when they don't follow those received. */
+  /** Appends a chunk of a peer's snapshot. Calls `done(false)` on failure, such as an unexpected offset. */
   receiveSnapshot(
     at: { readonly id: string; readonly offset: number; readonly data: Uint8Array },
     done: (ok: boolean) => void,
@@ -245,8 +256,8 @@ export class StateDb {
   }
 
   /**
-   * Checks the received snapshot in full and swaps it in, durably, before `done(true)`; until then the old state serves. No entry may
-   * be applied meanwhile. `done(false)` when it is damaged or older than the state: then it is discarded, and the old state stays.
+   * Verifies and durably installs a received snapshot, then calls `done(true)`. Until then, reads use the old state and
+   * no entry may be applied. If the snapshot is corrupt or stale, discards it and calls `done(false)`.
    */
   installSnapshot(meta: SnapshotMeta, done: (ok: boolean) => void): void {
     const installing = this.#replace(() => this.#buildReceived(meta));
@@ -259,8 +270,8 @@ export class StateDb {
   }
 
   /**
-   * Swaps in the records of a saved snapshot, durably, as the state at `restored.index`, which is later than the present one. No
-   * entry beyond that index may be applied before. Refuses as `buildDatabase` does; then the old state stays.
+   * Durably replaces the state with a saved snapshot at `restored.index`, which must exceed the applied index. No later
+   * entry may be applied until this resolves. Throws the errors of `buildDatabase`, leaving the state unchanged.
    */
   async restore(from: {
     readonly snapshotPath: string;
@@ -274,13 +285,13 @@ export class StateDb {
       this.#requireLater(restored.index);
       const target = databaseDirectory(directory, number);
       const installed = this.#installed;
-      // Its digest was made with another cluster's keys, perhaps; a scan tells.
+      // The snapshot's digest may use another cluster's key, so leave it for a scan to recompute.
       const headOf = (): StateHead => ({ applied: restored.index, control, installed, restored, digest: undefined });
       await buildDatabase({ snapshotPath, id, clusterId, target, headOf });
     });
   }
 
-  /** Writes and syncs what is applied, and closes the database. */
+  /** Syncs all applied entries and closes the database. */
   async close(): Promise<void> {
     if (!this.#queue.hasFailed) await this.#queue.sync();
     await this.#database.close();
@@ -297,7 +308,7 @@ export class StateDb {
     return pending === undefined ? this.#database.getSync(fullKey) : pending.stored;
   }
 
-  /** A disk that fails while apply reads from it is fatal, as in a write. Damage is not: the state is replaced. */
+  /** Loads a value for apply. An I/O error is fatal, but corruption is not, because the state can be refetched. */
   #loadForApply(fullKey: string): StoredCell | undefined {
     try {
       return this.#cells.load(fullKey);
@@ -314,7 +325,10 @@ export class StateDb {
     return rangeKeys({ database, pending, prefix, range }).catch((error: unknown) => this.#blamed(error, database));
   }
 
-  /** Reading it has failed: what that says of a database that is still in force. */
+  /**
+   * Rethrows a read error. If it indicates corruption of the current database, marks the state and throws `unavailable`
+   * instead.
+   */
   #blamed(error: unknown, database: StateDatabase): never {
     if (database === this.#database && this.integrity.blame(error)) this.integrity.requireSound();
     throw error;
@@ -339,16 +353,16 @@ export class StateDb {
     if (index <= this.#applied && this.integrity.damage === undefined)
       throw new LockstepError(
         'failed-precondition',
-        `the snapshot is of ${index}, the state at ${this.#applied} already`,
+        `snapshot index ${index} is not newer than applied index ${this.#applied}`,
       );
   }
 
-  /** Builds the next database, then switches to it. True once it serves; rejects where it was not built, and the old one stays. */
+  /** Builds the next database and switches to it. If the build fails, rejects and keeps the current database. */
   #replace(build: (number: number) => Promise<void>): Promise<true> {
     const replaced = this.#replacing.then(async (): Promise<true> => {
       const number = this.#number + 1;
       await build(number);
-      // The pointer may name the new database already when this fails: only a restart can tell.
+      // A failure here is fatal, because the pointer file may already refer to the new database.
       await this.#swap(number).catch((error: unknown) => {
         this.#queue.fail(error);
         return new Promise<never>(() => undefined);
@@ -366,9 +380,9 @@ export class StateDb {
     const database = await openDatabase(path);
     const head = await readHead(database, clusterId);
     const isLater = head !== undefined && (head.applied > this.#applied || this.integrity.damage !== undefined);
-    assert(isLater, 'a new database holds a later state');
+    assert(isLater, 'the new database must contain a newer state');
     while (!this.#queue.isIdle) await this.#queue.flush();
-    // From here to the end of the block nothing else runs: readers see the old state or the new one.
+    // Switch synchronously, so that readers see either the old state or the new one.
     const old = { database: this.#database, path: databaseDirectory(directory, this.#number) };
     this.#queue.replace({ database, path, applied: head.applied });
     this.#database = database;
@@ -385,12 +399,11 @@ export class StateDb {
     await removeAside(directory);
   }
 
-  /** Calls `done` once, with undefined where `work` failed. */
+  /** Calls `done` once with the result of `work`, or with undefined if it fails. */
   #answer<T>(work: Promise<T | undefined>, done: (result: T | undefined) => void): void {
     work
       .catch((error: unknown) => {
         this.#options.onSnapshotFailure?.(error);
-        // Whatever the callback returned is no result.
         return undefined;
       })
       .then(done)

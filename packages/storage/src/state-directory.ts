@@ -20,21 +20,23 @@ import {
   restoredRecord,
 } from './state-records.ts';
 
-// <directory>/current        names the database in force
-//            /state-<n>/     LevelDB; another than the current one is left over from a crash or an installed snapshot
-//            /damaged        why the state can't be used, until another is in its place; /set-aside is what it was
-//            /closed         there between a clean close and the next open: the tables need no check
-//            /snapshots/
+// Layout of the state directory:
+// - current: pointer file with the name of the active database
+// - state-<n>/: a LevelDB database; inactive ones are left over from a crash or snapshot install
+// - damaged: corruption marker, present until the state is replaced
+// - set-aside/: the quarantined corrupt database
+// - closed: clean shutdown marker, which lets the next open skip verifying table files
+// - snapshots/: Raft snapshots
 
 export type StateDatabase = Level<string, Uint8Array>;
 
-/** What the database says of itself. */
+/** Unencrypted metadata stored in the state database. */
 export interface StateHead {
   readonly applied: LogIndex;
   readonly control: ControlRecord | undefined;
   readonly installed: SnapshotMeta | undefined;
   readonly restored: RestoredRecord | undefined;
-  /** Of the state at `applied`; undefined where it is not known. */
+  /** State digest at the applied index, if known. */
   readonly digest: Uint8Array | undefined;
 }
 
@@ -57,15 +59,19 @@ export function snapshotsDirectory(directory: string): string {
 }
 
 /**
- * Opens the database that the pointer file names, or makes the first. Refuses with `damaged` what is not what was
- * written, and with `failed-precondition` what belongs to another cluster. Writes at the end that were never synced may be missing: then the applied index is lower.
+ * Opens the active database, or creates the first one. Unsynced writes may have been lost, in which case the applied
+ * index is lower.
+ *
+ * @throws {LockstepError} A corruption error if verification fails, or `failed-precondition` if the database belongs to
+ * another cluster.
  */
 export async function openCurrent(directory: string, clusterId: string): Promise<OpenedDatabase> {
   await mkdir(snapshotsDirectory(directory), { recursive: true, mode: 0o700 });
   const number = (await readPointer(directory)) ?? (await firstPointer(directory));
   await removeOthers(directory, number);
   const path = databaseDirectory(directory, number);
-  // LevelDB aborts the process at some damage. A process that ended so finds what it was; after a clean close, reading all is too slow.
+  // Some corruption makes LevelDB abort the process, so verify the table files after an unclean shutdown. Doing so on
+  // every start would be too slow.
   const tables = (await takeClosedMark(directory)) ? 'skip' : 'check';
   await scanLevelDb(path, { gapBetweenLogs: 'accept', tables });
   await setLostTailAside(path);
@@ -80,12 +86,12 @@ export async function openCurrent(directory: string, clusterId: string): Promise
 }
 
 /**
- * What the database in force says of itself, while its node is down. Reads all of it, and refuses as `openCurrent` does; changes nothing that
- * a start would not.
+ * Verifies the whole database of a stopped node and returns its metadata. Throws the same errors as
+ * `openCurrentDatabase`, and makes only changes that a normal start would make.
  */
 export async function inspectCurrent(directory: string, clusterId: string): Promise<StateHead> {
   const number = await readPointer(directory);
-  if (number === undefined) throw new LockstepError('damaged', `state: ${directory} holds none`);
+  if (number === undefined) throw new LockstepError('damaged', `state: no database found in ${directory}`);
   const path = databaseDirectory(directory, number);
   await scanLevelDb(path, { gapBetweenLogs: 'accept', tables: 'check' });
   await setLostTailAside(path);
@@ -99,7 +105,7 @@ export async function inspectCurrent(directory: string, clusterId: string): Prom
   }
 }
 
-/** Makes `number` the database in force, durably. Before the rename a crash leaves the old one, after it the new one. */
+/** Makes database `number` the active one by atomically and durably replacing the pointer file. */
 export async function pointTo(directory: string, number: number): Promise<void> {
   const temporary = join(directory, `${pointerName}.new`);
   const file = await open(temporary, 'w', 0o600);
@@ -118,7 +124,7 @@ export async function openDatabase(path: string): Promise<StateDatabase> {
   const database: StateDatabase = new Level(path, {
     keyEncoding: 'utf8',
     valueEncoding: 'view',
-    // Values are ciphertext.
+    // Encrypted values do not compress.
     compression: false,
     writeBufferSize: writeBufferBytes,
     cacheSize: blockCacheBytes,
@@ -134,7 +140,7 @@ export async function openDatabase(path: string): Promise<StateDatabase> {
   return database;
 }
 
-/** Undefined where the database is empty. */
+/** Reads and validates the state's metadata. Returns undefined if the database is empty. */
 export async function readHead(database: StateDatabase, clusterId: string): Promise<StateHead | undefined> {
   const [identity, applied, control, installed, restored, digest] = await database.getMany([
     identityKey,
@@ -153,7 +159,7 @@ export async function readHead(database: StateDatabase, clusterId: string): Prom
   if (own.format !== stateFormat)
     throw new LockstepError(
       'failed-precondition',
-      `state: has format ${own.format}, this program knows ${stateFormat}`,
+      `state: unsupported format ${own.format}, expected ${stateFormat}`,
     );
   if (own.clusterId !== clusterId)
     throw new LockstepError('failed-precondition', `state: belongs to cluster ${own.clusterId}, not ${clusterId}`);
@@ -167,13 +173,13 @@ export async function readHead(database: StateDatabase, clusterId: string): Prom
   };
 }
 
-/** The digest in a record, if it is that of the state at `applied`. */
+/** Decodes a digest record. Returns undefined unless it was written at index `applied`. */
 export function digestOf(record: Uint8Array | undefined, applied: LogIndex): Uint8Array | undefined {
   const found = record === undefined ? undefined : digestRecord.decode(record);
   return found?.index === applied ? found.digest : undefined;
 }
 
-/** Writes what a database says of itself, durably. */
+/** Writes and syncs the state's metadata. */
 export async function writeHead(database: StateDatabase, clusterId: string, head: StateHead): Promise<void> {
   const batch = database.batch();
   batch.put(identityKey, identityRecord.encode({ format: stateFormat, clusterId }));
@@ -187,8 +193,8 @@ export async function writeHead(database: StateDatabase, clusterId: string, head
 }
 
 /**
- * Makes every write so far durable. A synced write is not enough: LevelDB then syncs the log file that it writes to, but when
- * it has just begun a new one, the end of the one before may be in no table file yet.
+ * Syncs all LevelDB log files. A synced write covers only the current file, and just after a rotation the end of the
+ * previous file may not be in a table file yet.
  */
 export async function syncLogFiles(path: string): Promise<void> {
   for (const name of await readdir(path)) {
@@ -196,20 +202,20 @@ export async function syncLogFiles(path: string): Promise<void> {
     try {
       await syncPath(join(path, name));
     } catch (cause) {
-      // Gone meanwhile: its writes are in a table file, which LevelDB synced before.
+      // LevelDB deletes a log file only after syncing its contents to a table file.
       if (!isMissing(cause)) throw cause;
     }
   }
   await syncPath(path);
 }
 
-/** Notes that the database in force was closed as it should be. */
+/** Records that the database was closed cleanly. */
 export async function markClosed(directory: string): Promise<void> {
   const file = await open(join(directory, closedName), 'w', 0o600);
   await file.close();
 }
 
-/** Whether the last process closed the database; the mark is gone, durably, before the database is opened. */
+/** Durably removes the clean shutdown marker and returns whether it existed. */
 async function takeClosedMark(directory: string): Promise<boolean> {
   try {
     await rm(join(directory, closedName));
@@ -221,7 +227,7 @@ async function takeClosedMark(directory: string): Promise<boolean> {
   return true;
 }
 
-/** Every file of a closed database, its directory, and that one's entry. */
+/** Syncs every file of a closed database, its directory and the parent directory. */
 export async function syncDatabase(path: string): Promise<void> {
   for (const name of await readdir(path)) await syncPath(join(path, name));
   await syncPath(path);
@@ -237,15 +243,15 @@ export async function syncPath(path: string): Promise<void> {
   }
 }
 
-/** Of a state before the first entry. */
+/** Returns the metadata of a state with no applied entries. */
 function emptyHead(): StateHead {
   const digest = Buffer.alloc(digestBytes);
   return { applied: LogIndex(0), control: undefined, installed: undefined, restored: undefined, digest };
 }
 
 /**
- * Where the database can't be used: sets it aside, and begins an empty one in its place, for another node's state to be put into.
- * Only a node whose log is sound, and that has others to ask, may do so.
+ * Quarantines a corrupt database and creates an empty one, to be replaced by a peer's snapshot. Requires an intact Raft
+ * log and at least one peer.
  */
 export async function beginAnew(directory: string, clusterId: string): Promise<OpenedDatabase> {
   const found = await databaseNumbers(directory);
@@ -268,7 +274,7 @@ export async function beginAnew(directory: string, clusterId: string): Promise<O
   }
 }
 
-/** What was set aside is of no use any more. */
+/** Deletes the quarantined database, if any. */
 export async function removeAside(directory: string): Promise<void> {
   await rm(asideDirectory(directory), { recursive: true, force: true });
 }
@@ -281,7 +287,7 @@ async function format(
   database: StateDatabase,
   place: { readonly number: number; readonly path: string; readonly clusterId: string },
 ): Promise<StateHead> {
-  // Only the first database begins empty; a later one was complete before the pointer named it.
+  // Only the first database may be empty. Later ones are fully built before they are activated.
   if (place.number !== 1)
     throw new LockstepError('damaged', `state: the database in ${place.path} is empty, though it was installed`);
   const head = emptyHead();
@@ -291,8 +297,8 @@ async function format(
 }
 
 /**
- * LevelDB reads what it finds: a log file whose unsynced end was lost, and then the next one, with a hole between. Everything
- * after such a gap was never synced either, so the later log is set aside and the state is one that it has been.
+ * Quarantines LevelDB log files that follow a gap. If a crash loses the unsynced end of one file, LevelDB would still
+ * replay the next. Nothing after the gap was synced, so dropping it yields a consistent earlier state.
  */
 async function setLostTailAside(path: string): Promise<void> {
   for (let attempt = 0; attempt <= logFilesSetAsideMax; attempt++) {
@@ -300,7 +306,7 @@ async function setLostTailAside(path: string): Promise<void> {
       await scanLevelDb(path, { gapBetweenLogs: 'refuse', tables: 'skip' });
       return;
     } catch (cause) {
-      // Damage within a file is not a gap: this refuses it again.
+      // Rescan with gaps allowed, so that corruption within a file still throws.
       await scanLevelDb(path, { gapBetweenLogs: 'accept', tables: 'skip' });
       const logs = (await readdir(path)).filter((name) => /^\d+\.log$/.test(name));
       const newest = logs.toSorted((a, b) => Number.parseInt(a, 10) - Number.parseInt(b, 10)).at(-1);

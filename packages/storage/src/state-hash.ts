@@ -5,19 +5,19 @@ import { digestsKept } from './limits.ts';
 import type { StoredCell } from './stored-value.ts';
 
 /**
- * The digest of the whole state, kept as the state changes: an element for each key, taken away and added with each write. Where it
- * isn't known (a state of an earlier version, or a restored one) the changes are kept until a scan has told where they began.
+ * Maintains the digest of the whole state incrementally: each write removes the old record's hash and adds the new one.
+ * If the initial digest is unknown, as after an upgrade or restore, changes accumulate until a scan supplies it.
  */
 export class StateHash {
   #element: ElementHash | undefined;
-  /** Of the state as of the last entry; without the `#base` where that is not known. */
+  /** State digest after the last entry. While the initial digest is unknown, it covers only the changes. */
   readonly #digest: Buffer = Buffer.alloc(digestBytes);
   #isKnown: boolean;
   #applied: number;
-  /** The digests after the last entries, by index. */
+  /** Ring buffer of the digests after recent entries, by log index. */
   readonly #recent: Buffer = Buffer.alloc(digestsKept * digestBytes);
   #recentFrom: number;
-  /** Where the last two checkpoints were taken. */
+  /** Applied indexes at the last two checkpoints. */
   #checkpointed: readonly [number, number];
 
   constructor(stored: { readonly digest: Uint8Array | undefined; readonly applied: number }) {
@@ -33,12 +33,12 @@ export class StateHash {
     return this.#isKnown;
   }
 
-  /** Of the state as of the last entry; undefined where it is not known. */
+  /** State digest after the last entry, if known. */
   get digest(): Buffer | undefined {
     return this.#isKnown ? Buffer.from(this.#digest) : undefined;
   }
 
-  /** One key's change. `key` is the cluster's for this. */
+  /** Updates the digest for one write. `key` is the cluster's digest key. */
   change(key: KeyObject, fullKey: string, of: { before: StoredCell | undefined; after: StoredCell | undefined }): void {
     const element = this.elementUnder(key);
     if (of.before !== undefined) element.toggle(this.#digest, fullKey, of.before);
@@ -53,26 +53,29 @@ export class StateHash {
     return this.#element ?? new ElementHash(key);
   }
 
-  /** All changes of the entry at `index` were made. */
+  /** Records the digest after all writes of the entry at `index`. */
   entryEnds(index: number): void {
     this.#applied = index;
     if (index - this.#recentFrom >= digestsKept) this.#recentFrom = index - digestsKept + 1;
     this.#remember();
   }
 
-  /** After the entry at `index`; undefined where that is too long ago, not yet, or not known. */
+  /** Returns the digest after entry `index`, or undefined if it is unknown or outside the retained range. */
   digestAt(index: number): Uint8Array | undefined {
     return this.#isKnown ? this.changesAt(index) : undefined;
   }
 
-  /** The same where the beginning is not known: what has changed since then. */
+  /** Returns the accumulated hash after entry `index`, even if the initial digest is unknown. */
   changesAt(index: number): Buffer | undefined {
     if (index < this.#recentFrom || index > this.#applied) return undefined;
     const at = (index % digestsKept) * digestBytes;
     return Buffer.from(this.#recent.subarray(at, at + digestBytes));
   }
 
-  /** A scan has found the digest of the state as of an entry, of which `changes` were told. */
+  /**
+   * Derives the unknown initial digest from a scan. `digest` is the scan result, and `changes` is `changesAt` for the
+   * scanned index.
+   */
   found(digest: Uint8Array, changes: Uint8Array): void {
     if (this.#isKnown) return;
     const base = Buffer.from(digest);
@@ -86,8 +89,8 @@ export class StateHash {
   }
 
   /**
-   * One of the entries since the last checkpoint but one: the one whose index has the most factors of two, so that nodes that are
-   * not at the same entry at the same moment tell of the same one often.
+   * Returns a digest to compare with peers. Among the entries of the last two checkpoint intervals, picks the index
+   * divisible by the largest power of two, so that nodes at slightly different indexes often pick the same one.
    */
   checkpoint(): StateCheckpoint | undefined {
     const [from] = this.#checkpointed;
@@ -98,7 +101,7 @@ export class StateHash {
     return digest === undefined ? undefined : { index, digest };
   }
 
-  /** For a node that is being sealed. */
+  /** Wipes the digest key when the node is sealed. */
   forgetKey(): void {
     this.#element?.wipe();
     this.#element = undefined;
@@ -109,7 +112,10 @@ export class StateHash {
   }
 }
 
-/** The index in (from, through] that the largest power of two divides; `through` where there is none. */
+/**
+ * Returns the index in (from, through] that is divisible by the largest power of two, or `through` if the range is
+ * empty.
+ */
 export function roundest(from: number, through: number): number {
   if (from >= through) return through;
   let step = 1;

@@ -54,7 +54,7 @@ const put = (state: StateDb, key: string, value: string): void =>
   apply(state, (writer) => writer.mount(kv).put(key, Buffer.from(value)));
 const goOn = (): Promise<'go on'> => Promise.resolve('go on');
 
-/** Changes the closed database itself. */
+/** Modifies the LevelDB database of a closed state directly. */
 async function raw(directory: string, use: (database: Level<string, Uint8Array>) => Promise<void>): Promise<void> {
   const name = readFileSync(join(directory, 'current'), 'utf8').trim();
   const database = new Level<string, Uint8Array>(join(directory, name), { valueEncoding: 'view', compression: false });
@@ -63,7 +63,7 @@ async function raw(directory: string, use: (database: Level<string, Uint8Array>)
   await database.close();
 }
 
-/** The digest of what a plain map holds. */
+/** Computes the expected state digest from a Map. */
 function digestOf(model: ReadonlyMap<string, { value: string; version: number }>): Buffer {
   const element = new ElementHash(hashKey());
   const digest = Buffer.alloc(digestBytes);
@@ -87,8 +87,8 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   fc.record({ kind: fc.constant('delete' as const), key, isUndone: fc.boolean() }),
 );
 
-describe('the digest that is kept', () => {
-  it('is the digest of what is there, after any writes, deletions, undone transactions and restarts', async () => {
+describe('the incremental digest', () => {
+  it('matches the contents after random writes, deletions, rollbacks and restarts', async () => {
     const run = fc.record({
       entries: fc.array(fc.array(step, { maxLength: 4 }), { maxLength: 12 }),
       restartAt: fc.nat(12),
@@ -147,7 +147,7 @@ describe('the digest that is kept', () => {
     expect(of(own, 'large', large)).toEqual(of(new ElementHash(hashKey()), 'large', large));
   });
 
-  it('is the envelope that it says it is', () => {
+  it('uses the documented SHA-256 envelope construction', () => {
     const digest = Buffer.alloc(digestBytes);
     new ElementHash(hashKey()).toggle(digest, 'ä', { value: Buffer.from('xyz'), version: 2 ** 32 + 5 });
     const lengths = Buffer.alloc(16);
@@ -157,7 +157,7 @@ describe('the digest that is kept', () => {
     expect(digest).toEqual(createHash('sha256').update(contents).digest());
   });
 
-  it('is remembered for so many entries, and not for one more', () => {
+  it('is retained for exactly recentDigestsMax entries', () => {
     const hash = new StateHash({ digest: Buffer.alloc(digestBytes), applied: 0 });
     for (let index = 1; index <= digestsKept + 5; index++) {
       hash.change(hashKey(), `k${index}`, { before: undefined, after: { value: Buffer.of(1), version: index } });
@@ -177,16 +177,16 @@ describe('the digest that is kept', () => {
     [8, 15, 12],
     [1000, 1100, 1024],
     [4095, 9000, 8192],
-  ])('of the entries after %d through %d is told at %d', (from, through, at) => {
+  ])('is checkpointed for the range (%d, %d] at index %d', (from, through, at) => {
     expect(roundest(from, through)).toBe(at);
   });
 
-  it('that is not known becomes known by a scan, whatever is applied meanwhile', async () => {
+  it('is recovered by a scan despite concurrent writes', async () => {
     const directory = folder();
     const first = await open(directory);
     for (let n = 0; n < 40; n++) put(first, `k${n % 7}`, `v${n}`);
     await close(first);
-    // As a version without digests left it: the record is missing, or is of an earlier entry.
+    // Simulate a state written by a version without digests.
     await raw(directory, (database) => database.del('m/digest'));
     const state = await open(directory);
     put(state, 'k1', 'before the scan');
@@ -208,7 +208,7 @@ describe('the digest that is kept', () => {
     expect(again.integrity.damage).toBeUndefined();
   });
 
-  it('on disk counts only for the entry that it was written with', async () => {
+  it('is ignored if it was stored for an earlier index', async () => {
     const directory = folder();
     const first = await open(directory);
     put(first, 'a', '1');
@@ -236,9 +236,9 @@ describe('a scan', () => {
   const at = (n: number): string => `s/root/kv/k${n}`;
 
   it.each<[string, (database: Level<string, Uint8Array>) => Promise<void>, RegExp]>([
-    ['a key that is gone', (database) => database.del(at(4)), /on disk differs from what was written/],
+    ['a missing key', (database) => database.del(at(4)), /on disk differs from what was written/],
     [
-      'a key too many',
+      'an extra key',
       async (database) => database.put('s/root/kv/k', (await database.get(at(3))) ?? new Uint8Array(0)),
       /on disk differs from what was written/,
     ],
@@ -261,22 +261,22 @@ describe('a scan', () => {
         const stored = Uint8Array.from((await database.get(at(4))) ?? []);
         await database.put(at(4), stored.with(-1, (stored.at(-1) ?? 0) ^ 1));
       },
-      /a value of the state is not what was written|does not open/,
+      /failed its integrity check|does not open|decrypt/,
     ],
     [
       'a value moved to another key',
       async (database) => database.put(at(4), (await database.get(at(5))) ?? new Uint8Array(0)),
-      /a value of the state is not what was written|does not open/,
+      /failed its integrity check|does not open|decrypt/,
     ],
   ])('finds %s', async (_name, change, message) => {
     const state = await stateWith(change);
     expect(state.integrity.damage).toBeUndefined();
     expect(await state.integrity.scan(goOn)).toBe(true);
     expect(state.integrity.damage).toMatch(message);
-    expect(() => put(state, 'x', '1')).toThrow(/damaged/);
+    expect(() => put(state, 'x', '1')).toThrow(/corrupt/);
   });
 
-  it('of a sound state finds nothing, and stops where it is told to or the node is sealed', async () => {
+  it('passes on an intact state, and aborts on request or on a sealed node', async () => {
     const state = await stateWith(() => Promise.resolve());
     expect(await state.integrity.scan(goOn)).toBe(true);
     expect(await state.integrity.scan(() => Promise.resolve('stop'))).toBe(false);
@@ -295,7 +295,7 @@ async function snapshotOf(state: StateDb): Promise<SnapshotMeta> {
   return { id: taken?.id ?? '', index: taken?.index ?? LogIndex(0), term: Term(1), membership };
 }
 
-/** Brings a snapshot over and installs it. */
+/** Copies a snapshot to another state and installs it. */
 async function bring(from: StateDb, to: StateDb, meta: SnapshotMeta): Promise<boolean> {
   const { id } = meta;
   for (;;) {
@@ -311,7 +311,7 @@ async function bring(from: StateDb, to: StateDb, meta: SnapshotMeta): Promise<bo
 }
 
 describe('a snapshot', () => {
-  it('brings its digest along, to a sealed node too', async () => {
+  it('transfers the digest, even to a sealed node', async () => {
     const state = await open(folder());
     for (let n = 0; n < 20; n++) put(state, `k${n}`, `v${n}`);
     const meta = await snapshotOf(state);
@@ -323,13 +323,13 @@ describe('a snapshot', () => {
     }
   });
 
-  it('of a damaged disk is not installed, where there is a key to see it', async () => {
+  it('of a corrupt state is rejected by an unsealed node', async () => {
     const directory = folder();
     const first = await open(directory);
     for (let n = 0; n < 20; n++) put(first, `k${n}`, n === 3 ? '' : `v${n}`);
     await close(first);
     await raw(directory, (database) => database.del('s/root/kv/k4'));
-    // A sealed node gives what it has.
+    // A sealed node cannot verify its state, so it serves the corrupt data.
     const state = await open(directory, { values: () => undefined, hashKey: () => undefined });
     const failures: string[] = [];
     const other = await open(folder(), { onSnapshotFailure: (error) => failures.push(String(error)) });
@@ -340,16 +340,16 @@ describe('a snapshot', () => {
 
   it.each([
     [
-      'a record is gone',
+      'missing record',
       (database: Level<string, Uint8Array>) => database.del('s/root/kv/k4'),
       /on disk differs from what/,
     ],
     [
-      'a value is changed',
+      'modified value',
       (database: Level<string, Uint8Array>) => database.put('s/root/kv/k4', Buffer.from('changed')),
-      /not what was written|a sealed record does not open/,
+      /failed its integrity check|decrypt|a sealed record does not open/,
     ],
-  ])('is not taken of a damaged disk, which is known from then on: %s', async (_, change, why) => {
+  ])('fails on a corrupt state and marks it as corrupt: %s', async (_, change, why) => {
     const directory = folder();
     const first = await open(directory);
     for (let n = 0; n < 20; n++) put(first, `k${n}`, `v${n}`);
@@ -362,22 +362,22 @@ describe('a snapshot', () => {
     });
     expect(await called<unknown>((done) => state.takeSnapshot(done))).toBeUndefined();
     expect([damage.join(), state.integrity.damage]).toEqual([expect.stringMatching(why), expect.stringMatching(why)]);
-    expect(failures.join()).toMatch(/this node's copy of the state is damaged/);
+    expect(failures.join()).toMatch(/this node's copy of the state is corrupt/);
     expect(readdirSync(join(directory, 'snapshots'))).toEqual([]);
   });
 });
 
-describe('a damaged state', () => {
-  it('is replaced, even by an earlier one, and is sound again after a restart', async () => {
+describe('a corrupt state', () => {
+  it('can be replaced by an older snapshot and stays valid after a restart', async () => {
     const [directory, damage] = [folder(), [] as string[]];
     const [good, bad] = [await open(folder()), await open(directory, { onDamaged: (why) => damage.push(why) })];
     for (const state of [good, bad]) put(state, 'a', '1');
     const meta = await snapshotOf(good);
     put(bad, 'a', '2');
     put(bad, 'b', '3');
-    bad.integrity.markDamaged('it was told so');
-    bad.integrity.markDamaged('once more');
-    expect(damage).toEqual(['it was told so']);
+    bad.integrity.markDamaged('first reason');
+    bad.integrity.markDamaged('second reason');
+    expect(damage).toEqual(['first reason']);
     expect(bad.integrity.checkpoint()).toBeUndefined();
     expect(await called<unknown>((done) => bad.takeSnapshot(done))).toBeUndefined();
     expect(await bring(good, bad, meta)).toBe(true);
@@ -392,7 +392,7 @@ describe('a damaged state', () => {
     expect(again.integrity.damage).toBeUndefined();
   });
 
-  it('that can’t be opened is refused, or set aside for an empty one that takes no entry', async () => {
+  it('fails to open, or with resetIfCorrupt is replaced by an empty state that rejects entries', async () => {
     const directory = folder();
     const first = await open(directory);
     for (let n = 0; n < 50; n++) {
@@ -407,11 +407,11 @@ describe('a damaged state', () => {
     writeFileSync(path, content);
     await expect(open(directory)).rejects.toMatchObject({ code: 'damaged' });
     const anew = await open(directory, { mayBeginAnew: true });
-    expect([anew.appliedIndex, anew.integrity.damage]).toEqual([0, expect.stringContaining('is damaged at offset')]);
-    expect(() => put(anew, 'a', '1')).toThrow(/damaged/);
+    expect([anew.appliedIndex, anew.integrity.damage]).toEqual([0, expect.stringContaining('is corrupt at offset')]);
+    expect(() => put(anew, 'a', '1')).toThrow(/corrupt/);
     await close(anew);
     const again = await open(directory);
-    expect(again.integrity.damage).toContain('is damaged at offset');
+    expect(again.integrity.damage).toContain('is corrupt at offset');
     expect(existsSync(join(directory, 'set-aside'))).toBe(true);
     const good = await open(folder());
     put(good, 'a', '1');

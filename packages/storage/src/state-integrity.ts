@@ -11,7 +11,7 @@ import { appliedKey, digestKey } from './state-key.ts';
 import { appliedRecord } from './state-records.ts';
 import type { StoredCell } from './stored-value.ts';
 
-/** Reading the whole state is a pass at a time: after each of its chunks it waits for this, and hears whether to go on. */
+/** Rate limiter that a state scan awaits after each chunk. The result determines whether the scan continues. */
 export type Pace = (bytes: number) => Promise<'go on' | 'stop'>;
 
 export interface StateIntegrityOptions {
@@ -19,13 +19,13 @@ export interface StateIntegrityOptions {
   readonly values: () => RecordSealer | undefined;
   readonly hashKey: () => KeyObject | undefined;
   readonly onDamaged: (why: string) => void;
-  /** The database in force, once it holds all that was applied before the call. */
+  /** Flushes queued writes and returns the active database. */
   readonly written: () => Promise<StateDatabase>;
-  /** The digest has become known: it is to be stored. */
+  /** Called when a scan has computed a previously unknown digest, so that it can be stored. */
   readonly onKnown: () => void;
 }
 
-/** What this node knows of its state's soundness: the digest that is kept as it changes, and the damage that was found. */
+/** Tracks the state's incremental digest and any detected corruption. */
 export class StateIntegrity {
   readonly #options: StateIntegrityOptions;
   readonly #damage: StateDamage;
@@ -37,12 +37,12 @@ export class StateIntegrity {
     this.#hash = new StateHash(head);
   }
 
-  /** Why the state can't be used, until another node's has replaced it; undefined while it can. */
+  /** Reason that the state is corrupt and must be replaced, or undefined if it is usable. */
   get damage(): string | undefined {
     return this.#damage.why;
   }
 
-  /** The digest as of the last entry; undefined where it is not known. */
+  /** State digest after the last entry, if known. */
   get digest(): Buffer | undefined {
     return this.#hash.digest;
   }
@@ -51,24 +51,24 @@ export class StateIntegrity {
     return this.#hash.isKnown;
   }
 
-  /** The state is not what it should be. It is not used any more, not after a restart either. */
+  /** Marks the state as corrupt. It stays unusable, even across restarts, until it is replaced. */
   markDamaged(why: string): void {
     if (this.#damage.found(why)) this.#options.onDamaged(why);
   }
 
-  /** Marks the state as damaged where that is what an error of reading it says: true then. */
+  /** Marks the state as corrupt and returns true if a read error indicates corruption. */
   blame(error: unknown): boolean {
     if (!isCorruption(error) && !(error instanceof LockstepError && error.code === 'damaged')) return false;
     this.markDamaged(innermostMessage(error));
     return true;
   }
 
-  /** Refuses with `unavailable` where the state is damaged. */
+  /** Throws `unavailable` if the state is corrupt. */
   requireSound(): void {
     this.#damage.requireNone();
   }
 
-  /** One key's change in an entry, and then its end. */
+  /** Updates the digest for one write. Call `finishEntry` after the entry's last write. */
   changed(
     key: KeyObject,
     fullKey: string,
@@ -81,38 +81,40 @@ export class StateIntegrity {
     this.#hash.entryEnds(index);
   }
 
-  /** For each report anew; undefined while it is not known, or the state is damaged. */
+  /** Returns a new checkpoint for a status report, or undefined if the digest is unknown or the state is corrupt. */
   checkpoint(): StateCheckpoint | undefined {
     return this.#damage.why === undefined ? this.#hash.checkpoint() : undefined;
   }
 
-  /** The digest of the state after an entry of the last ones. */
+  /** Returns the state digest after a recent entry, if available. */
   digestAt(index: number): Uint8Array | undefined {
     return this.#damage.why === undefined ? this.#hash.digestAt(index) : undefined;
   }
 
-  /** Another state is in force, durably: one that was checked. */
+  /** Resets the digest and clears the corruption marker after a verified state is durably installed. */
   replaced(head: StateHead): void {
     this.#hash.forgetKey();
     this.#hash = new StateHash(head);
     this.#damage.mended();
   }
 
-  /** For a node that is being sealed. */
+  /** Wipes the digest key when the node is sealed. */
   forgetKey(): void {
     this.#hash.forgetKey();
   }
 
-  /** What a scan reads with; undefined while the node is sealed. */
+  /** Returns the cipher and hasher for a scan, or undefined while the node is sealed. */
   readonly keys: ScanKeys = () => {
     const [sealer, key] = [this.#options.values(), this.#options.hashKey()];
     return sealer === undefined || key === undefined ? undefined : { sealer, element: this.#hash.elementUnder(key) };
   };
 
   /**
-   * Reads the whole state as it lies on the disk, and holds it against the digest that was kept as it changed; where that is not known,
-   * it is known from then on. Marks the state as damaged where they differ, or where a value does not open. False where it came to
-   * no end: the node is sealed, `pace` said to stop, or the state was replaced meanwhile.
+   * Verifies the whole state on disk against the incremental digest, or computes the digest if it is unknown. Marks the
+   * state as corrupt on a mismatch or decryption failure.
+   *
+   * @returns False if the scan did not finish, because the node is sealed, `throttle` stopped it or the state was
+   * replaced.
    */
   async scan(pace: Pace): Promise<boolean> {
     const { keys } = this;
@@ -134,7 +136,7 @@ export class StateIntegrity {
       }
       return true;
     } catch (error) {
-      // The database was replaced, and closed, under the scan.
+      // The database was replaced and closed during the scan.
       if (hash !== this.#hash) return false;
       if (!this.blame(error)) throw error;
       return true;

@@ -2,9 +2,9 @@ import { assert, LockstepError } from '@lockstep/contract/errors';
 import type { MountId, NamespaceId } from '@lockstep/contract/ids';
 import { idCharsMax, keyBytesMax } from './limits.ts';
 
-// Keys in LevelDB:
-//   m/identity  m/applied  m/control  m/installed  m/restored  m/digest      about the state itself, readable without a key
-//   s/<namespace>/<mount>/<key>                        what engines keep; values are sealed
+// LevelDB key layout:
+// - m/<name>: unencrypted metadata about the state
+// - s/<namespace>/<mount>/<key>: engine data, with encrypted values
 
 export const statePrefix = 's/';
 export const identityKey = 'm/identity';
@@ -14,23 +14,23 @@ export const installedKey = 'm/installed';
 export const restoredKey = 'm/restored';
 export const digestKey = 'm/digest';
 
-/** What every key of a mount begins with. */
+/** Returns the prefix of all keys of a mount. */
 export function mountPrefix(namespace: NamespaceId, mount: MountId): string {
   for (const id of [namespace, mount])
-    assert(/^[^/]+$/.test(id) && id.length <= idCharsMax && id.isWellFormed(), `no id of a namespace or mount: ${id}`);
+    assert(/^[^/]+$/.test(id) && id.length <= idCharsMax && id.isWellFormed(), `invalid namespace or mount id: ${id}`);
   return `${statePrefix}${namespace}/${mount}/`;
 }
 
-/** Refuses what can't be a key: the same on every node, before anything is written. */
+/** Throws if a state key is empty, malformed or too long. The result is the same on every node. */
 export function checkKey(key: string): void {
   if (key.length === 0) throw new LockstepError('invalid-input', 'a state key must not be empty');
-  // A lone surrogate has no UTF-8: two keys would become one on disk.
+  // UTF-8 cannot encode a lone surrogate, so distinct keys would collide on disk.
   if (!key.isWellFormed()) throw new LockstepError('invalid-input', 'a state key must be well-formed text');
   if (key.length * 3 > keyBytesMax && Buffer.byteLength(key) > keyBytesMax)
-    throw new LockstepError('too-large', `a state key has at most ${keyBytesMax} bytes, not ${Buffer.byteLength(key)}`);
+    throw new LockstepError('too-large', `a state key must be at most ${keyBytesMax} bytes, got ${Buffer.byteLength(key)}`);
 }
 
-/** The first byte string after all those that begin with `prefix`: UTF-8 never has a byte 0xff. */
+/** Returns an exclusive upper bound for keys that start with `prefix`. UTF-8 never contains the byte 0xff. */
 export function endOfPrefix(prefix: string): Buffer {
   return Buffer.concat([Buffer.from(prefix), Buffer.from([0xff])]);
 }

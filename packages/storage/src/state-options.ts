@@ -2,21 +2,26 @@ import type { KeyObject } from 'node:crypto';
 import type { RecordSealer } from '@lockstep/seal/record-sealer';
 
 export interface StateOptions {
-  /** Holds the state and its snapshots, and nothing else. Made if it isn't there. */
+  /** Dedicated directory for the state and its snapshots. Created if missing. */
   readonly directory: string;
   readonly clusterId: string;
-  /** What seals values; undefined while the node is sealed. */
+  /** Returns the cipher for state values, or undefined while the node is sealed. */
   readonly values: () => RecordSealer | undefined;
-  /** What the digest of the state is made with; undefined while the node is sealed. */
+  /** Returns the key for the state digest, or undefined while the node is sealed. */
   readonly hashKey: () => KeyObject | undefined;
-  /** A state that can't be opened is set aside for an empty one that is marked as damaged, instead of being refused. */
+  /**
+   * Whether to quarantine a corrupt database on open instead of throwing. Its empty replacement is marked as corrupt.
+   */
   readonly mayBeginAnew?: boolean;
-  /** Called once, when the state is found damaged while it is open: it takes no entry, and answers nothing, until it is replaced. */
+  /** Called once when corruption is detected in an open state. Reads and writes fail until the state is replaced. */
   readonly onDamaged?: (why: string) => void;
-  /** Called at the first failure after which the state can't be trusted. The process must exit (74) and acknowledge nothing more. */
+  /** Called on the first unrecoverable failure. The process must exit with code 74 and acknowledge no more writes. */
   readonly onFatal: (error: unknown) => void;
-  /** After `isBehind` was true: entries may come again. */
+  /** Called when `isBehind` becomes false and apply can resume. */
   readonly onCaughtUp?: () => void;
-  /** Why a snapshot was not taken, received or installed; the driver is told only that it was not. */
+  /**
+   * Receives the error when taking, receiving or installing a snapshot fails. The Raft driver learns only that it
+   * failed.
+   */
   readonly onSnapshotFailure?: (error: unknown) => void;
 }

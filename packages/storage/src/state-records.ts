@@ -15,23 +15,23 @@ import {
 import { decodeRoster, encodeRoster } from '@lockstep/core/raft/roster-codec';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
 
-// What the state says about itself can't be sealed, for a sealed node reads it too. A checksum finds flipped bits, which LevelDB
-// would hand over as they are:   record := crc32(4) message
+// State metadata is unencrypted because sealed nodes must read it. Each record is a 4-byte CRC-32 followed by a
+// protobuf message. The checksum detects bit flips that LevelDB would not report.
 
-/** The control entry in force, with the index that it was committed at. */
+/** The current control entry and its log index. */
 export interface ControlRecord {
   readonly index: LogIndex;
   readonly data: Uint8Array;
 }
 
-/** How the state came from a saved snapshot. */
+/** Details of the last restore from a saved snapshot. */
 export interface RestoredRecord {
-  /** Where in the log it was put in place. */
+  /** Log index at which the restore took effect. */
   readonly index: LogIndex;
   readonly savedId: string;
-  /** The log's time is no earlier from there on. */
+  /** Lower bound for log timestamps after the restore. */
   readonly timeMs: number;
-  /** Added to an index to get the version of a value written at it. */
+  /** Offset added to a log index to get the version of values written at that index. */
   readonly versionOffset: number;
 }
 
@@ -87,7 +87,10 @@ export const installedRecord: RecordCodec<SnapshotMeta> = {
 };
 const installedCodec = checked('installed snapshot', installedSnapshotCodec);
 
-/** The digest of the state as of an entry. It says nothing where the state has applied another since: a version without digests may have. */
+/**
+ * Codec for the state digest and its index. The digest is stale if the applied index differs, which happens after
+ * running a version without digests.
+ */
 export const digestRecord: RecordCodec<{ readonly digest: Uint8Array; readonly index: number }> = checked(
   'digest',
   stateDigestCodec,
@@ -95,7 +98,7 @@ export const digestRecord: RecordCodec<{ readonly digest: Uint8Array; readonly i
 
 function checked<T>(what: string, codec: RecordCodec<T>): RecordCodec<T> {
   const damaged = (cause?: unknown): LockstepError =>
-    new LockstepError('damaged', `state: the record of its ${what} is damaged`, { cause });
+    new LockstepError('damaged', `state: the ${what} record is corrupt`, { cause });
   return {
     encode: (value) => {
       const body = codec.encode(value);

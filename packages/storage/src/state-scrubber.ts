@@ -2,8 +2,7 @@ import { scrubBytesPerSecond, scrubEveryMs, scrubFirstMs, scrubRetryMs, urgentBy
 import type { StateIntegrity } from './state-integrity.ts';
 
 export interface StateScrubberOptions {
-  readonly integrity: Pick<StateIntegrity, 'scan' | 'isDigestKnown' | 'damage'>;
-  /** The node has its keys. */
+  readonly integrity: Pick<StateIntegrity, 'scan' | 'isDigestKnown' | 'corruption'>;
   readonly isOpen: () => boolean;
   readonly nowMs: () => number;
   readonly setTimer: (ms: number, run: () => void) => () => void;
@@ -11,8 +10,8 @@ export interface StateScrubberOptions {
 }
 
 /**
- * Reads the whole state again and again, for as long as the node runs, slowly: what has changed on the disk by itself is found before
- * it is needed. Sooner and faster where the digest of the state isn't known yet, or another node's is not the same.
+ * Periodically scans the whole state at a limited rate to detect silent disk corruption. Scans sooner and faster if the
+ * digest is unknown or differs from a peer's.
  */
 export class StateScrubber {
   readonly #options: StateScrubberOptions;
@@ -21,7 +20,7 @@ export class StateScrubber {
   #isClosed = false;
   #isUrgent = false;
   #dueMs: number;
-  /** Passes that came to their end, and what they read. */
+  /** Number of completed scrubs. */
   passes = 0;
   bytes = 0;
 
@@ -31,12 +30,12 @@ export class StateScrubber {
     this.#wait();
   }
 
-  /** The next pass begins now, and takes as much of the disk as it may. */
+  /** Starts the next scrub as soon as possible, at the higher read rate. */
   hurry(): void {
     this.#isUrgent = true;
   }
 
-  /** Resolves once nothing is under way any more. */
+  /** Stops the scrubber and waits for any running scan to end. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#stopTimer();

@@ -3,13 +3,15 @@ import { emptyValue } from '@lockstep/contract/state';
 import type { BatchSealer } from '@lockstep/seal/aead';
 import type { RecordSealer } from '@lockstep/seal/record-sealer';
 
-// stored := sealed(version:u64 value)   for a value
-//         | version:u64                 for an empty one, as index keys have: sealing it would add 65 bytes and 5 µs to hide nothing.
-// So whoever can write a node's disk can blank a value there, as he can delete it; he can't forge one, nor move one to another key.
+// A stored value is the encryption of a 64-bit version followed by the data. Empty values, such as those of index keys,
+// are stored as the plain version, because encryption would add 65 bytes and 5 µs and hide nothing.
+//
+// An attacker with write access to the disk can therefore empty or delete a value, but cannot forge one or move it to
+// another key.
 
 export interface StoredCell {
   readonly value: Uint8Array;
-  /** Of the last write: its log index, and what was added to it when the state was restored. */
+  /** Log index of the last write, plus the version offset of any restore. */
   readonly version: number;
 }
 
@@ -26,11 +28,11 @@ export function sealCell(batch: BatchSealer, fullKey: string, cell: StoredCell):
   return sealed;
 }
 
-/** Refuses with `internal` a value that was changed, or moved from another key. */
+/** Decrypts a stored value. Throws `internal` if it was modified or moved from another key. */
 export function openCell(sealer: RecordSealer, fullKey: string, stored: Uint8Array): StoredCell {
   if (stored.length === versionBytes) return { value: emptyValue, version: versionOf(stored) };
   const plain = sealer.open(fullKey, stored);
-  if (plain.length <= versionBytes) throw new LockstepError('internal', 'a sealed value opens to no version and value');
+  if (plain.length <= versionBytes) throw new LockstepError('internal', 'decrypted state value is too short');
   return { value: plain.subarray(versionBytes), version: versionOf(plain) };
 }
 

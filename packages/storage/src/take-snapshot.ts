@@ -7,12 +7,13 @@ import { digestOf, type StateDatabase } from './state-directory.ts';
 import { appliedKey, controlKey, digestKey, endOfPrefix, restoredKey, statePrefix } from './state-key.ts';
 import { appliedRecord, controlRecord, restoredRecord } from './state-records.ts';
 
-/** Records read in one call of LevelDB's iterator; it stops earlier at `snapshotChunkBytes`. */
+/** Maximum records per LevelDB iterator call. `snapshotChunkBytes` also limits each call. */
 const recordsPerRead = 1000;
 
 /**
- * Writes one consistent view of the database into a snapshot file, as it is: sealed. Entries may be applied meanwhile. Throws `damaged`
- * where it isn't what was written, so that damage is never handed on, as far as `keys` can tell.
+ * Writes a consistent view of the database to a snapshot file, with values still encrypted. Entries may be applied
+ * concurrently. If `keys` are available, verifies the data and throws on corruption, so that it does not spread to
+ * peers.
  */
 export async function takeSnapshot(from: {
   readonly database: StateDatabase;
@@ -24,7 +25,7 @@ export async function takeSnapshot(from: {
   const view = database.snapshot();
   try {
     const applied = database.getSync(appliedKey, { snapshot: view });
-    assert(applied !== undefined, 'the state has its applied index');
+    assert(applied !== undefined, 'the state must have an applied index');
     const control = database.getSync(controlKey, { snapshot: view });
     const restored = database.getSync(restoredKey, { snapshot: view });
     const index = appliedRecord.decode(applied);

@@ -1,17 +1,17 @@
 import { MountId } from '@lockstep/contract/ids';
 import { emptyValue, type ReadableState, type WritableState } from '@lockstep/contract/state';
 
-/** A key that an engine wants to be woken for. */
+/** Identifies a scheduled job by its mount and key. */
 export interface Woken {
   readonly mount: string;
   readonly key: string;
 }
 
-/** One index of what is due, for all mounts, in the host's own. */
+/** Prefix of the time-ordered index of all mounts' scheduled jobs. The index is in the host mount. */
 const wakePrefix = 'wake/';
 const timeDigits = 15;
 
-/** Where a key's one time stands. */
+/** Returns the state key that stores a job's due time. */
 function wokenKey({ mount, key }: Woken): string {
   return `woken/${mount}/${key}`;
 }
@@ -22,18 +22,18 @@ function wakeKey(atMs: number, { mount, key }: Woken): string {
 
 export const deferredPrefix = 'deferred/';
 
-/** Work that was due and failed, for as long as it does. */
+/** Returns the state key of a failed job's retry record. */
 export function deferredKey({ mount, key }: Woken): string {
   return `${deferredPrefix}${mount}/${key}`;
 }
 
-/** When the key falls due; undefined where it doesn't. */
+/** Returns the job's due time in epoch milliseconds, or undefined if it is not scheduled. */
 export function wakesAt(host: Pick<ReadableState, 'get'>, woken: Woken): number | undefined {
   const stored = host.get(wokenKey(woken));
   return stored === undefined ? undefined : Number(Buffer.from(stored).toString());
 }
 
-/** Apply's part: the key falls due at `atMs` and at no other time, or, with undefined, not at all. */
+/** Sets or replaces the job's due time during apply. An undefined `atMs` cancels the job. */
 export function setWake(host: WritableState, woken: Woken, atMs: number | undefined): void {
   const before = wakesAt(host, woken);
   if (before !== undefined) host.delete(wakeKey(before, woken));
@@ -46,11 +46,11 @@ export function setWake(host: WritableState, woken: Woken, atMs: number | undefi
 export interface DueKey extends Woken {
   readonly mount: MountId;
   readonly atMs: number;
-  /** In the index: where a next search may go on. */
+  /** Key in the schedule index, from which a scan can resume. */
   readonly indexKey: string;
 }
 
-/** The next `limit` keys that are due at `nowMs`, the longest due first. */
+/** Returns up to `limit` jobs that are due at `nowMs`, oldest first. */
 export async function dueKeys(
   host: Pick<ReadableState, 'keys'>,
   { nowMs, from, limit }: { readonly nowMs: number; readonly from: string; readonly limit: number },

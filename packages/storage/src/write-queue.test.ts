@@ -34,8 +34,8 @@ async function queueOf(on: { onFatal?: (error: unknown) => void; onCaughtUp?: ()
 
 const write = (key: string, value: string): ReadonlyMap<string, Uint8Array> => new Map([[key, Buffer.from(value)]]);
 
-describe('a queue of writes', () => {
-  it('writes nothing after the first failure, and tells nobody that it did', async () => {
+describe('WriteQueue', () => {
+  it('stops writing and acknowledging after the first failure', async () => {
     const { promise: fatal, resolve: onFatal } = Promise.withResolvers<unknown>();
     const { database, queue } = await queueOf({ onFatal });
     await database.close();
@@ -51,7 +51,7 @@ describe('a queue of writes', () => {
     expect([queue.hasFailed, told, await database.keys().all()]).toEqual([true, 0, []]);
   });
 
-  it('merges what comes while a batch is under way, and is read through until it is written', async () => {
+  it('merges writes while a batch is in flight and serves reads from the queue', async () => {
     const { database, queue } = await queueOf();
     queue.add(LogIndex(1), write('s/a', '1'), undefined);
     queue.add(LogIndex(2), write('s/a', '2'), undefined);
@@ -68,7 +68,7 @@ describe('a queue of writes', () => {
     expect(Buffer.from((await database.get('s/a'))!).toString()).toBe('2');
   });
 
-  it('is full above pendingBytesMax, and says when it is half empty again', async () => {
+  it('is full above pendingBytesMax and calls onCaughtUp at half capacity', async () => {
     const { promise: caughtUp, resolve: onCaughtUp } = Promise.withResolvers<void>();
     const { queue } = await queueOf({ onCaughtUp });
     const large = Buffer.alloc(valueBytesMax);

@@ -5,19 +5,19 @@ import { type StateDatabase, syncLogFiles } from './state-directory.ts';
 import { appliedKey, controlKey, digestKey } from './state-key.ts';
 import { appliedRecord, type ControlRecord, controlRecord, digestRecord } from './state-records.ts';
 
-/** A stored value; undefined is a deletion. */
+/** Encoded values by full key. An undefined value is a deletion. */
 export type StoredWrites = ReadonlyMap<string, Uint8Array | undefined>;
 
 interface Batch {
   readonly writes: Map<string, Uint8Array | undefined>;
   bytes: number;
-  /** The applied index that the batch brings the database to. */
+  /** Applied index of the database after this batch. */
   applied: LogIndex;
   control: ControlRecord | undefined;
-  /** Of the state at `applied`; undefined where it is not known. */
+  /** State digest at the applied index, if known. */
   digest: Uint8Array | undefined;
   mustSync: boolean;
-  /** Called once the batch is written, and synced if any of them asked for it. */
+  /** Callbacks to run after the batch is written and, if `mustSync` is set, synced. */
   readonly done: (() => void)[];
 }
 
@@ -25,22 +25,22 @@ export interface WriteQueueOptions {
   readonly database: StateDatabase;
   readonly path: string;
   readonly applied: LogIndex;
-  /** Called once, at the first write that fails. Nothing is written after it, and nobody waiting is told that it was. */
+  /** Called once, on the first write failure. No further writes are made or acknowledged. */
   readonly onFatal: (error: unknown) => void;
-  /** The queue was full and is half empty again. */
+  /** Called when a full queue has drained to half its capacity. */
   readonly onCaughtUp: () => void;
 }
 
 /**
- * Brings what was applied into LevelDB, in order: one batch under way, and all that comes meanwhile is the next. Each batch
- * holds its applied index, so that the database is at every moment the state after one entry.
+ * Writes applied entries to LevelDB in order. One batch is in flight at a time, and later writes are merged into the
+ * next. Each batch includes its applied index, so the database is always at an entry boundary.
  */
 export class WriteQueue {
   readonly #options: WriteQueueOptions;
   #database: StateDatabase;
   #path: string;
   #applied: LogIndex;
-  /** Everything up to here is durable. */
+  /** Highest index known to be durable. */
   #synced: LogIndex;
   #next: Batch | undefined;
   #underWay: Batch | undefined;
@@ -67,19 +67,19 @@ export class WriteQueue {
     return this.#isFull;
   }
 
-  /** Everything added is in LevelDB. */
+  /** Whether all queued writes have reached LevelDB. */
   get isIdle(): boolean {
     return this.#next === undefined && this.#underWay === undefined;
   }
 
-  /** The state can't be trusted any more: nothing is written after this. */
+  /** Permanently stops the queue and reports the error to `onFatal`. */
   fail(error: unknown): void {
     if (this.#failure !== undefined) return;
     this.#failure = error;
     this.#options.onFatal(error);
   }
 
-  /** What an entry comes to, and the digest of the state after it, where that is known. */
+  /** Queues an entry's writes and the resulting state digest, if known. */
   add(applied: LogIndex, writes: StoredWrites, digest: Uint8Array | undefined): void {
     this.#applied = applied;
     const batch = this.#nextBatch();
@@ -93,7 +93,7 @@ export class WriteQueue {
     this.#start();
   }
 
-  /** Stores the control record, synced. */
+  /** Queues a synced write of the control record. */
   addControl(control: ControlRecord): void {
     const batch = this.#nextBatch();
     batch.control = control;
@@ -101,7 +101,7 @@ export class WriteQueue {
     this.#start();
   }
 
-  /** A write that LevelDB does not have yet. */
+  /** Returns the latest queued write to a key, if any. */
   pending(fullKey: string): { readonly stored: Uint8Array | undefined } | undefined {
     for (const batch of [this.#next, this.#underWay]) {
       if (batch?.writes.has(fullKey)) return { stored: batch.writes.get(fullKey) };
@@ -109,7 +109,7 @@ export class WriteQueue {
     return undefined;
   }
 
-  /** All such writes under a prefix: true where the key is put, false where it is deleted. */
+  /** Returns the queued writes under a prefix: true for a put, false for a deletion. */
   pendingUnder(prefix: string): ReadonlyMap<string, boolean> {
     const found = new Map<string, boolean>();
     for (const batch of [this.#underWay, this.#next]) {
@@ -140,9 +140,9 @@ export class WriteQueue {
     });
   }
 
-  /** Goes on with another database, which holds the state at `applied`. Only when nothing is pending. */
+  /** Switches to another database whose state is at index `applied`. The queue must be idle. */
   replace(next: { readonly database: StateDatabase; readonly path: string; readonly applied: LogIndex }): void {
-    assert(this.isIdle, 'a database is replaced when nothing is pending');
+    assert(this.isIdle, 'the write queue must be idle when the database is replaced');
     this.#database = next.database;
     this.#path = next.path;
     this.#applied = next.applied;
@@ -170,7 +170,7 @@ export class WriteQueue {
     this.#underWay = batch;
     this.#write(batch).then(
       () => this.#finish(batch),
-      // LevelDB goes on acknowledging after a failed write and loses what it acknowledged: never write again.
+      // After a failed write, LevelDB acknowledges later writes but loses them, so stop permanently.
       (error: unknown) => this.fail(error),
     );
   }

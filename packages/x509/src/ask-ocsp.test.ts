@@ -6,15 +6,17 @@ import { hasOpenssl, openssl, runWith } from './trial-csr.fixture.ts';
 
 const purposes = '[appointed]\nextendedKeyUsage=OCSPSigning\n[leaf]\nextendedKeyUsage=serverAuth\n';
 
-/** An authority, two certificates of it, and two that answer for it: one that it has appointed, and one that it hasn't. */
+/**
+ * Creates a CA, two leaf certificates and two responder certificates, only one of which is authorized for OCSP signing.
+ */
 const script = `set -e
 openssl ecparam -name prime256v1 -genkey -noout -out key
 openssl req -x509 -new -key key -subj /CN=authority -days 3 -out authority
 issue() { openssl ecparam -name prime256v1 -genkey -noout -out key-$1
   openssl req -new -key key-$1 -subj /CN=$1 -out csr
   openssl x509 -req -in csr -CA authority -CAkey key -set_serial $2 -days 3 -extfile purposes -extensions $3 -out $1; }
-{ issue good 0x0a0b leaf; issue gone 0x0c leaf; issue appointed 0x0d appointed; issue stranger 0x0e leaf; } 2> log
-cat authority good gone appointed stranger key-appointed key-stranger`;
+{ issue good 0x0a0b leaf; issue gone 0x0c leaf; issue appointed 0x0d appointed; issue unauthorized 0x0e leaf; } 2> log
+cat authority good gone appointed unauthorized key-appointed key-unauthorized`;
 
 const index = [
   'V\t491231235959Z\t\t0A0B\tunknown\t/CN=good',
@@ -22,7 +24,7 @@ const index = [
   '',
 ];
 
-test('what openssl answers to our question is read as it was meant, and believed of whom the issuer has appointed', ({
+test('parses OpenSSL responses and accepts only authorized responders', ({
   skip,
 }) => {
   if (!hasOpenssl) skip('there is no openssl command');
@@ -45,7 +47,7 @@ test('what openssl answers to our question is read as it was meant, and believed
     'revoked',
     'unknown',
   ]);
-  expect(() => ask(good, stranger)).toThrow('it is not signed by the issuer, or by whom that one has appointed');
+  expect(() => ask(good, stranger)).toThrow('it is not signed by the issuer or an authorized responder');
   expect(ask(good, appointed).nextUpdateMs).toBeGreaterThan(Date.now());
   for (const hex of ['', '30030a0106', '30030a0100', '3000']) {
     const noAnswer = Buffer.from(hex, 'hex');

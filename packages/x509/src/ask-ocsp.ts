@@ -1,4 +1,4 @@
-// The asker's side of the Online Certificate Status Protocol (RFC 6960): requests written, answers read strictly and verified.
+// OCSP client (RFC 6960): encodes requests, and strictly parses and verifies responses.
 import { hash } from 'node:crypto';
 import { encode, integerOfBytes, octetString, sequence, derNull } from './der.ts';
 import { DerReader } from './der-reader.ts';
@@ -8,23 +8,23 @@ import { isIssuedBy, type ParsedCertificate, parseCertificate, publicKeyOf } fro
 import { parsePathCertificate } from './path/path-certificate.ts';
 import { algorithmOf, isSignature } from './sign-der.ts';
 
-/** One certificate, by its issuer and its serial (lower-case hex). */
+/** Identifies a certificate by its issuer and serial number (lowercase hex). */
 export interface OcspQuestion {
   readonly issuer: ParsedCertificate;
   readonly serial: string;
 }
 
-/** What a responder says, and until when that may be gone by. */
+/** A certificate's revocation status and the period for which that status is valid. */
 export interface OcspStatus {
   readonly status: 'good' | 'revoked' | 'unknown';
   readonly thisUpdateMs: number;
-  /** Undefined where there is always newer information. */
+  /** The response's `nextUpdate`. Undefined means that newer information is always available. */
   readonly nextUpdateMs: number | undefined;
 }
 
 const what = 'OCSP response';
 
-/** By SHA-1, which every responder knows; it only names the issuer. */
+/** Encodes an OCSP request. Uses SHA-1, which all responders support and which only identifies the issuer. */
 export function writeOcspRequest(question: OcspQuestion): Buffer {
   return encode(sequence(sequence(sequence(sequence(certificateId(question))))));
 }
@@ -39,8 +39,8 @@ function certificateId({ issuer, serial }: OcspQuestion) {
 }
 
 /**
- * What the response says of the certificate. Refuses one that is signed neither by its issuer, nor by whom that one has appointed
- * (§4.2.2.2), nor by one of `alsoTrusted` or whom those have appointed.
+ * Verifies an OCSP response and returns the certificate's status. Throws `invalid-input` unless it is signed by the
+ * issuer, a certificate in `alsoTrusted`, or a responder that one of them authorized (RFC 6960 §4.2.2.2).
  */
 export function readOcspResponse(
   der: Uint8Array,
@@ -68,7 +68,7 @@ export function readOcspResponse(
         signer.publicKey.type === algorithm.type &&
         isSignature(signature, { over: tbs.whole, key: publicKeyOf(signer, what), algorithm }),
     );
-  if (!isGenuine) return basic.refuse('it is not signed by the issuer, or by whom that one has appointed');
+  if (!isGenuine) return basic.refuse('it is not signed by the issuer or an authorized responder');
   return statusIn(basic.inside(tbs), question);
 }
 
@@ -77,9 +77,9 @@ function basicResponse(der: Uint8Array): DerReader {
   const response = outer.enter(0x30);
   outer.finish();
   const status = response.next(0x0a).content[0];
-  if (status !== 0) return response.refuse(`the responder refuses: ${status}`);
+  if (status !== 0) return response.refuse(`the responder returned error status ${status}`);
   const bytes = response.enter(0xa0).enter(0x30);
-  if (!oids.ocspBasic.equals(bytes.next(0x06).whole)) return bytes.refuse('it is of an unknown kind');
+  if (!oids.ocspBasic.equals(bytes.next(0x06).whole)) return bytes.refuse('unsupported response type');
   return bytes.inside(bytes.next(0x04)).enter(0x30);
 }
 
@@ -95,7 +95,7 @@ function isForOcsp({ der }: ParsedCertificate): boolean {
 
 function statusIn(tbs: DerReader, question: OcspQuestion): OcspStatus {
   tbs.optional(0xa0);
-  // Whoever the responder calls itself: the signature has said it.
+  // Skip the responder ID, because the signature already identifies the responder.
   tbs.any();
   tbs.time();
   const list = tbs.enter(0x30);

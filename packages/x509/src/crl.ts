@@ -1,14 +1,14 @@
-// Certificate revocation lists (RFC 5280 §5): written, and read strictly.
+// Encodes and strictly parses certificate revocation lists (RFC 5280 §5).
 import { bitString, type Der, encode, explicit, integer, sequence, time } from './der.ts';
 import { DerReader } from './der-reader.ts';
 import { type SignatureAlgorithm, type SigningKey, signatureLater } from './sign-der.ts';
 
 export interface CrlContent {
-  /** A name in DER. */
+  /** DER-encoded issuer name. */
   readonly issuer: Der;
   readonly thisUpdateMs: number;
   readonly nextUpdateMs: number;
-  /** The entries' SEQUENCEs, one after the other. */
+  /** Concatenated DER SEQUENCEs of the revoked certificate entries. */
   readonly entries: Uint8Array;
   readonly extensions: readonly Der[];
 }
@@ -20,7 +20,7 @@ export async function writeCrl(content: CrlContent, key: SigningKey, algorithm: 
     content.issuer,
     time(content.thisUpdateMs),
     time(content.nextUpdateMs),
-    // An empty list is left out, not written as empty.
+    // RFC 5280 requires an empty `revokedCertificates` list to be omitted.
     ...(content.entries.length === 0 ? [] : [sequence(content.entries)]),
     explicit(0, sequence(...content.extensions)),
   );
@@ -36,15 +36,15 @@ export interface ReadCrl {
   readonly signature: Uint8Array;
   readonly entries: readonly CrlEntry[];
   readonly thisUpdateMs: number;
-  /** Undefined where it doesn't say when there will be another. */
+  /** The CRL's `nextUpdate`, or undefined if it is absent. */
   readonly nextUpdateMs: number | undefined;
 }
 
 export interface CrlEntry {
-  /** Lower-case hex. */
+  /** Serial number in lowercase hex. */
   readonly serial: string;
   readonly revokedAtMs: number;
-  /** The whole SEQUENCE, with its reason where it has one. */
+  /** The entry's complete DER SEQUENCE, including any reason code. */
   readonly der: Uint8Array;
 }
 

@@ -10,19 +10,19 @@ describe('the DER reader', () => {
   test.each([
     ['nothing', '', 'offset 0: ends too early'],
     ['a tag alone', '30', 'offset 0: ends too early'],
-    ['a tag of more bytes', '1f8100', 'offset 0: tags of more than one byte'],
+    ['a multi-byte tag', '1f8100', 'offset 0: tags of more than one byte'],
     ['an indefinite length', '30800000', 'offset 0: indefinite lengths are not DER'],
     ['a long form for a short length', '30817f', 'offset 0: a length is not minimal'],
     ['a length with a leading zero', '30820080', 'offset 0: a length is not minimal'],
     ['a length of five bytes', '30850100000000', 'offset 0: a length has more than four bytes'],
     ['a length of 2^31', '308480000000', 'offset 0: a length reaches past the end'],
     ['a length that reaches one byte past the end', '040200', 'offset 0: a length reaches past the end'],
-    ['a length that is cut short', '308201', 'offset 0: ends too early'],
+    ['a truncated length', '308201', 'offset 0: ends too early'],
   ])('refuses %s', (_, hex, message) => {
     expect(() => reader(hex).any()).toThrow(`csr: malformed DER at ${message}`);
   });
 
-  test('refuses another tag than the schema has', () => {
+  test('rejects an unexpected tag', () => {
     expect(() => reader('0400').next(0x30)).toThrow('expected tag 0x30');
   });
 
@@ -35,12 +35,12 @@ describe('the DER reader', () => {
   test.each([
     ['an empty integer', '0200'],
     ['a negative integer', '0201ff'],
-    ['an integer with a needless zero', '0202007f'],
+    ['an integer with a redundant leading zero', '0202007f'],
   ])('refuses %s', (_, hex) => {
     expect(() => reader(hex).positiveInteger()).toThrow('an integer is');
   });
 
-  test('takes a sign byte away', () => {
+  test('strips the sign byte', () => {
     expect([...reader('02020080').positiveInteger()]).toEqual([0x80]);
     expect([...reader('020100').positiveInteger()]).toEqual([0]);
   });
@@ -65,7 +65,7 @@ describe('the DER reader', () => {
     },
   );
 
-  test('reads the times that the writer writes', () => {
+  test('round-trips encoded times', () => {
     fc.assert(
       fc.property(fc.integer({ min: 0, max: 253_402_300_799 }), (seconds) => {
         expect(new DerReader(encode(time(seconds * 1000)), 'csr').time()).toBe(seconds * 1000);
@@ -73,7 +73,7 @@ describe('the DER reader', () => {
     );
   });
 
-  test('walks any bytes to an end or a refusal', () => {
+  test('parses arbitrary bytes or throws LockstepError', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 64 }), (bytes) => {
         const from = new DerReader(bytes, 'csr');

@@ -1,18 +1,19 @@
-// A strict reader of DER: definite, minimal lengths, one-byte tags, no byte left over. It never recurses: callers follow a schema.
+// Strict DER reader: requires definite, minimal lengths and single-byte tags, and rejects trailing bytes. It never
+// recurses; callers follow their own schema.
 import { LockstepError } from '@lockstep/contract/errors';
 
 export interface DerElement {
   readonly tag: number;
   readonly content: Uint8Array;
-  /** Tag, length and content. */
+  /** The complete encoding: tag, length and content. */
   readonly whole: Uint8Array;
-  /** Where the content begins in the outermost input. */
+  /** Offset of the content in the outermost input. */
   readonly contentOffset: number;
 }
 
 export class DerReader {
   readonly #bytes: Uint8Array;
-  /** What is read, for messages: `csr`, `certificate`. */
+  /** Name of the input in error messages, such as `csr` or `certificate`. */
   readonly #what: string;
   readonly #offset: number;
   #at = 0;
@@ -27,7 +28,7 @@ export class DerReader {
     return this.#at >= this.#bytes.length;
   }
 
-  /** The tag of what comes next, or undefined at the end. */
+  /** Tag of the next element, or undefined at the end of the input. */
   get peek(): number | undefined {
     return this.#bytes[this.#at];
   }
@@ -39,12 +40,12 @@ export class DerReader {
     );
   }
 
-  /** The next element, whatever its tag. */
+  /** Reads the next element, regardless of its tag. */
   any(): DerElement {
     const start = this.#at;
     const tag = this.#bytes[start];
     if (tag === undefined) return this.refuse('ends too early');
-    if ((tag & 0x1f) === 0x1f) return this.refuse('tags of more than one byte are not used here');
+    if ((tag & 0x1f) === 0x1f) return this.refuse('tags of more than one byte are not supported');
     const { length, headerLength } = this.#length(start);
     const contentStart = start + headerLength;
     if (length > this.#bytes.length - contentStart) return this.refuse('a length reaches past the end');
@@ -74,7 +75,7 @@ export class DerReader {
     return { length, headerLength: 2 + count };
   }
 
-  /** The next element, which must have this tag. */
+  /** Reads the next element, which must have the given tag. */
   next(tag: number): DerElement {
     if (this.peek !== tag) return this.refuse(`expected tag 0x${tag.toString(16)}`);
     return this.any();
@@ -84,7 +85,7 @@ export class DerReader {
     return this.peek === tag ? this.any() : undefined;
   }
 
-  /** A reader of the next element's content. */
+  /** Consumes the next element and returns a reader for its content. */
   enter(tag: number): DerReader {
     return this.inside(this.next(tag));
   }
@@ -100,7 +101,7 @@ export class DerReader {
     return new DerReader(element.content, this.#what, element.contentOffset);
   }
 
-  /** The big-endian bytes of a positive INTEGER, without a sign byte. */
+  /** Reads a non-negative INTEGER and returns its big-endian bytes without the sign byte. */
   positiveInteger(): Uint8Array {
     const { content } = this.next(0x02);
     const [first, second] = content;
@@ -110,12 +111,12 @@ export class DerReader {
     return first === 0 && content.length > 1 ? content.subarray(1) : content;
   }
 
-  /** The bytes of a BIT STRING that has no unused bits. */
+  /** Reads a BIT STRING that has no unused bits and returns its bytes. */
   bitString(): Uint8Array {
     return this.bitStringElement().content;
   }
 
-  /** The same, so that what it wraps can be read. */
+  /** Reads a BIT STRING as an element, so that nested DER can be parsed with `inside`. */
   bitStringElement(): DerElement {
     const element = this.next(0x03);
     if (element.content[0] !== 0) return this.refuse('a bit string has unused bits');
@@ -128,7 +129,7 @@ export class DerReader {
     return content[0] === 0xff;
   }
 
-  /** Milliseconds of a UTCTime or GeneralizedTime in the forms of RFC 5280 §4.1.2.5. */
+  /** Reads a UTCTime or GeneralizedTime (RFC 5280 §4.1.2.5) as milliseconds since the Unix epoch. */
   time(): number {
     const element = this.any();
     const text = Buffer.from(element.content).toString('latin1');
@@ -138,13 +139,13 @@ export class DerReader {
         : element.tag === 0x18
           ? /^\d{14}Z$/.exec(text)?.[0]
           : undefined;
-    if (digits === undefined) return this.refuse('a time has another form than RFC 5280 gives');
+    if (digits === undefined) return this.refuse('a time is not in RFC 5280 format');
     const full = element.tag === 0x18 ? digits : `${Number(digits.slice(0, 2)) < 50 ? '20' : '19'}${digits}`;
     const iso = `${full.slice(0, 4)}-${full.slice(4, 6)}-${full.slice(6, 8)}T${full.slice(8, 10)}:${full.slice(10, 12)}:${full.slice(12, 14)}Z`;
     const ms = Date.parse(iso);
-    // Date.parse takes 30 February for 2 March.
+    // Date.parse rolls invalid dates over, for example from 30 February to 2 March.
     const isReal = !Number.isNaN(ms) && new Date(ms).toISOString().slice(0, 19) === iso.slice(0, 19);
-    return isReal ? ms : this.refuse('a time does not exist');
+    return isReal ? ms : this.refuse('invalid date or time');
   }
 
   finish(): void {

@@ -22,19 +22,19 @@ const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
 
 describe('DER', () => {
   test.each([
-    ['no object identifier', ''],
+    ['an empty string', ''],
     ['one arc', '1'],
     ['a first arc above 2', '3.1'],
-    ['a second arc above 39 below 2', '1.40'],
+    ['a second arc above 39 under arc 0 or 1', '1.40'],
     ['a leading zero', '1.2.03'],
     ['an arc of 16 digits', '1.2.1234567890123456'],
     ['an empty arc', '1..2'],
     ['33 arcs', `1${'.1'.repeat(31)}`],
-  ])('%s is no object identifier', (_, text) => {
+  ])('rejects %s as an OID', (_, text) => {
     expect(oidOf(text)).toBeUndefined();
   });
 
-  test('an object identifier of 31 arcs is one', () => {
+  test('accepts an OID with 31 arcs', () => {
     expect(oidOf(`1${'.1'.repeat(30)}`)).toBeDefined();
   });
 
@@ -43,7 +43,7 @@ describe('DER', () => {
     ['2.5.29.17', '0603551d11'],
     ['2.999.3', '0603883703'],
     ['0.9.2342.19200300.100.1.1', '060a0992268993f22c640101'],
-  ])('%s is written as X.690 has it, and read back', (dotted, encoded) => {
+  ])('encodes and decodes OID %s according to X.690', (dotted, encoded) => {
     expect(hex(oid(dotted))).toBe(encoded);
     expect(oidTextOf(oid(dotted))).toBe(dotted);
   });
@@ -59,7 +59,7 @@ describe('DER', () => {
     expect(hex(encode(integer(n)))).toBe(encoded);
   });
 
-  test('an integer of bytes loses leading zeros and gets a sign byte', () => {
+  test('strips leading zeros from an integer and adds a sign byte', () => {
     expect(hex(encode(integerOfBytes(Buffer.from('0000ff', 'hex'))))).toBe('020200ff');
     expect(hex(encode(integerOfBytes(Buffer.from('000000', 'hex'))))).toBe('020100');
     expect(hex(encode(integerOfBytes(Buffer.alloc(0))))).toBe('020100');
@@ -81,7 +81,7 @@ describe('DER', () => {
     [[5, 6], '03020106'],
     [[0, 2, 4], '030203a8'],
     [[8], '0303070080'],
-  ])('the bits %j leave trailing zeros out', (bits, encoded) => {
+  ])('encodes named bits %j without trailing zeros', (bits, encoded) => {
     expect(hex(encode(namedBits(bits)))).toBe(encoded);
   });
 
@@ -103,7 +103,7 @@ describe('DER', () => {
     expect(isPrintable("Acme (Berlin), Inc. - 50/50: a+b=c? '")).toBe(true);
   });
 
-  test('a tree of any shape is read by an independent parser to the same bytes', () => {
+  test('arbitrary trees round-trip through an independent parser', () => {
     const leaf = fc.oneof(
       fc.uint8Array({ maxLength: 300 }).map((bytes) => octetString(bytes)),
       fc.uint8Array({ maxLength: 300 }).map((bytes) => bitString(bytes)),

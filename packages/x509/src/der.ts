@@ -1,12 +1,13 @@
-// DER (X.690) values as a tree that knows its length, so that a whole certificate is written into one buffer in one pass.
+// DER (X.690) encoder. Values form a tree with precomputed lengths, so a certificate is written to one buffer in a
+// single pass.
 
-/** An encoded value, or one that is encoded with its parts. */
+/** A DER value: either encoded bytes or a tree node that has not been serialized yet. */
 export type Der = Uint8Array | Wrapped;
 
 interface Wrapped {
   readonly tag: number;
   readonly contentLength: number;
-  /** Tag, length and content: what a parent adds up. */
+  /** Total encoded size, including the tag and length bytes. */
   readonly length: number;
   readonly parts: readonly Der[];
 }
@@ -44,7 +45,7 @@ function lengthBytes(length: number): number {
   return length < 0x100 ? 1 : length < 0x1_0000 ? 2 : length < 0x100_0000 ? 3 : 4;
 }
 
-/** One value under a tag of one byte. */
+/** Builds a value with a single-byte tag and `parts` as its content. */
 export function wrap(tag: number, parts: readonly Der[]): Wrapped {
   let contentLength = 0;
   for (const part of parts) contentLength += part.length;
@@ -53,19 +54,19 @@ export function wrap(tag: number, parts: readonly Der[]): Wrapped {
 }
 
 export const sequence = (...parts: readonly Der[]): Wrapped => wrap(0x30, parts);
-/** A SET OF with one element, for which DER asks for no order. */
+/** Builds a SET OF with a single element, which needs no DER sorting. */
 export const setOfOne = (part: Der): Wrapped => wrap(0x31, [part]);
 export const octetString = (content: Der): Wrapped => wrap(0x04, [content]);
-/** `[n] EXPLICIT`. */
+/** Builds an `[n] EXPLICIT` tagged value. */
 export const explicit = (n: number, ...parts: readonly Der[]): Wrapped => wrap(0xa0 | n, parts);
-/** `[n] IMPLICIT` of a value whose content is plain bytes. */
+/** Builds a primitive `[n] IMPLICIT` tagged value. */
 export const implicit = (n: number, content: Uint8Array): Wrapped => wrap(0x80 | n, [content]);
 
 const zero = Buffer.from([0]);
-/** A BIT STRING of whole bytes. */
+/** Builds a BIT STRING with no unused bits. */
 export const bitString = (content: Uint8Array): Wrapped => wrap(0x03, [zero, content]);
 
-/** A BIT STRING of named flags (X.680 §22.7): bit 0 is the first; trailing zero bits are left out. */
+/** Builds a named-bit BIT STRING (X.680 §22.7). Bit 0 comes first, and trailing zero bits are omitted. */
 export function namedBits(bits: readonly number[]): Wrapped {
   const last = Math.max(...bits);
   const content = Buffer.alloc(2 + (last >> 3));
@@ -77,7 +78,10 @@ export function namedBits(bits: readonly number[]): Wrapped {
   return wrap(0x03, [content]);
 }
 
-/** A positive INTEGER from its big-endian bytes: leading zeros go, a sign byte comes where the top bit is set. */
+/**
+ * Builds a non-negative INTEGER from big-endian bytes. Strips leading zeros and adds a sign byte if the high bit is
+ * set.
+ */
 export function integerOfBytes(bytes: Uint8Array): Wrapped {
   let start = 0;
   while (start < bytes.length - 1 && bytes[start] === 0) start++;
@@ -95,12 +99,12 @@ export const derNull: Buffer = Buffer.from([0x05, 0x00]);
 export const utf8String = (text: string): Wrapped => wrap(0x0c, [Buffer.from(text, 'utf8')]);
 export const printableString = (text: string): Wrapped => wrap(0x13, [Buffer.from(text, 'latin1')]);
 
-/** Is it made of PrintableString's characters only (X.680 §41.4)? */
+/** Reports whether `text` contains only PrintableString characters (X.680 §41.4). */
 export function isPrintable(text: string): boolean {
   return /^[A-Za-z0-9 '()+,\-./:=?]*$/.test(text);
 }
 
-/** A time in whole seconds: UTCTime to the end of 2049, GeneralizedTime after (RFC 5280 §4.1.2.5). */
+/** Encodes a time in whole seconds: UTCTime through 2049, GeneralizedTime afterwards (RFC 5280 §4.1.2.5). */
 export function time(ms: number): Wrapped {
   const iso = new Date(ms).toISOString();
   const digits = iso.slice(5, 7) + iso.slice(8, 10) + iso.slice(11, 13) + iso.slice(14, 16) + iso.slice(17, 19);
@@ -108,7 +112,7 @@ export function time(ms: number): Wrapped {
     ? wrap(0x17, [Buffer.from(`${iso.slice(2, 4)}${digits}Z`, 'latin1')])
     : wrap(0x18, [Buffer.from(`${iso.slice(0, 4)}${digits}Z`, 'latin1')]);
 }
-/** GeneralizedTime whatever the year, as OCSP has it (RFC 6960 §4.2.1). */
+/** Encodes a GeneralizedTime regardless of the year, as OCSP requires (RFC 6960 §4.2.1). */
 export function generalizedTime(ms: number): Wrapped {
   const digits = new Date(ms).toISOString().slice(0, 19).replaceAll(/\D/g, '');
   return wrap(0x18, [Buffer.from(`${digits}Z`, 'latin1')]);
@@ -116,7 +120,7 @@ export function generalizedTime(ms: number): Wrapped {
 const utcTimeStartMs = Date.UTC(1950, 0, 1);
 const utcTimeEndMs = Date.UTC(2050, 0, 1);
 
-/** An OBJECT IDENTIFIER from its dotted form, or undefined when it is not one. */
+/** Encodes a dotted OBJECT IDENTIFIER. Returns undefined if it is invalid. */
 export function oidOf(dotted: string): Buffer | undefined {
   if (dotted.length > 128 || !/^[0-2](\.(0|[1-9]\d{0,14})){1,30}$/.test(dotted)) return undefined;
   const [first = 0, second = 0, ...rest] = dotted.split('.').map(Number);
@@ -132,7 +136,7 @@ function base128(arc: number): readonly number[] {
   return digits;
 }
 
-/** The dotted form of an encoded OBJECT IDENTIFIER, or undefined where it is not one that `oidOf` would write. */
+/** Decodes an OBJECT IDENTIFIER to dotted form. Returns undefined if the encoding is invalid or not canonical. */
 export function oidTextOf(der: Uint8Array): string | undefined {
   const arcs: number[] = [];
   let arc = 0;
@@ -148,9 +152,9 @@ export function oidTextOf(der: Uint8Array): string | undefined {
   return oidOf(text)?.equals(der) === true ? text : undefined;
 }
 
-/** An OBJECT IDENTIFIER that the code itself names. */
+/** Encodes a constant OBJECT IDENTIFIER and throws if it is invalid. Use `tryEncodeOid` for untrusted input. */
 export function oid(dotted: string): Buffer {
   const encoded = oidOf(dotted);
-  if (encoded === undefined) throw new Error(`invariant broken: ${dotted} is no object identifier`);
+  if (encoded === undefined) throw new Error(`invariant broken: ${dotted} is not an object identifier`);
   return encoded;
 }

@@ -1,4 +1,4 @@
-// X.509 extensions (RFC 5280 §4.2), each as the SEQUENCE that a certificate holds.
+// Builders for X.509 extensions (RFC 5280 §4.2). Each returns a complete Extension SEQUENCE.
 import { LockstepError } from '@lockstep/contract/errors';
 import {
   type Der,
@@ -18,11 +18,11 @@ import { type AlternativeNames, generalNames, maskOf, type Network, uriName } fr
 import * as oids from './oids.ts';
 import type { KeyType } from './public-key.ts';
 
-/** An extension that was read, and can be written again as it is. */
+/** A parsed extension that retains its encoding, so that it can be copied verbatim. */
 export interface ReadExtension {
   /** The object identifier in DER. */
   readonly id: Uint8Array;
-  /** The whole SEQUENCE. */
+  /** The complete Extension SEQUENCE in DER. */
   readonly der: Uint8Array;
 }
 
@@ -33,31 +33,31 @@ export const subjectKeyIdentifier = (id: Uint8Array): Der => extension(oids.subj
 export const authorityKeyIdentifier = (id: Uint8Array): Der =>
   extension(oids.authorityKeyIdentifier, sequence(implicit(0, id)));
 
-/** Critical where the subject is empty (RFC 5280 §4.2.1.6). */
+/** Builds the subjectAltName extension, which is critical if the subject is empty (RFC 5280 §4.2.1.6). */
 export function subjectAltName(names: AlternativeNames, { isSubjectEmpty }: { isSubjectEmpty: boolean }): Der {
   return (isSubjectEmpty ? critical : extension)(oids.subjectAltName, generalNames(names));
 }
 
-/** For a certificate authority. `maxPathLength` undefined sets no limit. */
+/** Builds the basicConstraints extension for a CA. An undefined `maxPathLength` sets no limit. */
 export function authorityConstraints(maxPathLength: number | undefined): Der {
   return critical(
     oids.basicConstraints,
     maxPathLength === undefined ? sequence(derTrue) : sequence(derTrue, integer(maxPathLength)),
   );
 }
-/** For a leaf whose verifier wants to read that it is no authority. */
+/** A basicConstraints extension that explicitly marks a certificate as not a CA. */
 export const leafConstraints: Buffer = encode(critical(oids.basicConstraints, sequence()));
 
-/** Names that certificates below an authority may have, or not. Each is checked before. */
+/** Permitted or excluded name subtrees of a CA. The caller must validate them. */
 export interface NameConstraints {
-  /** A leading dot stands for subdomains alone (RFC 5280 §4.2.1.10 knows only hosts and below). */
+  /** DNS domains. A leading dot matches subdomains only, a convention that RFC 5280 §4.2.1.10 does not define. */
   readonly dns: readonly string[];
   readonly emails: readonly string[];
   readonly uris: readonly string[];
   readonly networks: readonly Network[];
 }
 
-/** Undefined where they constrain nothing. */
+/** Builds the nameConstraints extension. Returns undefined if both sets are empty. */
 export function nameConstraints(permitted: NameConstraints, excluded: NameConstraints): Der | undefined {
   const parts = [subtrees(0xa0, permitted), subtrees(0xa1, excluded)].filter((part) => part.contentLength > 0);
   return parts.length === 0 ? undefined : critical(oids.nameConstraints, sequence(...parts));
@@ -71,14 +71,17 @@ function subtrees(tag: number, { dns, emails, uris, networks }: NameConstraints)
 }
 
 export const crlNumber = (bytes: Der): Der => extension(oids.crlNumber, bytes);
-/** Marks a delta CRL, and names the complete one that it adds to (RFC 5280 §5.2.4). */
+/** Builds the extension that marks a delta CRL and identifies its base CRL (RFC 5280 §5.2.4). */
 export const deltaCrlIndicator = (bytes: Der): Der => critical(oids.deltaCrlIndicator, bytes);
 
-/** Says that a CRL has only those certificates which name one of these places (RFC 5280 §5.2.5). */
+/**
+ * Builds the extension that limits a CRL's scope to certificates with one of these distribution points (RFC 5280
+ * §5.2.5).
+ */
 export const issuingDistributionPoint = (uris: readonly string[]): Der =>
   critical(oids.issuingDistributionPoint, sequence(explicit(0, wrap(0xa0, uris.map(uriName)))));
 
-/** Where a certificate says that its issuer, CRL and OCSP responder are. */
+/** Issuer, CRL and OCSP responder URLs to embed in a certificate. */
 export interface Urls {
   readonly issuingCertificates: readonly string[];
   readonly crlDistributionPoints: readonly string[];
@@ -86,7 +89,7 @@ export interface Urls {
   readonly deltaCrlDistributionPoints: readonly string[];
 }
 
-/** Where to find the issuer, its CRL and its OCSP responder: up to three extensions. */
+/** Builds the authorityInfoAccess, cRLDistributionPoints and freshestCRL extensions, omitting those without URLs. */
 export function locations(urls: Urls): readonly Der[] {
   const descriptions = [
     ...urls.ocspServers.map((uri) => sequence(oids.accessOcsp, uriName(uri))),
@@ -112,7 +115,7 @@ export function certificatePolicies(policies: readonly string[]): Der {
   );
 }
 
-/** Go's names of the key usages, in the order of their bits. */
+/** Key usage names as in Go, indexed by bit number. */
 const usageNames = [
   'digitalsignature',
   'contentcommitment',
@@ -127,14 +130,14 @@ const usageNames = [
 type UsageBits = readonly number[];
 
 const signingOnly: UsageBits = [0, 1, 5, 6];
-/** What a key of each type can do: RFC 8813 §3 for EC, RFC 8410 §5 for Ed25519. */
+/** Key usage bits allowed for each key type (RFC 8813 §3 for EC, RFC 8410 §5 for Ed25519). */
 const possible: { readonly [type in KeyType]: UsageBits } = {
   rsa: [0, 1, 2, 3, 5, 6],
   ec: [...signingOnly, 4, 7, 8],
   ed25519: signingOnly,
 };
 
-/** The bits that `key_usage` names. Refuses an unknown name, and those that only an authority has. */
+/** Converts `key_usage` names to bit numbers. Throws `invalid-input` for unknown or CA-only usages. */
 export function leafUsageBits(names: readonly string[]): UsageBits {
   return names.map((name) => {
     const spelled = name.toLowerCase().replace(/^keyusage/, '');
@@ -146,20 +149,23 @@ export function leafUsageBits(names: readonly string[]): UsageBits {
   });
 }
 
-/** Those bits that a key of this type can have; undefined where none is left. RSA's default keeps KeyAgreement out, which RSA can't do. */
+/**
+ * Builds the keyUsage extension without the bits that the key type cannot use, such as keyAgreement for RSA. Returns
+ * undefined if none remain.
+ */
 export function keyUsage(bits: UsageBits, type: KeyType): Der | undefined {
   const left = bits.filter((bit) => possible[type].includes(bit));
   return left.length === 0 ? undefined : critical(oids.keyUsage, namedBits(left));
 }
 
-/** For an authority: it signs certificates and CRLs, and does what else is named. */
+/** Builds a CA's keyUsage extension: keyCertSign, cRLSign and the usages in `names`. */
 export function authorityUsageWith(names: readonly string[]): Der {
   const others = names.filter((name) => !/^(keyusage)?(certsign|crlsign)$/i.test(name));
   return critical(oids.keyUsage, namedBits([...new Set([5, 6, ...leafUsageBits(others)])]));
 }
 export const authorityUsage: Buffer = encode(authorityUsageWith([]));
 
-/** Go's names of the extended key usages. */
+/** Maps Go's extended key usage names to OIDs. */
 const purposes: ReadonlyMap<string, Buffer> = new Map([
   ['any', oid('2.5.29.37.0')],
   ['serverauth', oid('1.3.6.1.5.5.7.3.1')],
@@ -186,7 +192,10 @@ export interface Purposes {
   readonly ext_key_usage_oids: readonly string[];
 }
 
-/** What the flags and lists of a role add up to; undefined where that is nothing. Refuses an unknown name or a malformed OID. */
+/**
+ * Builds the extKeyUsage extension for a role, or returns undefined if it has no usages. Throws `invalid-input` for an
+ * unknown name or malformed OID.
+ */
 export function extendedKeyUsage(role: Purposes): Der | undefined {
   const names = [
     ...(role.server_flag ? ['serverauth'] : []),

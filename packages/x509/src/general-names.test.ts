@@ -22,7 +22,7 @@ describe('addresses', () => {
     '[::1]',
     ' 1.2.3.4',
     '１.2.3.4',
-  ])('"%s" is none', (text) => {
+  ])('rejects "%s"', (text) => {
     expect(ipBytes(text)).toBeUndefined();
   });
   test.each([
@@ -34,10 +34,10 @@ describe('addresses', () => {
     ['::FFFF:102:304', '01020304'],
     ['64:ff9b::1.2.3.4', '0064ff9b000000000000000001020304'],
     ['1::', `0001${'0'.repeat(28)}`],
-  ])('%s is %s', (text, hex) => {
+  ])('parses %s as %s', (text, hex) => {
     expect(Buffer.from(ipBytes(text) ?? []).toString('hex')).toBe(hex);
   });
-  test('are read back from their own text', () => {
+  test('round-trip through their text form', () => {
     fc.assert(
       fc.property(fc.oneof(fc.ipV4(), fc.ipV6()), (text) => {
         const bytes = ipBytes(text);
@@ -59,10 +59,10 @@ describe('networks', () => {
     '::1/64',
     '10.0.0.0/8/8',
     '::ffff:10.0.0.0/104',
-  ])('%s is none', (text) => {
+  ])('rejects %s', (text) => {
     expect(networkOf(text)).toBeUndefined();
   });
-  test('hold the addresses of their prefix and no others', () => {
+  test('contain exactly the addresses that match their prefix', () => {
     const inside = (ip: string, cidr: string): boolean => isWithin(ipBytes(ip) ?? new Uint8Array(), network(cidr));
     expect(inside('10.255.255.255', '10.0.0.0/8')).toBe(true);
     expect(inside('11.0.0.0', '10.0.0.0/8')).toBe(false);

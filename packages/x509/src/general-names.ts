@@ -8,11 +8,11 @@ export interface OtherName {
   readonly value: string;
 }
 
-/** Names that a certificate holds, each in the form in which it is written. */
+/** A certificate's subject alternative names, normalized and ready to encode. */
 export interface AlternativeNames {
   readonly dns: readonly string[];
   readonly emails: readonly string[];
-  /** Four or sixteen bytes each. */
+  /** IP addresses of 4 or 16 bytes each. */
   readonly ips: readonly Uint8Array[];
   readonly uris: readonly string[];
   readonly others: readonly OtherName[];
@@ -36,16 +36,19 @@ export function generalNames(names: AlternativeNames): Der {
   return sequence(...parts);
 }
 
-/** `[0]` with one URI, as distribution points and access descriptions hold it. */
+/** Builds a URI GeneralName, as used in distribution points and access descriptions. */
 export const uriName = (uri: string): Der => wrap(0x86, [ascii(uri)]);
 
-/** The bytes of an address, four where it is IPv4 or maps one; undefined where it is none, or has a zone. */
+/**
+ * Parses an IP address. IPv4 and IPv4-mapped addresses yield four bytes. Returns undefined if the address is invalid or
+ * has a zone.
+ */
 export function ipBytes(text: string): Uint8Array | undefined {
   const address = parseIp(text);
   return address === undefined ? undefined : Uint8Array.from(address.toByteArray());
 }
 
-/** An IPv4 address that came mapped into IPv6 (RFC 4291 §2.5.5.2) as its four bytes, so that rules for IPv4 hold for it. */
+/** Converts an IPv4-mapped IPv6 address (RFC 4291 §2.5.5.2) to four bytes, so that IPv4 rules apply to it. */
 export function shortestIp(bytes: Uint8Array): Uint8Array {
   const mapsIpv4 =
     bytes.length === 16 &&
@@ -55,13 +58,13 @@ export function shortestIp(bytes: Uint8Array): Uint8Array {
   return mapsIpv4 ? bytes.subarray(12) : bytes;
 }
 
-/** Addresses with one prefix. */
+/** An IP network: a base address and a prefix length. */
 export interface Network {
   readonly bytes: Uint8Array;
   readonly prefixBits: number;
 }
 
-/** `10.0.0.0/8`, `fd00::/8`. Undefined where it is not one, or has bits set past its prefix. */
+/** Parses CIDR notation, such as `10.0.0.0/8`. Returns undefined if it is invalid or has host bits set. */
 export function networkOf(text: string): Network | undefined {
   const [address = '', prefix = '', more] = text.split('/');
   const bytes = ipBytes(address);
@@ -77,7 +80,7 @@ export function isWithin(ip: Uint8Array, { bytes, prefixBits }: Network): boolea
   return bytes.every((byte, at) => ((byte ^ (ip[at] ?? 0)) & maskByte(prefixBits, at)) === 0);
 }
 
-/** As many bytes as the network's addresses have. */
+/** Returns the network mask, with the same length as the address. */
 export function maskOf({ bytes, prefixBits }: Network): Uint8Array {
   return Uint8Array.from(bytes, (_, at) => maskByte(prefixBits, at));
 }

@@ -1,5 +1,5 @@
-// New key pairs. Curve keys are drawn from the call's randomness and written as DER here: exporting them through OpenSSL's encoders
-// costs more than signing does.
+// Key pair generation. Elliptic curve keys use the call's random source and are DER-encoded here, because OpenSSL's
+// encoders cost more than a signature.
 import { createECDH } from 'node:crypto';
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
@@ -11,20 +11,20 @@ import { extractPublicKey, loadStoredPrivateKey } from './stored-key.ts';
 
 export interface KeySpec {
   readonly type: KeyType;
-  /** 0 is the type's default: P-256, RSA-2048. */
+  /** Key size in bits. 0 selects the type's default: P-256 or RSA-2048. */
   readonly bits: number;
 }
 
 export interface KeyPair {
   readonly publicKey: PublicKey;
   readonly pkcs8: Buffer;
-  /** The older form of each type: `EC PRIVATE KEY`, `RSA PRIVATE KEY`; Ed25519 has none but PKCS #8. */
+  /** The key in SEC 1 (`EC PRIVATE KEY`) or PKCS #1 (`RSA PRIVATE KEY`) format. Ed25519 has only PKCS #8. */
   readonly traditional: { readonly label: string; readonly der: Buffer };
 }
 
 const rsaSizes: readonly number[] = [2048, 3072, 4096];
 
-/** The key that a type and a size ask for. Refuses sizes that this engine doesn't make, naming `key_bits`. */
+/** Validates a key size and applies the type's default. Throws `invalid-input` for unsupported `key_bits`. */
 export function keySpec(type: KeyType, bits: number): KeySpec {
   const allowed = type === 'rsa' ? rsaSizes : type === 'ec' ? curves.map((curve) => curve.bits) : [];
   if (type === 'ed25519') {
@@ -48,7 +48,7 @@ export async function generateKey(call: Pick<Call, 'random' | 'offload'>, spec: 
 
 async function rsaKey(call: Pick<Call, 'offload'>, bits: number): Promise<KeyPair> {
   const made = await call.offload<GeneratedRsaKey>({
-    // Beside this file, whether it runs as it is or compiled.
+    // Reuse this module's extension, so that the path resolves in both source and compiled builds.
     module: new URL(import.meta.url.replace(/generate-key(\.[a-z]+)$/, 'generate-rsa-key$1')),
     exportName: 'generateRsaKey',
     argument: bits,
@@ -74,7 +74,7 @@ function ed25519Key(call: Pick<Call, 'random'>): KeyPair {
   };
 }
 
-/** Both forms of one curve's keys, with all that never changes written once. */
+/** Reusable ECDH context and pre-encoded parameters for one curve. */
 interface CurveWriter {
   readonly ecdh: ReturnType<typeof createECDH>;
   readonly parameters: Buffer;
@@ -110,7 +110,7 @@ function curveKey(curve: Curve, random: (size: number) => Buffer): KeyPair {
   };
 }
 
-/** FIPS 186-5 A.2.2: draws until the number is a key of the curve, which the first one nearly always is. */
+/** Generates a private scalar by rejection sampling (FIPS 186-5 A.2.2). The first candidate is almost always valid. */
 function drawScalar(
   ecdh: CurveWriter['ecdh'],
   curve: Curve,
@@ -124,7 +124,7 @@ function drawScalar(
     ecdh.setPrivateKey(secret);
     return { secret, point: ecdh.getPublicKey() };
   }
-  throw new LockstepError('internal', `no private key in ${keyDrawsMax} draws: the source of randomness is broken`);
+  throw new LockstepError('internal', `no valid private key after ${keyDrawsMax} attempts: the source of randomness is broken`);
 }
 
 /** The orders of the curves' base points (SEC 2 §2.4.2, §2.5.1, §2.6.1). */

@@ -7,7 +7,7 @@ export interface GeneratedRsaKey {
   readonly publicPkcs1: Uint8Array;
 }
 
-/** `bits` is 2048, 3072 or 4096; the exponent is 65537. */
+/** Generates an RSA key of 2048, 3072 or 4096 bits with public exponent 65537. */
 export function generateRsaKey(bits: number): GeneratedRsaKey {
   const { publicKey, privateKey } = generateKeyPairSync('rsa', { modulusLength: bits, publicExponent: 0x10001 });
   return {

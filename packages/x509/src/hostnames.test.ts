@@ -4,7 +4,7 @@ import { hostnameOf, parseName } from './hostnames.ts';
 
 const label63 = 'a'.repeat(63);
 
-describe('hostnameOf', () => {
+describe('normalizeHostname', () => {
   test.each([
     ['an empty name', ''],
     ['an empty label', 'a..b'],
@@ -13,10 +13,10 @@ describe('hostnameOf', () => {
     ['a leading hyphen', '-a.b'],
     ['a trailing hyphen', 'a-.b'],
     ['an underscore', '_dmarc.example.com'],
-    ['a label of 64', `${label63}a.com`],
+    ['a 64-character label', `${label63}a.com`],
     ['254 characters', `${label63}.${label63}.${label63}.${'a'.repeat(62)}`],
     ['an IPv4 address', '10.0.0.1'],
-    ['what a URL reads as an address', 'a.1'],
+    ['a name that URL parsers treat as an IP address', 'a.1'],
     ['an IPv6 address', '::1'],
     ['a space', 'a b.com'],
     ['a NUL', 'a\0.com'],
@@ -41,11 +41,11 @@ describe('hostnameOf', () => {
     ['1.a', '1.a'],
     [`${label63}.com`, `${label63}.com`],
     [`${label63}.${label63}.${label63}.${'a'.repeat(61)}`, `${label63}.${label63}.${label63}.${'a'.repeat(61)}`],
-  ])('takes %s as %s', (text, host) => {
+  ])('normalizes %s to %s', (text, host) => {
     expect(hostnameOf(text)).toBe(host);
   });
 
-  test('a hostname of a hostname is itself', () => {
+  test('is idempotent', () => {
     fc.assert(
       fc.property(fc.oneof(fc.domain(), fc.string({ unit: 'grapheme' })), (text) => {
         const host = hostnameOf(text);
@@ -54,7 +54,7 @@ describe('hostnameOf', () => {
     );
   });
 
-  test('a hostile name of 4096 characters is judged at once', () => {
+  test('processes a malicious 4096-character name quickly', () => {
     const start = performance.now();
     for (const text of ['a-'.repeat(2048), `${'a'.repeat(60)}-`.repeat(60), 'é'.repeat(4096)]) hostnameOf(text);
     expect(performance.now() - start).toBeLessThan(500);
@@ -63,7 +63,7 @@ describe('hostnameOf', () => {
 
 describe('parseName', () => {
   test.each(['*', '*.', '*a.b', 'a*.b', 'a.*.b', '*.*.b', '**.b', '*.10.0.0.1', '*.a.b.'])(
-    '%s is no wildcard',
+    'rejects the invalid wildcard %s',
     (text) => {
       expect(parseName(text)).toBeUndefined();
     },
@@ -79,10 +79,10 @@ describe('parseName', () => {
     '*@*.com',
     `${'a'.repeat(65)}@c.com`,
     'a@[1.2.3.4]',
-  ])('%s is no mailbox', (text) => {
+  ])('rejects the invalid email address %s', (text) => {
     expect(parseName(text)).toBeUndefined();
   });
-  test('tells hosts, wildcards and mailboxes apart', () => {
+  test('distinguishes hostnames, wildcards and email addresses', () => {
     expect(parseName('A.b')).toEqual({ name: 'a.b', kind: 'host', host: 'a.b' });
     expect(parseName('*.A.b')).toEqual({ name: '*.a.b', kind: 'wildcard', host: 'a.b' });
     expect(parseName(`${'A'.repeat(64)}@B.c`)).toEqual({ name: `${'A'.repeat(64)}@b.c`, kind: 'email', host: 'b.c' });

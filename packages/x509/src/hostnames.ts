@@ -1,4 +1,4 @@
-// Names in their final form: what a certificate holds and what roles are matched against.
+// Normalizes hostnames, wildcards and email addresses for use in certificates and role matching.
 import { domainToASCII, domainToUnicode } from 'node:url';
 import { hostnameLengthMax, mailboxLengthMax } from './limits.ts';
 
@@ -6,18 +6,19 @@ const label = '[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?';
 const hostname = new RegExp(`^${label}(?:\\.${label})*$`);
 
 /**
- * A host's name in lower-case ASCII (RFC 1123 §2.1), or undefined. Unicode becomes punycode where that is reversible to the very
- * same text; look-alikes that IDNA would map away (full-width letters, the Kelvin sign) are no hostnames, nor are addresses.
+ * Returns a hostname in lowercase ASCII (RFC 1123 §2.1), or undefined if it is invalid. Unicode is converted to
+ * Punycode only if it round-trips exactly. Rejects IP addresses and lookalikes that IDNA would remap, such as
+ * full-width letters and the Kelvin sign.
  */
 export function hostnameOf(text: string): string | undefined {
   const ascii = isAscii(text) ? text.toLowerCase() : punycodeOf(text);
   if (ascii === undefined || ascii.length > hostnameLengthMax || !hostname.test(ascii)) return undefined;
   if (ascii.includes('xn--') && !isPunycode(ascii)) return undefined;
-  // A last label of digits alone would be read as an address (URL standard, IPv4 parser).
+  // URL parsers treat a name with a numeric last label as an IPv4 address (WHATWG URL standard).
   return /(?:^|\.)\d+$/.test(ascii) ? undefined : ascii;
 }
 
-/** Does every label that says it is punycode decode, and encode to itself again? */
+/** Reports whether every `xn--` label decodes and re-encodes to itself. */
 function isPunycode(ascii: string): boolean {
   const unicode = domainToUnicode(ascii);
   return !/(?:^|\.)xn--/.test(unicode) && domainToASCII(unicode) === ascii;
@@ -33,16 +34,19 @@ function punycodeOf(text: string): string | undefined {
   return ascii !== '' && domainToUnicode(ascii) === text ? ascii : undefined;
 }
 
-/** A name with its parts apart, every one in its final form. */
+/** A normalized hostname, wildcard or email address. */
 export interface ParsedName {
-  /** What the certificate gets. */
+  /** The full name as it appears in the certificate. */
   readonly name: string;
   readonly kind: 'host' | 'wildcard' | 'email';
-  /** The host, what follows `*.`, or what follows the `@`. */
+  /** The host part, without any `*.` or `mailbox@` prefix. */
   readonly host: string;
 }
 
-/** `host`, `*.host` or `mailbox@host`. Undefined where it is none of them. A `*` must be the whole leftmost label (RFC 9525 §6.3). */
+/**
+ * Parses `host`, `*.host` or `mailbox@host`, and returns undefined for anything else. A `*` must be the entire leftmost
+ * label (RFC 9525 §6.3).
+ */
 export function parseName(text: string): ParsedName | undefined {
   if (text.includes('@')) return parseEmail(text);
   if (!text.includes('*')) {
@@ -53,7 +57,7 @@ export function parseName(text: string): ParsedName | undefined {
   return host === undefined ? undefined : { name: `*.${host}`, kind: 'wildcard', host };
 }
 
-/** The mailbox is a dot-atom (RFC 5322 §3.2.3) in ASCII. */
+/** Parses an email address whose local part is an ASCII dot-atom (RFC 5322 §3.2.3). */
 function parseEmail(text: string): ParsedName | undefined {
   const [mailbox = '', domain = '', more] = text.split('@');
   const host = hostnameOf(domain);

@@ -1,4 +1,4 @@
-// Private keys that callers bring along.
+// Imports private keys supplied by clients.
 import { LockstepError } from '@lockstep/contract/errors';
 import { DerReader } from './der-reader.ts';
 import type { PemBlock } from './pem.ts';
@@ -9,7 +9,7 @@ import { parseUntrustedPrivateKey } from './untrusted-key.ts';
 
 export const isPrivateKey = ({ label }: PemBlock): boolean => label.endsWith('PRIVATE KEY');
 
-/** A private key and its public one. Refuses what is encrypted, weak, or of a kind that this package doesn't sign with. */
+/** Parses a private key and derives its public key. Throws `invalid-input` if it is encrypted, weak or unsupported. */
 export function importPrivateKey({ label, der }: PemBlock, field: string): { key: KeptKey; publicKey: PublicKey } {
   if (!/^(RSA |EC )?PRIVATE KEY$/.test(label))
     throw new LockstepError('invalid-input', `${field}: a ${label} is not supported: use PKCS #8 without encryption`);
@@ -18,7 +18,7 @@ export function importPrivateKey({ label, der }: PemBlock, field: string): { key
   return { key: { type: publicKey.type, bits: publicKey.bits, pkcs8 }, publicKey };
 }
 
-/** Of a key that was imported or made here. */
+/** Returns the public key of a trusted PKCS #8 private key. */
 export function publicPartOf(pkcs8: Uint8Array, field: string): PublicKey {
   const key = loadStoredPrivateKey(pkcs8);
   const spki = extractPublicKey(key).export({ type: 'spki', format: 'der' });

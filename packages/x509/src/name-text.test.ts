@@ -12,7 +12,7 @@ describe('a distinguished name as text', () => {
     ['no attribute', nameOf(), ''],
     ['one', nameOf(setOfOne(attribute(commonName, 'Root'))), 'CN=Root'],
     [
-      'several, the last first',
+      'multiple attributes in reverse order',
       nameOf(
         setOfOne(sequence(oid('2.5.4.6'), printableString('DE'))),
         setOfOne(attribute(organization, 'Example')),
@@ -21,16 +21,16 @@ describe('a distinguished name as text', () => {
       'CN=Root,O=Example,C=DE',
     ],
     [
-      'two in one set',
+      'a multi-valued RDN',
       nameOf(wrap(0x31, [encode(attribute(commonName, 'a')), encode(attribute(organization, 'b'))])),
       'CN=a+O=b',
     ],
-    ['what separates', nameOf(setOfOne(attribute(commonName, 'a,b+c"d\\e<f>;'))), 'CN=a\\,b\\+c\\"d\\\\e\\<f\\>\\;'],
-    ['spaces at the ends', nameOf(setOfOne(attribute(commonName, ' a '))), 'CN=\\ a\\ '],
-    ['a number sign in front', nameOf(setOfOne(attribute(commonName, '#a#'))), 'CN=\\#a#'],
+    ['special characters', nameOf(setOfOne(attribute(commonName, 'a,b+c"d\\e<f>;'))), 'CN=a\\,b\\+c\\"d\\\\e\\<f\\>\\;'],
+    ['leading and trailing spaces', nameOf(setOfOne(attribute(commonName, ' a '))), 'CN=\\ a\\ '],
+    ['a leading number sign', nameOf(setOfOne(attribute(commonName, '#a#'))), 'CN=\\#a#'],
     ['an attribute without a short name', nameOf(setOfOne(attribute('1.2.3', 'x'))), '1.2.3=#0c0178'],
     [
-      'a value that is no text',
+      'an unsupported string type',
       nameOf(setOfOne(sequence(oid(commonName), wrap(0x1e, [Buffer.from([0, 65])])))),
       '2.5.4.3=#1e020041',
     ],
@@ -38,13 +38,13 @@ describe('a distinguished name as text', () => {
     expect(nameText(der, 'name')).toBe(text);
   });
 
-  test('the last common name counts, and none is an empty text', () => {
+  test('returns the last common name, or an empty string if there is none', () => {
     const two = nameOf(setOfOne(attribute(commonName, 'first')), setOfOne(attribute(commonName, 'last')));
     expect(commonNameOf(two, 'name')).toBe('last');
     expect(commonNameOf(nameOf(setOfOne(attribute(organization, 'x'))), 'name')).toBe('');
   });
 
-  test('what is no name is refused', () => {
+  test('rejects a malformed name', () => {
     expect(() => nameText(Buffer.from('3003020101', 'hex'), 'name')).toThrow('malformed DER');
   });
 });

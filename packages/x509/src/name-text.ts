@@ -1,10 +1,10 @@
-// Distinguished names as text (RFC 4514), in the form that Go and so Vault's replies have: the last attribute first.
+// Formats distinguished names as RFC 4514 strings, last attribute first, matching Go and Vault.
 import { oidTextOf } from './der.ts';
 import { DerReader } from './der-reader.ts';
 import * as oids from './oids.ts';
 
 interface Attribute {
-  /** In DER. */
+  /** DER-encoded OID of the attribute type. */
   readonly type: Uint8Array;
   readonly tag: number;
   readonly content: Uint8Array;
@@ -12,13 +12,15 @@ interface Attribute {
   readonly whole: Uint8Array;
 }
 
-/** `CN=Root,O=Example`. An attribute without a short name, or of another kind than text, is written in hex. */
+/**
+ * Formats a DER name, such as `CN=Root,O=Example`. Attributes with no short name or a non-string value appear in hex.
+ */
 export function nameText(name: Uint8Array, what: string): string {
   const sets = attributesOf(name, what).map((set) => set.map(attributeText).join('+'));
   return sets.reverse().join(',');
 }
 
-/** The last common name, or an empty text. */
+/** Returns the last common name in a DER name, or an empty string if there is none. */
 export function commonNameOf(name: Uint8Array, what: string): string {
   const found = attributesOf(name, what)
     .flat()
@@ -42,7 +44,7 @@ export function attributesOf(name: Uint8Array, what: string): readonly (readonly
   return sets;
 }
 
-/** RFC 4514 §3, and the serial number, which Go writes by name too. By the last byte of 2.5.4.x. */
+/** Attribute short names from RFC 4514 §3 and Go, keyed by the last arc of OID 2.5.4.x. */
 const shortNames: ReadonlyMap<number, string> = new Map([
   [3, 'CN'],
   [5, 'SERIALNUMBER'],
@@ -54,7 +56,7 @@ const shortNames: ReadonlyMap<number, string> = new Map([
   [11, 'OU'],
   [17, 'POSTALCODE'],
 ]);
-/** The object identifier 2.5.4, as DER begins it. */
+/** DER prefix of the OIDs under 2.5.4. */
 const x520 = Buffer.from([0x06, 0x03, 0x55, 0x04]);
 
 function attributeText(attribute: Attribute): string {
@@ -65,12 +67,12 @@ function attributeText(attribute: Attribute): string {
   return `${shortName}=${escaped(text)}`;
 }
 
-/** UTF8String, PrintableString, IA5String. */
+/** Decodes a UTF8String, PrintableString or IA5String. Returns undefined for other types. */
 function textOf({ tag, content }: Attribute): string | undefined {
   return tag === 0x0c || tag === 0x13 || tag === 0x16 ? Buffer.from(content).toString('utf8') : undefined;
 }
 
-/** RFC 4514 §2.4. */
+/** Escapes an attribute value (RFC 4514 §2.4). */
 function escaped(text: string): string {
   return text.replace(/^[ #]|[,+"\\<>;]| $/g, '\\$&');
 }

@@ -1,4 +1,4 @@
-// The Online Certificate Status Protocol (RFC 6960): requests read strictly, answers written.
+// OCSP responder (RFC 6960): strictly parses requests and encodes responses.
 import { hash } from 'node:crypto';
 import {
   bitString,
@@ -17,19 +17,19 @@ import * as oids from './oids.ts';
 import type { ParsedCertificate } from './parse-certificate.ts';
 import { type SignatureAlgorithm, type SigningKey, signatureOver } from './sign-der.ts';
 
-/** One certificate that is asked about: who issued it, as hashes, and its serial. */
+/** An OCSP CertID: hashes of the issuer's name and key, and the certificate's serial number. */
 export interface CertificateId {
   readonly der: Uint8Array;
   readonly hash: string;
   readonly issuerNameHash: Uint8Array;
   readonly issuerKeyHash: Uint8Array;
-  /** Lower-case hex. */
+  /** Serial number in lowercase hex. */
   readonly serial: string;
 }
 
 export interface OcspRequest {
   readonly questions: readonly CertificateId[];
-  /** The extension as it came; an answer has the same (RFC 8954). */
+  /** The raw nonce extension, which the response echoes (RFC 8954). */
   readonly nonce: Uint8Array | undefined;
 }
 
@@ -40,7 +40,7 @@ export function readOcspRequest(der: Uint8Array): OcspRequest {
   const request = outer.enter(0x30);
   outer.finish();
   const tbs = request.enter(0x30);
-  // A signature of the asker may follow. It changes nothing: everybody may ask.
+  // Ignore the optional request signature, because OCSP requests need no authentication.
   request.optional(0xa0);
   request.finish();
   tbs.optional(0xa0);
@@ -48,10 +48,10 @@ export function readOcspRequest(der: Uint8Array): OcspRequest {
   const list = tbs.enter(0x30);
   const questions: CertificateId[] = [];
   while (!list.isAtEnd) {
-    if (questions.length >= ocspQuestionsMax) list.refuse(`there are more than ${ocspQuestionsMax} questions`);
+    if (questions.length >= ocspQuestionsMax) list.refuse(`the request lists more than ${ocspQuestionsMax} certificates`);
     questions.push(readQuestion(list.enter(0x30)));
   }
-  if (questions.length === 0) list.refuse('there is no question');
+  if (questions.length === 0) list.refuse('the request lists no certificates');
   const nonce = tbs.peek === 0xa2 ? readNonce(tbs.enter(0xa2).enter(0x30)) : undefined;
   tbs.finish();
   return { questions, nonce };
@@ -88,7 +88,7 @@ function readNonce(extensions: DerReader): Uint8Array | undefined {
   return nonce;
 }
 
-/** Is this the issuer that the question names? */
+/** Reports whether the CertID's name and key hashes match `issuer`. */
 export function isIssuerOf(issuer: ParsedCertificate, asked: CertificateId): boolean {
   return (
     Buffer.compare(hash(asked.hash, issuer.subject, 'buffer'), asked.issuerNameHash) === 0 &&
@@ -105,12 +105,12 @@ export interface OcspContent {
   readonly responder: ParsedCertificate;
   readonly answers: readonly OcspAnswer[];
   readonly nowMs: number;
-  /** Undefined says that there is always newer information. */
+  /** The response's `nextUpdate`. Undefined means that newer information is always available. */
   readonly untilMs: number | undefined;
   readonly nonce: Uint8Array | undefined;
 }
 
-/** A successful response, signed by the issuer itself. */
+/** Encodes a successful OCSP response, signed directly by the issuer. */
 export function writeOcspResponse(content: OcspContent, key: SigningKey, algorithm: SignatureAlgorithm): Buffer {
   const { responder, nowMs, untilMs, nonce } = content;
   const byKey = explicit(2, octetString(hash('sha1', responder.publicKey.raw, 'buffer')));
@@ -142,7 +142,7 @@ function statusDer(status: OcspAnswer['status']): Der {
 }
 const nothing = new Uint8Array(0);
 
-/** A refusal (RFC 6960 §4.2.1), which is not signed. */
+/** Encodes an unsigned OCSP error response (RFC 6960 §4.2.1). */
 export function ocspRefusal(reason: 'malformed' | 'internal' | 'unauthorized'): Buffer {
   return encode(sequence(enumerated({ malformed: 1, internal: 2, unauthorized: 6 }[reason])));
 }

@@ -1,4 +1,4 @@
-// The object identifiers in use, encoded once.
+// Pre-encoded DER object identifiers.
 import { oid } from './der.ts';
 
 export const ecPublicKey: Buffer = oid('1.2.840.10045.2.1');

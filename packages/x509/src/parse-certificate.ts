@@ -7,28 +7,28 @@ import * as oids from './oids.ts';
 import { importPublicKey, keyIdentifier, type PublicKey, readPublicKey } from './public-key.ts';
 import { algorithmOf, isSignature } from './sign-der.ts';
 
-/** What this engine reads of a certificate. */
+/** The fields of an X.509 certificate that Lockstep uses. */
 export interface ParsedCertificate {
   readonly der: Uint8Array;
-  /** What was signed. */
+  /** The DER TBSCertificate, which the signature covers. */
   readonly tbs: Uint8Array;
-  /** Lower-case hex, without a sign byte. */
+  /** Serial number in lowercase hex, without a sign byte. */
   readonly serial: string;
-  /** Names in DER. */
+  /** DER-encoded issuer name. */
   readonly issuer: Uint8Array;
   readonly subject: Uint8Array;
   readonly notBeforeMs: number;
   readonly notAfterMs: number;
   readonly publicKey: PublicKey;
-  /** From its extension, or from the key. */
+  /** Subject key identifier, computed from the public key if the extension is absent. */
   readonly subjectKeyId: Uint8Array;
-  /** The DNS names among its alternative names. */
+  /** DNS subject alternative names. */
   readonly dnsNames: readonly string[];
-  /** Every alternative name as text, but for otherNames. */
+  /** DNS, email, URI and IP subject alternative names as strings. */
   readonly names: readonly string[];
-  /** May its key sign certificates (RFC 5280 §4.2.1.9)? */
+  /** Whether basicConstraints marks the certificate as a CA (RFC 5280 §4.2.1.9). */
   readonly isAuthority: boolean;
-  /** How many authorities may follow below it; undefined where that is not limited. */
+  /** Maximum number of intermediate CAs below this certificate. Undefined if unlimited. */
   readonly pathLength: number | undefined;
   readonly extensions: readonly ReadExtension[];
   /** AlgorithmIdentifier in DER. */
@@ -46,7 +46,7 @@ export function parseCertificate(der: Uint8Array, what: string): ParsedCertifica
   const signature = certificate.bitString();
   certificate.finish();
   const reader = certificate.inside(tbs);
-  // Version 1 omits the version.
+  // X.509 v1 certificates omit the version field.
   reader.optional(0xa0);
   const serial = reader.positiveInteger();
   reader.next(0x30);
@@ -131,7 +131,7 @@ function readAlternatives(from: DerReader): AlternativeTexts {
   return { dnsNames, names };
 }
 
-/** Is the certificate signed by the key of `issuer`, under that one's name? */
+/** Reports whether the certificate's issuer name and signature both match `issuer`. */
 export function isIssuedBy(certificate: ParsedCertificate, issuer: ParsedCertificate): boolean {
   return Buffer.compare(issuer.subject, certificate.issuer) === 0 && isSignedBy(certificate, issuer);
 }

@@ -1,7 +1,7 @@
-// PEM (RFC 7468): strict where it is read.
+// Encodes and strictly parses PEM (RFC 7468).
 import { fieldError } from '@lockstep/contract/errors';
 
-/** Without a newline at the end, as Vault's replies are. */
+/** Encodes DER as a PEM block without a trailing newline, matching Vault's responses. */
 export function pem(label: string, der: Uint8Array): string {
   const base64 = Buffer.from(der.buffer, der.byteOffset, der.length).toString('base64');
   let text = `-----BEGIN ${label}-----\n`;
@@ -15,7 +15,7 @@ export interface PemRules {
   readonly bytesMax: number;
 }
 
-/** The DER in the one block that `text` holds. Refuses another label, anything around the block, and what is not base64. */
+/** Decodes a single PEM block. Throws `invalid-input` for an unexpected label, surrounding text or invalid base64. */
 export function derFromPem(text: string, { field, labels, bytesMax }: PemRules): Buffer {
   const refuse = (rule: string): never => {
     throw fieldError(field, rule);
@@ -39,7 +39,10 @@ export interface PemBlock {
   readonly der: Buffer;
 }
 
-/** Every block of a bundle, in order; text around them is skipped, as tools leave it there. Refuses a block that is damaged or not closed. */
+/**
+ * Parses all blocks of a PEM bundle in order, ignoring surrounding text. Throws `invalid-input` for a malformed or
+ * unterminated block.
+ */
 export function pemBlocks(text: string, field: string): readonly PemBlock[] {
   const blocks: PemBlock[] = [];
   const begin = /-----BEGIN ([A-Z0-9 ]{1,64})-----/g;
@@ -47,7 +50,7 @@ export function pemBlocks(text: string, field: string): readonly PemBlock[] {
     const label = found[1] ?? '';
     const border = `-----END ${label}-----`;
     const end = text.indexOf(border, begin.lastIndex);
-    if (end < 0) throw fieldError(field, `has a block ${label} without its end`);
+    if (end < 0) throw fieldError(field, `has an unterminated ${label} block`);
     const body = text.slice(begin.lastIndex, end).replaceAll(/[\r\n\t ]/g, '');
     if (!/^[A-Za-z0-9+/]+={0,2}$/.test(body) || body.length % 4 !== 0)
       throw fieldError(field, 'holds a PEM block that is not base64, or is encrypted');

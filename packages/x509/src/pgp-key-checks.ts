@@ -3,9 +3,9 @@ import { fieldError } from '@lockstep/contract/errors';
 import { checkEdwardsPoint, checkRsaNumbers, unsupportedAlgorithm } from './key-checks.ts';
 import { pgpEd448SelfSignaturesMax, pgpPacketBytesMax, pgpPacketsMax, pgpSelfSignaturesMax } from './limits.ts';
 
-// RFC 9580, sections 5 and 9.1.
+// OpenPGP packet tags and public key algorithm IDs (RFC 9580, sections 5 and 9.1).
 const tags = { signature: 2, secretKey: 5, publicKey: 6, subkey: 14 };
-/** Marker, trust, user ID, user attribute and padding. */
+/** Tags of packets whose content is not checked: marker, trust, user ID, user attribute and padding. */
 const opaqueTags = new Set([10, 12, 13, 17, 21]);
 const algorithms = { rsa: [1, 2, 3], ecdsa: 19, legacyEd25519: 22, ed25519: 27, ed448: 28 };
 
@@ -45,7 +45,10 @@ function checkPackets([primary, ...rest]: readonly Packet[], field: string): voi
     throw fieldError(field, `must have at most ${max} self-signatures; use gpg --export-options export-minimal`);
 }
 
-/** Returns the algorithm's number. Other subkeys have a fixed size, or are DSA or ElGamal keys, which OpenPGP.js never uses. */
+/**
+ * Checks a key packet and returns its algorithm ID. Subkeys of other algorithms need no check: they have a fixed size,
+ * or OpenPGP.js never uses them (DSA, ElGamal).
+ */
 function checkKeyPacket({ tag, body }: Packet, field: string): number {
   const [version, algorithm] = [body.readUInt8(0), body.readUInt8(5)];
   const isPrimary = tag === tags.publicKey;
@@ -82,7 +85,7 @@ function readBytes(bytes: Buffer, at: number, length: number): Buffer {
   return bytes.subarray(at, at + length);
 }
 
-/** RFC 9580, section 5.5.4. */
+/** Computes an OpenPGP key ID (RFC 9580, section 5.5.4). */
 function computeKeyId(body: Buffer): Buffer {
   const length = [body.length >> 8, body.length & 0xff];
   return body[0] === 4
@@ -102,7 +105,10 @@ function splitPackets(bytes: Buffer, field: string): readonly Packet[] {
   return packets;
 }
 
-/** RFC 9580, section 4.2. Partial and indeterminate lengths are for data packets only. */
+/**
+ * Parses a packet header (RFC 9580, section 4.2). Rejects partial and indeterminate lengths, which only data packets
+ * may use.
+ */
 function readHeader(bytes: Buffer): { readonly tag: number; readonly start: number; readonly length: number } {
   const [first, second] = [bytes.readUInt8(0), bytes.readUInt8(1)];
   if (first >= 0xc0) {

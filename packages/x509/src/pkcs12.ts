@@ -1,4 +1,4 @@
-// Key, certificate and chain in one file (PKCS #12, RFC 7292), for Java's and Windows' key stores; and chains alone (PKCS #7).
+// Encodes PKCS #12 key stores (RFC 7292) for Java and Windows, and certificate-only PKCS #7 bundles.
 import { createHash, createHmac } from 'node:crypto';
 import { type Der, derNull, encode, explicit, integer, octetString, sequence, wrap } from './der.ts';
 import { macIterations } from './limits.ts';
@@ -7,14 +7,17 @@ import { loadStoredPrivateKey } from './stored-key.ts';
 
 export interface KeyStoreContent {
   readonly pkcs8: Uint8Array;
-  /** DER; its own first. */
+  /** DER certificates, leaf first. */
   readonly certificates: readonly Uint8Array[];
   readonly password: string;
-  /** 16 random bytes. */
+  /** Salt for the MAC key: 16 random bytes. */
   readonly salt: Uint8Array;
 }
 
-/** The key is encrypted by the password (PBES2, AES-256); certificates are public, and only held together by a MAC. */
+/**
+ * Encodes a PKCS #12 file. The key is encrypted with the password (PBES2, AES-256). Certificates are only authenticated
+ * by the MAC.
+ */
 export function writeKeyStore({ pkcs8, certificates, password, salt }: KeyStoreContent): Buffer {
   const own = createHash('sha256')
     .update(certificates[0] ?? '')
@@ -44,7 +47,7 @@ const plainContent = (content: Uint8Array): Der => sequence(oids.pkcs7Data, expl
 const blockBytes = 64;
 const hashBytes = 32;
 
-/** RFC 7292 appendix B.2, for the one case that it is still needed for: SHA-256's 32 bytes of a key for a MAC are one round of it. */
+/** Derives the MAC key (RFC 7292 appendix B.2). A 32-byte key needs only one SHA-256 output block. */
 function macKey(password: string, salt: Uint8Array): Buffer {
   const purpose = Buffer.alloc(blockBytes, 3);
   const text = Buffer.from(`${password}\0`, 'utf16le').swap16();
@@ -53,10 +56,10 @@ function macKey(password: string, salt: Uint8Array): Buffer {
   return key.subarray(0, hashBytes);
 }
 
-/** Repeated to whole blocks. */
+/** Repeats `bytes` to fill a whole number of hash blocks. */
 const filled = (bytes: Uint8Array): Buffer => Buffer.alloc(Math.ceil(bytes.length / blockBytes) * blockBytes, bytes);
 
-/** Certificates without a signature of their own (RFC 5652 §5.1), as an issuer's URL in a certificate may give them. */
+/** Encodes a certificate-only PKCS #7 SignedData (RFC 5652 §5.1), as served at CA issuer URLs. */
 export function writeCertificateBag(certificates: readonly Uint8Array[]): Buffer {
   const content = sequence(
     integer(1),

@@ -1,4 +1,4 @@
-// The public keys that certificates are made for: parsed strictly from SubjectPublicKeyInfo (RFC 5280 §4.1, 5480, 8410, 3279).
+// Strictly parses certificate public keys from SubjectPublicKeyInfo (RFC 5280 §4.1, RFC 5480, RFC 8410, RFC 3279).
 import { hash, type KeyObject } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import { derNull, encode, sequence } from './der.ts';
@@ -11,11 +11,11 @@ export type KeyType = 'rsa' | 'ec' | 'ed25519';
 
 export interface PublicKey {
   readonly type: KeyType;
-  /** The modulus of RSA, the field of a curve; 0 for Ed25519, which has one size. */
+  /** Size of the RSA modulus or EC field. 0 for Ed25519, whose size is fixed. */
   readonly bits: number;
   /** SubjectPublicKeyInfo in DER. */
   readonly spki: Uint8Array;
-  /** The content of its BIT STRING: a point, an RSAPublicKey, or 32 bytes. */
+  /** Content of the subjectPublicKey BIT STRING: an EC point, an RSAPublicKey or a 32-byte Ed25519 key. */
   readonly raw: Uint8Array;
 }
 
@@ -28,7 +28,7 @@ export interface Curve {
   readonly coordinateBytes: number;
 }
 
-/** By `key_bits`. P-224 is below what RFC 5480 §4 still recommends. */
+/** Supported curves, selected by `key_bits`. P-224 is omitted as too weak (see RFC 5480 §4). */
 export const curves: readonly Curve[] = [
   curve(256, 'prime256v1', p256),
   curve(384, 'secp384r1', p384),
@@ -42,14 +42,17 @@ function curve(bits: number, nodeName: string, oid: Buffer): Curve {
 export const rsaAlgorithm: Buffer = encode(sequence(rsaEncryption, derNull));
 export const ed25519Algorithm: Buffer = encode(sequence(ed25519));
 
-/** The subject key identifier: the leftmost 160 bits of SHA-256 over the key (RFC 7093 §2, method 1). */
+/** Computes the subject key identifier: the leftmost 160 bits of the key's SHA-256 hash (RFC 7093 §2, method 1). */
 export function keyIdentifier(key: PublicKey): Buffer {
   return hash('sha256', key.raw, 'buffer').subarray(0, 20);
 }
 
 const same = (a: Uint8Array, b: Uint8Array): boolean => Buffer.compare(a, b) === 0;
 
-/** Reads one SubjectPublicKeyInfo. Refuses other algorithms, unusual parameters, and keys that are weak or absurd. */
+/**
+ * Reads a SubjectPublicKeyInfo. Throws `invalid-input` for unsupported algorithms or parameters and for weak or
+ * oversized keys.
+ */
 export function readPublicKey(from: DerReader, field: string): PublicKey {
   const refuse = (rule: string): never => {
     throw new LockstepError('invalid-input', `${field}: ${rule}`);
@@ -90,7 +93,7 @@ function rsaBits(reader: DerReader, refuse: (rule: string) => never): number {
   return bits;
 }
 
-/** The key as node:crypto takes it. Refuses a point that is not on its curve or has low order. */
+/** Converts a public key to a `KeyObject`. Throws `invalid-input` if its point is off the curve or has low order. */
 export function importPublicKey(key: PublicKey, field: string): KeyObject {
   return parseUntrustedPublicKey(key.spki, field);
 }

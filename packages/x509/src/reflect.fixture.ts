@@ -1,4 +1,5 @@
-// @peculiar/x509, a parser that tests compare with, wants these three functions of the metadata proposal on Reflect. Import it first.
+// Minimal Reflect metadata polyfill for @peculiar/x509, the tests' reference parser. Import this file before that
+// package.
 const kept = new WeakMap<object, Map<unknown, unknown>>();
 
 function getOwnMetadata(key: unknown, target: object): unknown {

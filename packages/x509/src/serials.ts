@@ -1,8 +1,11 @@
-// A certificate's serial: drawn, read and written.
+// Generates, parses and formats certificate serial numbers.
 import { fieldError } from '@lockstep/contract/errors';
 import { serialBytes, serialTextMax } from './limits.ts';
 
-/** Lower-case hex of a serial as callers write it: with colons, hyphens or nothing between the bytes. */
+/**
+ * Parses a serial number, with optional colon or hyphen separators, into lowercase hex. Throws `invalid-input` if it is
+ * malformed.
+ */
 export function parseSerial(field: string, text: string): string {
   const hex = canonicalSerial(text);
   if (text.length > serialTextMax || !/^([0-9a-f]{2})+$/.test(hex))
@@ -10,17 +13,20 @@ export function parseSerial(field: string, text: string): string {
   return hex;
 }
 
-/** Removes a serial's separators and lowers its case, without validating it. */
+/** Removes a serial number's separators and converts it to lowercase, without validating it. */
 export function canonicalSerial(text: string): string {
   return text.replaceAll(/[:-]/g, '').toLowerCase();
 }
 
-/** `01:ab:…`, as replies have serials. */
+/** Formats a hex serial number with colons (`01:ab:…`), as in API responses. */
 export function colonSerial(hex: string): string {
   return hex.replace(/..(?=.)/g, '$&:');
 }
 
-/** Twenty bytes, positive and without a leading zero byte, of which 158 bits are random (RFC 5280 §4.1.2.2 asks for at most 20 bytes). */
+/**
+ * Generates a positive 20-byte serial number (the maximum in RFC 5280 §4.1.2.2) with 158 random bits and no leading
+ * zero byte.
+ */
 export function drawSerial(random: (size: number) => Buffer): Buffer {
   const serial = Buffer.from(random(serialBytes));
   serial[0] = ((serial[0] ?? 0) & 0x3f) | 0x40;

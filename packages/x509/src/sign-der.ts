@@ -1,11 +1,11 @@
-// Signatures over DER by a certificate authority's key.
+// Signs and verifies DER structures with CA keys.
 import { constants, type KeyObject, sign, verify } from 'node:crypto';
 import { bitString, type Der, derNull, encode, explicit, integer, sequence } from './der.ts';
 import * as oids from './oids.ts';
 import type { KeyType } from './public-key.ts';
 import { loadStoredPrivateKey } from './stored-key.ts';
 
-/** A private key as it is kept. */
+/** A private key in its stored form. */
 export interface KeptKey {
   /** `rsa`, `ec` or `ed25519`. */
   readonly type: string;
@@ -20,12 +20,12 @@ export interface SigningKey {
 }
 
 export interface SignatureAlgorithm {
-  /** Go's name, which Vault's API has too. */
+  /** Algorithm name as used by Go and Vault's API. */
   readonly name: string;
-  /** Whose keys sign by it. */
+  /** Key type that the algorithm requires. */
   readonly type: KeyType;
   readonly hash: string | null;
-  /** The probabilistic scheme of RSA (RFC 8017 §8.1). */
+  /** Whether the algorithm is RSASSA-PSS (RFC 8017 §8.1). */
   readonly isPss: boolean;
   /** AlgorithmIdentifier in DER. */
   readonly der: Buffer;
@@ -39,7 +39,7 @@ const plain = (type: KeyType, name: string, hash: string | null, ...parts: reado
   der: encode(sequence(...parts)),
 });
 
-/** RFC 4055 §3.1: mask and salt are of the hash's own kind and length. */
+/** Defines an RSASSA-PSS algorithm whose MGF1 hash and salt length match the message hash (RFC 4055 §3.1). */
 function pss(
   name: string,
   hash: string,
@@ -57,13 +57,13 @@ function pss(
 const digestBytes: { readonly [hash: string]: number } = { sha256: 32, sha384: 48, sha512: 64 };
 
 const ed25519 = plain('ed25519', 'Ed25519', null, oids.ed25519);
-/** By the curve: RFC 5758 §3.2 with a hash as long as the curve. */
+/** ECDSA algorithms by curve size, each with a hash of matching strength (RFC 5758 §3.2). */
 const ecdsa: { readonly [bits: number]: SignatureAlgorithm } = {
   256: plain('ec', 'ECDSAWithSHA256', 'sha256', oids.ecdsaSha256),
   384: plain('ec', 'ECDSAWithSHA384', 'sha384', oids.ecdsaSha384),
   521: plain('ec', 'ECDSAWithSHA512', 'sha512', oids.ecdsaSha512),
 };
-/** By `signature_bits`: RFC 4055 §5. */
+/** RSA PKCS #1 v1.5 algorithms by `signature_bits` (RFC 4055 §5). */
 const rsa: { readonly [bits: number]: SignatureAlgorithm } = {
   256: plain('rsa', 'SHA256WithRSA', 'sha256', oids.rsaSha256, derNull),
   384: plain('rsa', 'SHA384WithRSA', 'sha384', oids.rsaSha384, derNull),
@@ -78,9 +78,9 @@ const rsaPss: { readonly [bits: number]: SignatureAlgorithm } = {
 export const signatureBitsAllowed: readonly number[] = [0, 256, 384, 512];
 
 export interface SignatureWish {
-  /** The hash for RSA, 0 for SHA-256; a curve has its own, and Ed25519 none. */
+  /** Hash size for RSA signatures. 0 selects SHA-256. Ignored for other key types. */
   readonly bits: number;
-  /** For RSA. */
+  /** Whether to use PSS padding. Applies only to RSA. */
   readonly isPss: boolean;
 }
 const usualSignature: SignatureWish = { bits: 0, isPss: false };
@@ -101,24 +101,27 @@ const pssWithoutNull = [
 
 const all = [ed25519, ...Object.values(ecdsa), ...Object.values(rsa), ...Object.values(rsaPss), ...pssWithoutNull];
 
-/** RFC 4055 §5 wants NULL with RSA, and verifiers to take it without. */
+/**
+ * RSA identifiers without the NULL parameter. RFC 4055 §5 requires signers to include it but verifiers to accept its
+ * absence.
+ */
 const rsaWithoutNull = Object.values(rsa).map((known): readonly [Buffer, SignatureAlgorithm] => [
   encode(sequence(known.der.subarray(2, -derNull.length))),
   known,
 ]);
 
-/** The algorithm that an AlgorithmIdentifier names, or undefined where it is not one that this package signs by. */
+/** Looks up a DER AlgorithmIdentifier. Returns undefined if the algorithm is unsupported. */
 export function algorithmOf(der: Uint8Array): SignatureAlgorithm | undefined {
   return all.find((known) => known.der.equals(der)) ?? rsaWithoutNull.find(([bare]) => bare.equals(der))?.[1];
 }
 
-/** By Go's name and the key that is to sign; undefined where there is none of that name, or the key can't. */
+/** Looks up an algorithm by its Go name. Returns undefined if it is unknown or incompatible with `key`. */
 export function algorithmNamed(name: string, key: KeptKey): SignatureAlgorithm | undefined {
   const able = key.type === 'rsa' ? [...Object.values(rsa), ...Object.values(rsaPss)] : [signatureAlgorithm(key)];
   return able.find((known) => known.name.toLowerCase() === name.toLowerCase());
 }
 
-/** `SEQUENCE { toBeSigned, algorithm, signature }`: a certificate, a request, a CRL. */
+/** Signs a certificate, CSR or CRL body and returns `SEQUENCE { toBeSigned, algorithm, signature }`. */
 export function signed(toBeSigned: Der, key: SigningKey, algorithm: SignatureAlgorithm): Buffer {
   const bytes = encode(toBeSigned);
   return encode(sequence(bytes, algorithm.der, bitString(signatureOver(bytes, key, algorithm))));
@@ -128,7 +131,7 @@ export function signatureOver(bytes: Uint8Array, { key }: SigningKey, { hash, is
   return sign(hash, bytes, isPss ? { key, ...pssPadding } : key);
 }
 
-/** The same in a thread of Node's pool, for what is megabytes long. */
+/** Signs in the Node.js thread pool, so that multi-megabyte input does not block the event loop. */
 export function signatureLater(
   bytes: Uint8Array,
   { key }: SigningKey,
@@ -147,7 +150,7 @@ const pssPadding = {
   saltLength: constants.RSA_PSS_SALTLEN_DIGEST,
 };
 
-/** Was this signed so by the owner of `key`? */
+/** Reports whether `signature` is valid for the message, key and algorithm. */
 export function isSignature(
   signature: Uint8Array,
   {

@@ -1,4 +1,5 @@
-// OpenSSL parses a key without checking that its numbers belong together. Such a key would be stored, and fail only when it is used.
+// OpenSSL parses a key without checking that its components are consistent. Without these checks, a bad key would fail
+// only on use.
 import { createECDH, type KeyObject } from 'node:crypto';
 import { extractPublicKey } from './stored-key.ts';
 
@@ -8,7 +9,7 @@ export function isSoundKey(key: KeyObject): boolean {
     if (key.asymmetricKeyType === 'rsa') return isSoundRsaKey(key);
     return key.asymmetricKeyType !== 'ec' || isSoundEcKey(key);
   } catch {
-    // OpenSSL cannot encode it: a point at infinity, or a scalar outside the group.
+    // OpenSSL fails to export a key with a point at infinity or a scalar outside the group.
     return false;
   }
 }

@@ -1,13 +1,13 @@
-// Distinguished names (RFC 5280 §4.1.2.4), one attribute to each RelativeDistinguishedName.
+// Builds distinguished names (RFC 5280 §4.1.2.4) with one attribute per RelativeDistinguishedName.
 import { LockstepError } from '@lockstep/contract/errors';
 import { type Der, isPrintable, oid, printableString, sequence, setOfOne, utf8String } from './der.ts';
 
 interface AttributeKind {
   readonly field: string;
   readonly oid: Buffer;
-  /** The upper bound of RFC 5280 appendix A.1, in characters. */
+  /** Maximum length in characters (RFC 5280 appendix A.1). */
   readonly max: number;
-  /** PrintableString only, where the RFC allows nothing else. */
+  /** Whether RFC 5280 restricts the attribute to PrintableString. */
   readonly mustBePrintable: boolean;
 }
 
@@ -18,7 +18,7 @@ const kind = (field: string, dotted: string, max: number, mustBePrintable = fals
   mustBePrintable,
 });
 
-/** In the order that they have in a subject, which is the one that Go's and so Vault's certificates have. */
+/** Subject attributes, in the order that Go and Vault encode them. */
 const kinds = {
   country: kind('country', '2.5.4.6', 2, true),
   organization: kind('organization', '2.5.4.10', 64),
@@ -32,7 +32,7 @@ const kinds = {
   user_ids: kind('user_ids', '0.9.2342.19200300.100.1.1', 256),
 } as const;
 
-/** What a role or an issuer's request says of every subject. */
+/** Organization and address attributes of a subject, taken from a role or an issuer request. */
 export interface Organisation {
   readonly country: readonly string[];
   readonly organization: readonly string[];
@@ -43,7 +43,7 @@ export interface Organisation {
   readonly postal_code: readonly string[];
 }
 
-/** What one certificate says of its own. */
+/** Subject attributes that are specific to one certificate. */
 export interface Person {
   readonly commonName: string | undefined;
   readonly serialNumber: string | undefined;
@@ -60,12 +60,15 @@ const organisationFields = [
   'postal_code',
 ] as const;
 
-/** The attributes that come before the common name. Refuses a value that is too long or can't be written, naming its field. */
+/**
+ * Encodes the attributes that precede the common name. Throws `invalid-input` if a value is too long or has invalid
+ * characters.
+ */
 export function organisationAttributes(organisation: Organisation): readonly Der[] {
   return organisationFields.flatMap((field) => organisation[field].map((value) => attribute(kinds[field], value)));
 }
 
-/** The whole subject. Refuses a value that is too long or can't be written, naming its field. */
+/** Builds a complete subject name. Throws `invalid-input` if a value is too long or has invalid characters. */
 export function subjectName(organisation: readonly Der[], person: Person): Der {
   const own: Der[] = [];
   if (person.commonName !== undefined) own.push(attribute(kinds.common_name, person.commonName));
@@ -87,7 +90,7 @@ function attribute({ field, oid, max, mustBePrintable }: AttributeKind, value: s
   return setOfOne(sequence(oid, printable ? printableString(value) : utf8String(value)));
 }
 
-/** C0, DEL, C1, and the separators that hide what follows. */
+/** Reports whether `text` contains C0, DEL or C1 controls, Unicode line separators or bidirectional controls. */
 export function hasControlCharacter(text: string): boolean {
   // oxlint-disable-next-line no-control-regex -- control characters are what it looks for.
   return /[\u0000-\u001f\u007f-\u009f\u2028\u2029\u202a-\u202e\u2066-\u2069]/.test(text);

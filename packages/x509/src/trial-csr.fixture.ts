@@ -1,4 +1,4 @@
-// Fixtures for tests: certificate requests of any shape, and the openssl command.
+// Test fixtures for building arbitrary CSRs and running the openssl command.
 import { spawnSync } from 'node:child_process';
 import { createPrivateKey, type KeyObject, randomBytes } from 'node:crypto';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -22,7 +22,7 @@ import * as oids from './oids.ts';
 import { pem } from './pem.ts';
 import { signatureAlgorithm, signatureOver } from './sign-der.ts';
 
-/** A private key with its public one, for requests. */
+/** A key pair for signing test CSRs. */
 export interface TrialKey extends KeyPair {
   readonly key: KeyObject;
   readonly spec: KeySpec;
@@ -44,17 +44,17 @@ export interface CsrParts {
   readonly key: TrialKey;
   readonly commonName?: string;
   readonly names?: Partial<AlternativeNames>;
-  /** In place of what the others say. */
+  /** Overrides the subject that is otherwise built from `commonName`. */
   readonly subject?: Der;
   readonly spki?: Uint8Array;
   readonly attributes?: readonly Der[];
-  /** Further extensions to ask for. */
+  /** Additional extensions to request. */
   readonly extensions?: readonly Der[];
   readonly algorithm?: Uint8Array;
   readonly signature?: Uint8Array;
 }
 
-/** A certificate request, well-formed but for the parts that are given. */
+/** Builds a DER CSR that is valid unless `parts` overrides a field with invalid data. */
 export function csrDer(parts: CsrParts): Buffer {
   const { key, names } = parts;
   const record = { type: key.spec.type, bits: key.spec.bits, pkcs8: key.pkcs8 };
@@ -81,18 +81,18 @@ export const extensionRequest = (extensions: readonly Der[]): Der =>
 
 const has = (command: string, flag: string): boolean => spawnSync(command, [flag]).status === 0;
 export const hasOpenssl: boolean = has('openssl', 'version');
-/** GnuTLS reads strictly where OpenSSL doesn't. */
+/** Whether GnuTLS's certtool, which parses more strictly than OpenSSL, is installed. */
 export const hasCerttool: boolean = has('certtool', '--version');
 
 interface Ran {
   readonly status: number | null;
-  /** All that it wrote. */
+  /** Combined stdout and stderr. */
   readonly output: string;
-  /** The file `made`, where it wrote one. */
+  /** Contents of the output file named `made`. Empty if the command did not create it. */
   readonly made: Buffer;
 }
 
-/** Runs a command in a folder that holds these files and is gone after. */
+/** Runs a command in a temporary directory that contains `files`, and then deletes the directory. */
 export function runWith(
   command: string,
   args: readonly string[],

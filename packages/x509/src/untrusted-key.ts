@@ -9,7 +9,7 @@ import { certificateBytesMax, pemBlocksMax } from './limits.ts';
 import { pem, type PemBlock, pemBlocks } from './pem.ts';
 import { isSoundKey } from './sound-key.ts';
 
-// For the formats that node:crypto does not parse: SSH and OpenPGP.
+// Key checks for the formats that node:crypto does not parse: SSH and OpenPGP.
 export { checkEdwardsPoint, checkRsaNumbers } from './key-checks.ts';
 export { checkPgpKey } from './pgp-key-checks.ts';
 
@@ -76,7 +76,7 @@ export function parseUntrustedCertificate(der: Uint8Array, field: string): X509C
   if (der.length > certificateBytesMax) throw fieldError(field, `must be at most ${certificateBytesMax} bytes of DER`);
   const tbs = new DerReader(der, field).enter(0x30).enter(0x30);
   tbs.optional(0xa0);
-  // Serial number, signature algorithm, issuer, validity and subject.
+  // Skip the serial number, signature algorithm, issuer, validity and subject.
   for (const tag of [0x02, 0x30, 0x30, 0x30, 0x30]) tbs.next(tag);
   checkSpki(tbs.next(0x30).whole, field);
   return parseOrThrow(field, 'certificate', () => {
@@ -120,7 +120,7 @@ function splitPem(text: string, field: string): readonly PemBlock[] {
   const count = text.split('-----BEGIN', pemBlocksMax + 2).length - 1;
   if (count > pemBlocksMax) throw fieldError(field, `must have at most ${pemBlocksMax} PEM blocks`);
   const blocks = pemBlocks(text, field);
-  // OpenSSL accepts labels that pemBlocks skips as text.
+  // OpenSSL accepts labels that `parsePemBlocks` skips as text.
   if (blocks.length !== count) throw fieldError(field, 'has a PEM block with an unsupported label');
   return blocks;
 }

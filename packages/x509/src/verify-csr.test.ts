@@ -70,7 +70,7 @@ describe('a request in PEM is refused', () => {
     ['without an end', '-----BEGIN CERTIFICATE REQUEST-----\nAAAA', 'csr must be one PEM block'],
     ['when not base64', '-----BEGIN CERTIFICATE REQUEST-----\nA*AA\n-----END CERTIFICATE REQUEST-----', 'not base64'],
     [
-      'when base64 is cut',
+      'when the base64 is truncated',
       '-----BEGIN CERTIFICATE REQUEST-----\nAAAAA\n-----END CERTIFICATE REQUEST-----',
       'not base64',
     ],
@@ -93,24 +93,24 @@ describe('a request in PEM is refused', () => {
 describe('a request is refused', () => {
   test('when the signature is by another key', () => {
     expect(() => verifyCsrDer(csrDer({ key: other, spki: key.publicKey.spki }))).toThrow(
-      'the signature is not by the key in the request',
+      'the signature does not match the key in the request',
     );
   });
-  test('when the signature is empty, or not one', () => {
-    expect(() => verifyCsrDer(csrDer({ key, signature: Buffer.alloc(0) }))).toThrow('the signature is not by');
-    expect(() => verifyCsrDer(csrDer({ key, signature: randomBytes(70) }))).toThrow('the signature is not by');
-    expect(() => verifyCsrDer(csrDer({ key: ed, signature: randomBytes(64) }))).toThrow('the signature is not by');
+  test('when the signature is empty or random', () => {
+    expect(() => verifyCsrDer(csrDer({ key, signature: Buffer.alloc(0) }))).toThrow('the signature does not match');
+    expect(() => verifyCsrDer(csrDer({ key, signature: randomBytes(70) }))).toThrow('the signature does not match');
+    expect(() => verifyCsrDer(csrDer({ key: ed, signature: randomBytes(64) }))).toThrow('the signature does not match');
   });
   test.each([
     ['SHA-1 with ECDSA', encode(sequence(oid('1.2.840.10045.4.1')))],
     ['RSA for an EC key', encode(sequence(oids.rsaSha256, derNull))],
     ['ECDSA with a NULL', encode(sequence(oids.ecdsaSha256, derNull))],
   ])('when the signature algorithm is %s', (_, algorithm) => {
-    expect(() => verifyCsrDer(csrDer({ key, algorithm }))).toThrow('the signature algorithm is not one of SHA-2');
+    expect(() => verifyCsrDer(csrDer({ key, algorithm }))).toThrow('the signature algorithm must use SHA-2');
   });
   test('when the signature algorithm has other parameters', () => {
     const algorithm = encode(sequence(oids.ecdsaSha256, integer(1)));
-    expect(() => verifyCsrDer(csrDer({ key, algorithm }))).toThrow('the signature algorithm is not one of SHA-2');
+    expect(() => verifyCsrDer(csrDer({ key, algorithm }))).toThrow('the signature algorithm must use SHA-2');
   });
   test.each([
     ['RSA of 1024 bits', () => rsaSpki(oddModulus(128), e65537), 'RSA keys < 2048 bits are unsafe and not supported'],
@@ -179,10 +179,10 @@ describe('a request is refused', () => {
     expect(() => verifyCsrDer(csrDer({ key, subject }))).toThrow('csr: the subject has more than one common name');
   });
   test.each([
-    ['a BMPString', 0x1e, 'a text must be a UTF8String'],
-    ['a T61String', 0x14, 'a text must be a UTF8String'],
-    ['a UTF8String that is not UTF-8', 0x0c, 'a text is not UTF-8'],
-    ['a PrintableString that is not ASCII', 0x13, 'a text is not ASCII'],
+    ['a BMPString', 0x1e, 'a string must be a UTF8String'],
+    ['a T61String', 0x14, 'a string must be a UTF8String'],
+    ['a UTF8String that is not UTF-8', 0x0c, 'a string is not UTF-8'],
+    ['a PrintableString that is not ASCII', 0x13, 'a string is not ASCII'],
   ])('when its common name is %s', (_, tag, message) => {
     const subject = sequence(attribute(oids.commonName, wrap(tag, [Buffer.from([0xff, 0xfe])])));
     expect(() => verifyCsrDer(csrDer({ key, subject }))).toThrow(message);
@@ -198,7 +198,7 @@ describe('a request is refused', () => {
   test('when it asks for alternative names twice', () => {
     const san = sequence(oids.subjectAltName, octetString(sequence()));
     expect(() => verifyCsrDer(csrDer({ key, extensions: [san, san] }))).toThrow(
-      'the extension 2.5.29.17 is there twice',
+      'the extension 2.5.29.17 appears twice',
     );
     const twice = [extensionRequest([san]), extensionRequest([san])];
     expect(() => verifyCsrDer(csrDer({ key, attributes: twice }))).toThrow('two extension requests');
@@ -207,10 +207,10 @@ describe('a request is refused', () => {
     ['a directory name', wrap(0xa4, [sequence()]), 'an alternative name must be'],
     ['a registered id', wrap(0x88, [Buffer.from([42])]), 'an alternative name must be'],
     ['an address of 5 bytes', wrap(0x87, [Buffer.alloc(5)]), 'an IP address must be 4 or 16 bytes'],
-    ['a DNS name that is not ASCII', wrap(0x82, [Buffer.from('é')]), 'a text is not ASCII'],
+    ['a DNS name that is not ASCII', wrap(0x82, [Buffer.from('é')]), 'a string is not ASCII'],
     ['a DNS name with an @', wrap(0x82, [Buffer.from('a@b.com')]), 'a DNS name has an @'],
     ['an email address without an @', wrap(0x81, [Buffer.from('b.com')]), 'an email address has none'],
-    ['an otherName that is no text', wrap(0xa0, [oid('1.2.3'), wrap(0xa0, [integer(1)])]), 'a text must be'],
+    ['an otherName that is not a string', wrap(0xa0, [oid('1.2.3'), wrap(0xa0, [integer(1)])]), 'a string must be'],
   ])('when an alternative name is %s', (_, name, message) => {
     const san = sequence(oids.subjectAltName, octetString(sequence(name)));
     expect(() => verifyCsrDer(csrDer({ key, extensions: [san] }))).toThrow(message);
@@ -221,7 +221,7 @@ describe('a request is refused', () => {
     expect(verifyCsrDer(csrDer({ key, names: { ips: ips(namesMax) } })).ips).toHaveLength(namesMax);
     expect(() => verifyCsrDer(csrDer({ key, names: { ips: ips(namesMax + 1) } }))).toThrow(`at most ${namesMax} names`);
   });
-  test('when bytes follow it, or it is one of ten thousand nested sequences', () => {
+  test('when it has trailing bytes or deeply nested sequences', () => {
     expect(() => verifyCsrDer(Buffer.concat([csrDer({ key }), Buffer.alloc(1)]))).toThrow('bytes follow the value');
     let nested: Buffer = Buffer.alloc(0);
     for (let depth = 0; depth < 5_000; depth++) nested = encode(sequence(nested));
@@ -232,7 +232,7 @@ describe('a request is refused', () => {
 const spki256 = (point: Uint8Array): Uint8Array =>
   encode(sequence(sequence(oids.ecPublicKey, oids.p256), bitString(point)));
 
-describe('a request is read', () => {
+describe('parses a CSR', () => {
   test('with every kind of name', () => {
     const oidDer = oidOf('1.3.6.1.4.1.311.20.2.3') ?? Buffer.alloc(0);
     const csr = verifyCsr(
@@ -262,12 +262,12 @@ describe('a request is read', () => {
     expect(Buffer.compare(publicKey.spki, wanted.publicKey.spki)).toBe(0);
   });
 
-  test('where extensions of other kinds are asked for, which nobody copies', () => {
+  test('with unrelated extensions', () => {
     const constraints = sequence(oids.basicConstraints, octetString(sequence(Buffer.from([1, 1, 0xff]))));
     expect(verifyCsr(csrPem({ key, commonName: 'x', extensions: [constraints] })).names).toEqual([]);
   });
 
-  test('as @peculiar/x509 writes it', async () => {
+  test('generated by @peculiar/x509', async () => {
     const keys = await webcrypto.subtle.generateKey({ name: 'ECDSA', namedCurve: 'P-256' }, true, ['sign', 'verify']);
     const made = await x509.Pkcs10CertificateRequestGenerator.create({
       name: 'CN=a.example.com, O=Acme',
@@ -288,7 +288,7 @@ describe('a request is read', () => {
     expect(csr.ips.map((ip) => [...ip])).toEqual([[10, 0, 0, 1]]);
   });
 
-  test('as node-forge writes it', () => {
+  test('generated by node-forge', () => {
     const keys = { privateKey: forge.pki.privateKeyFromPem(pem(rsa.traditional.label, rsa.traditional.der)) };
     const made = forge.pki.createCertificationRequest();
     made.publicKey = forge.pki.setRsaPublicKey(keys.privateKey.n, keys.privateKey.e);
@@ -309,7 +309,7 @@ describe('a request is read', () => {
     expect(csr.publicKey).toMatchObject({ type: 'rsa', bits: 2048 });
   });
 
-  test.skipIf(!hasOpenssl)('as openssl writes it, and openssl verifies those that the fixture writes', () => {
+  test.skipIf(!hasOpenssl)('generated by openssl, which also verifies the fixture CSRs', () => {
     const keyPem = pem('PRIVATE KEY', key.pkcs8);
     const args = [
       'req',
@@ -334,7 +334,7 @@ describe('a request is read', () => {
     expect(back.output).toMatch(/verify OK/);
   });
 
-  test('names go in and come out, whatever they are', { timeout: 120_000 }, async () => {
+  test('with arbitrary alternative names', { timeout: 120_000 }, async () => {
     const names = fc.record({
       dns: fc.uniqueArray(fc.domain(), { maxLength: 4 }),
       emails: fc.uniqueArray(fc.emailAddress(), { maxLength: 2 }),
@@ -357,8 +357,8 @@ describe('a request is read', () => {
   });
 });
 
-describe('a damaged request', () => {
-  /** Changes, cuts, doubles or inserts bytes anywhere. */
+describe('a corrupt CSR', () => {
+  /** Random mutations that replace, delete, duplicate or insert bytes. */
   const damage = fc.array(
     fc.record({
       at: fc.nat(),
@@ -369,7 +369,7 @@ describe('a damaged request', () => {
     { minLength: 1, maxLength: 4 },
   );
 
-  test('is refused as bad input, soon, and never otherwise', () => {
+  test('is always rejected with invalid-input', () => {
     const sound = [
       csrDer({
         key,
@@ -399,7 +399,7 @@ describe('a damaged request', () => {
       }),
       { numRuns: 2000 },
     );
-    // ECDSA and RSA signatures cover every byte but their own; none of those has a second form that OpenSSL takes.
+    // The signature covers all other bytes, and OpenSSL accepts no alternative encoding of the signature itself.
     expect(accepted).toBe(0);
   });
 });

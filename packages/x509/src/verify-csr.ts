@@ -1,4 +1,4 @@
-// Certificate requests (PKCS #10, RFC 2986): read strictly, proof of possession checked before anything is believed.
+// Strictly parses certificate signing requests (PKCS #10, RFC 2986) and verifies proof of possession.
 import type { KeyObject } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import { DerReader } from './der-reader.ts';
@@ -13,22 +13,25 @@ import { algorithmOf, isSignature } from './sign-der.ts';
 
 const what = 'csr';
 
-/** A request whose signature was made by the key that it asks a certificate for. */
+/** A CSR whose signature has been verified with its own public key. */
 export interface VerifiedCsr {
   readonly publicKey: PublicKey;
   /** The whole subject in DER. */
   readonly subject: Uint8Array;
   readonly commonName: string | undefined;
-  /** Hosts and mailboxes, as text. */
+  /** Requested DNS names and email addresses. */
   readonly names: readonly string[];
   readonly ips: readonly Uint8Array[];
   readonly uris: readonly string[];
   readonly others: readonly OtherName[];
-  /** All that it asks for, alternative names included. */
+  /** All requested extensions, including subjectAltName. */
   readonly extensions: readonly ReadExtension[];
 }
 
-/** Reads and verifies a request in PEM. Of its extensions only alternative names are understood. */
+/**
+ * Parses and verifies a PEM CSR. Only the subjectAltName extension is interpreted. Throws `invalid-input` if the CSR is
+ * invalid.
+ */
 export function verifyCsr(text: string): VerifiedCsr {
   if (text.trim() === '') throw new LockstepError('invalid-input', '"csr" is empty: a csr contains no data');
   const der = derFromPem(text, {
@@ -39,7 +42,7 @@ export function verifyCsr(text: string): VerifiedCsr {
   return verifyCsrDer(der);
 }
 
-/** As `verifyCsr`, of the DER itself. */
+/** Parses and verifies a DER CSR. See `verifyCsr`. */
 export function verifyCsrDer(der: Uint8Array): VerifiedCsr {
   const outer = new DerReader(der, what);
   const request = outer.enter(0x30);
@@ -74,13 +77,13 @@ function checkSignature({ signed, algorithm, signature, key, publicKey }: Signed
   if (known?.type !== publicKey.type)
     throw new LockstepError(
       'invalid-input',
-      `${what}: the signature algorithm is not one of SHA-2 with the key's type`,
+      `${what}: the signature algorithm must use SHA-2 and match the key type`,
     );
   if (!isSignature(signature, { over: signed, key, algorithm: known }))
-    throw new LockstepError('invalid-input', `${what}: the signature is not by the key in the request`);
+    throw new LockstepError('invalid-input', `${what}: the signature does not match the key in the request`);
 }
 
-/** Of the subject only the common name is used: the rest of a certificate's subject is its role's. */
+/** Extracts the common name. The other subject attributes of a certificate come from the role. */
 function readSubject(rdns: DerReader): Pick<VerifiedCsr, 'commonName'> {
   const commonNames: string[] = [];
   let count = 0;
@@ -102,24 +105,24 @@ function readSubject(rdns: DerReader): Pick<VerifiedCsr, 'commonName'> {
 
 const strictUtf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
-/** UTF8String, PrintableString or IA5String. BMPString and T61String have more than one reading. */
+/** Reads a UTF8String, PrintableString or IA5String. Rejects BMPString and T61String, whose decoding is ambiguous. */
 function readText(from: DerReader): string {
   const { tag, content } = from.any();
   if (tag === 0x0c) return utf8(from, content);
   if (tag === 0x13 || tag === 0x16) return ascii(from, content);
-  return from.refuse('a text must be a UTF8String, a PrintableString or an IA5String');
+  return from.refuse('a string must be a UTF8String, a PrintableString or an IA5String');
 }
 
 function utf8(from: DerReader, content: Uint8Array): string {
   try {
     return strictUtf8.decode(content);
   } catch {
-    return from.refuse('a text is not UTF-8');
+    return from.refuse('a string is not UTF-8');
   }
 }
 
 function ascii(from: DerReader, content: Uint8Array): string {
-  if (content.some((byte) => byte >= 0x80)) from.refuse('a text is not ASCII');
+  if (content.some((byte) => byte >= 0x80)) from.refuse('a string is not ASCII');
   return Buffer.from(content).toString('latin1');
 }
 
@@ -155,8 +158,9 @@ function readExtensions(extensions: DerReader): Requested {
     if (extension.peek === 0x01) extension.boolean();
     const value = extension.next(0x04);
     extension.finish();
-    // RFC 5280 §4.2. Signed as it is, such a certificate would be read by nobody, or by each in his own way.
-    if (kinds.has(kind)) extensions.refuse(`the extension ${oidTextOf(id)} is there twice`);
+    // RFC 5280 §4.2 forbids duplicate extensions. Verifiers would reject the certificate or interpret it
+    // inconsistently.
+    if (kinds.has(kind)) extensions.refuse(`the extension ${oidTextOf(id)} appears twice`);
     kinds.add(kind);
     if (!oids.subjectAltName.equals(id)) continue;
     const inner = extension.inside(value);
@@ -184,7 +188,7 @@ function readGeneralNames(from: DerReader): RequestedNames {
   return { names, ips, uris, others };
 }
 
-/** A name of one kind must not pass for one of the other. */
+/** Reads a DNS name or email address and checks that it cannot be mistaken for the other kind. */
 function hostOrMailbox(from: DerReader, tag: number, content: Uint8Array): string {
   const text = ascii(from, content);
   if (text.includes('@') !== (tag === 0x81)) from.refuse('a DNS name has an @, or an email address has none');

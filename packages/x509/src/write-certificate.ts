@@ -1,10 +1,10 @@
 import { type Der, encode, explicit, integer, integerOfBytes, sequence, time } from './der.ts';
 import { type SignatureAlgorithm, type SigningKey, signed } from './sign-der.ts';
 
-/** The parts of a certificate (RFC 5280 §4.1), each checked before. */
+/** The fields of a certificate (RFC 5280 §4.1). The caller must validate them. */
 export interface CertificateContent {
   readonly serial: Uint8Array;
-  /** Names in DER. */
+  /** DER-encoded issuer name. */
   readonly issuer: Der;
   readonly subject: Der;
   readonly notBeforeMs: number;

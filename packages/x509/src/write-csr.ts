@@ -1,4 +1,4 @@
-// Certificate requests (PKCS #10, RFC 2986), for keys that are kept here.
+// Creates certificate signing requests (PKCS #10, RFC 2986) for stored keys.
 import { type Der, encode, explicit, integer, sequence, wrap } from './der.ts';
 import * as oids from './oids.ts';
 import type { PublicKey } from './public-key.ts';
@@ -7,7 +7,7 @@ import { type SignatureAlgorithm, type SigningKey, signed } from './sign-der.ts'
 export interface CsrContent {
   readonly subject: Der;
   readonly publicKey: Pick<PublicKey, 'spki'>;
-  /** As certificates have them. */
+  /** Extensions to request, encoded as in a certificate. */
   readonly extensions: readonly Der[];
 }
 
@@ -15,7 +15,7 @@ export function writeCsr(content: CsrContent, key: SigningKey, algorithm: Signat
   return signed(csrInfo(content), key, algorithm);
 }
 
-/** The part of a request that is signed. */
+/** Encodes the CertificationRequestInfo, which is the signed part of a CSR. */
 export function csrInfo({ subject, publicKey, extensions }: CsrContent): Buffer {
   const wanted =
     extensions.length === 0 ? [] : [sequence(oids.extensionRequest, wrap(0x31, [sequence(...extensions)]))];

@@ -13,7 +13,7 @@ test.each<[string, Command, number, number]>([
   ['is killed after a check', ['sh', '-c', 'echo ok a; kill -9 $$'], 1, 1],
   ['runs no check', ['sh', '-c', 'echo version 1'], 0, 1],
   ["can't be started", ['no-such-client'], 0, 1],
-])('a client that %s is counted', async (_, command, passed, failed) => {
+])('counts the results of a client that %s', async (_, command, passed, failed) => {
   const result = resultOf(await runProgram(command, {}));
   expect([result.passed.length, result.failed.length, result.skipped.length]).toEqual([passed, failed, 0]);
 });

@@ -18,7 +18,7 @@ export const autoAuth = (method, sink) => ({
   sinks: [{ sink: { type: 'file', config: { path: sink } } }],
 });
 
-// The runner's timeout sends SIGTERM. Exiting in order also stops the daemons.
+// The runner sends SIGTERM on timeout. Exit explicitly, so that the exit handlers stop the daemons.
 process.on('SIGTERM', () => process.exit(1));
 
 /** Runs `work` while the daemon runs. The daemon doesn't get the root token. */

@@ -11,7 +11,7 @@ import { runProgram } from './runner/run-program.ts';
 import { startLockstep, startOpenBao } from './runner/servers.ts';
 import { root } from '../../../scripts/source-tree.ts';
 
-/** The slowest client needs about a minute on an idle machine. */
+/** Timeout per client. The slowest takes about a minute on an idle machine. */
 const clientTimeoutMs = 600_000;
 const page = join(root, 'docs/reference/clients.md');
 

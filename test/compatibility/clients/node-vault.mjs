@@ -1,10 +1,9 @@
-// node-vault with every engine, and every auth method that it has a function for.
+// Tests node-vault with every engine and every auth method that it supports.
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { createRequire } from 'node:module';
 import { address, ca, check, fixture, rootToken } from './checks.mjs';
 
-// It is a dependency of the server's tests.
 const require = createRequire(import.meta.url);
 /** A client switches to the token of its last login, or to the last token that it created. */
 const connect = (tls = {}) =>

@@ -6,7 +6,7 @@ import type { Fields, IssuerState } from './scenario.ts';
 
 /** A loopback HTTPS server that publishes a JWK set at `/jwks` and acts as a Kubernetes API server with one service account. */
 export interface Issuer {
-  /** Its URL and CA, its public keys, and signed tokens. */
+  /** Scenario variables with the issuer's URL, CA, public keys and signed tokens. */
   readonly variables: ReadonlyMap<string, string>;
   readonly update: (change: Partial<IssuerState>) => void;
   readonly close: () => void;

@@ -1,4 +1,4 @@
-// What `npm run test:system -- examples` does: runs the examples in examples/ against a cluster, and checks what they got.
+// `npm run test:system -- examples` runs the programs in examples/ against a cluster and verifies their output.
 import { spawn } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
@@ -8,9 +8,9 @@ import { role, setUpPki } from '../../support/pki-cluster.ts';
 import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { root } from '../../../scripts/source-tree.ts';
 
-/** Making a virtual environment and fetching gRPC for it, once; after that a second or two. */
+/** Timeout per example. The first run creates a virtual environment and downloads gRPC. */
 const exampleTimeoutMs = 180_000;
-/** The packages are kept in the checkout, and found there the next time. */
+/** Directory that caches the Python packages between runs. */
 const pythonFolder = join(root, '.lockstep', 'python');
 
 type Verdict =
@@ -38,20 +38,20 @@ function run(command: string, args: readonly string[]): Promise<Ended> {
 
 async function pythonExample(cluster: DevCluster, authority: X509Certificate): Promise<Verdict> {
   const python = await run('python3', ['-c', 'import venv, ensurepip']);
-  if (python.status !== 0) return { kind: 'skipped', why: 'there is no python3 with venv' };
+  if (python.status !== 0) return { kind: 'skipped', why: 'python3 with venv is not installed' };
   const nodes = cluster.nodes.slice(0, 2).map((node) => node.grpc);
   const script = join(root, 'examples/python/run.sh');
   const ended = await run(script, [cluster.files.caFile, cluster.rootToken, role, ...nodes]);
   if (ended.status !== 0) {
     const why = ended.stderr.trim().split('\n').at(-1) ?? '';
     const isInstalled = existsSync(join(pythonFolder, 'installed'));
-    return isInstalled ? { kind: 'failed', why } : { kind: 'skipped', why: `its packages can't be had: ${why}` };
+    return isInstalled ? { kind: 'failed', why } : { kind: 'skipped', why: `cannot install the Python packages: ${why}` };
   }
   const issued = ended.stdout.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
   const verified = issued.filter((pem) => new X509Certificate(pem).verify(authority.publicKey));
   return verified.length === nodes.length
     ? { kind: 'passed' }
-    : { kind: 'failed', why: `${verified.length} of ${nodes.length} certificates are the cluster's` };
+    : { kind: 'failed', why: `only ${verified.length} of ${nodes.length} certificates were signed by the cluster's CA` };
 }
 
 async function main(): Promise<number> {

@@ -1,13 +1,13 @@
 import { setTimeout } from 'node:timers/promises';
 import { adminCall } from '@lockstep/dev-cluster/admin-call';
 
-/** Between rounds, so that the client leaves processor time for the import. */
+/** Pause between rounds, which leaves CPU time for the import. */
 const pauseMs = 100;
 const answerWithinMs = 60_000;
 
 type Fields = { readonly [name: string]: unknown };
 
-/** An application that never retries. It sends each request to the next node. */
+/** Simulates an application that sends requests round-robin to the nodes and never retries. */
 export class Client {
   readonly errors: string[] = [];
   /** The last acknowledged value by path; undefined after a deletion. */
@@ -22,7 +22,7 @@ export class Client {
     this.#addresses = addresses;
   }
 
-  /** It keeps its first token to the end, and also checks that its secret id still logs in. */
+  /** Reads and writes with one token until aborted, and periodically checks that the secret ID can still log in. */
   async work(name: string, credentials: Fields, signal: AbortSignal): Promise<void> {
     this.#token = String(at(await this.#ask('POST', 'auth/approle/login', credentials), 'auth', 'client_token'));
     const [counter, plain] = [`secret/data/live/${name}/counter`, `plain/live/${name}`];
@@ -42,7 +42,7 @@ export class Client {
     }
   }
 
-  /** Whether the path has what was last acknowledged. */
+  /** Reports whether the path holds the last acknowledged value. */
   async holds(path: string): Promise<boolean> {
     const data = at(await this.#ask('GET', path), 'data');
     return (at(data, 'data', 'n') ?? at(data, 'n')) === this.expected.get(path);
@@ -70,7 +70,7 @@ export class Client {
   }
 }
 
-/** The value at a path of names in parsed JSON. */
+/** Returns a nested field of parsed JSON, or undefined if it is missing. */
 export function at(value: unknown, ...names: readonly string[]): unknown {
   return names.reduce((inner, name): unknown => Reflect.get(Object(inner), name), value);
 }

@@ -57,7 +57,9 @@ async function fill({ call }: OldVault): Promise<void> {
   );
 }
 
-/** Independent of the importer's own check. Nothing is forwarded yet, so the cluster answers from its own state. */
+/**
+ * Compares both servers independently of the importer. Forwarding is still off, so the cluster serves its own state.
+ */
 async function compare(old: OldVault, cluster: DevCluster): Promise<void> {
   const { http: address } = await cluster.waitForLeader();
   const read = {
@@ -99,7 +101,7 @@ async function switchUnderLoad(old: OldVault, cluster: DevCluster): Promise<void
     stop.abort();
     await working;
   }
-  // What is read from here on can't come from the old Vault.
+  // Deny access on the source server, so that the following reads must come from Lockstep.
   await old.call('POST', 'sys/policies/acl/team-0', { policy: 'path "nothing" { capabilities = ["deny"] }' });
   const lost: string[] = [];
   for (const path of client.expected.keys()) if (!(await client.holds(path))) lost.push(path);

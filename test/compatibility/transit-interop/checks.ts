@@ -18,7 +18,7 @@ interface SharedKey {
   readonly kind: KeyKind;
   readonly from: Administrator;
   readonly to: Administrator;
-  /** One of the two. It also signs certificate requests. */
+  /** The OpenBao server, which is either `from` or `to`. It also signs CSRs. */
   readonly openBao: Administrator;
 }
 

@@ -6,11 +6,11 @@ import { root } from '../../../scripts/source-tree.ts';
 
 const program = join(root, 'packages/cli/src/main.ts');
 
-/** Processes of `lockstep server -f cluster.yaml` in one folder. */
+/** Runs `lockstep server -f cluster.yaml` processes in a shared directory. */
 export class Machines {
-  /** The lines of all logs. */
+  /** Combined log lines of all nodes. */
   readonly log: string[] = [];
-  /** Texts of log lines. The first node to log one is killed and started again, and the text is removed. */
+  /** Log substrings that each trigger one crash: the first node to log one is killed and restarted. */
   readonly killAt: Set<string> = new Set();
   readonly #running = new Map<string, ChildProcess>();
   readonly #options: { readonly cwd: string; readonly env: NodeJS.ProcessEnv };

@@ -1,5 +1,6 @@
-// `npm run test:system -- bootstrap [--kills]`: from nothing to three nodes with the example of docs/operations/cluster-file.md, a real PostgreSQL, and a stand-in for
-// the Kubernetes API server that reviews signed tokens. Meanwhile a stranger keeps calling sys/init on every node.
+// `npm run test:system -- bootstrap [--kills]` bootstraps three nodes from the example in
+// docs/operations/cluster-file.md, with a real PostgreSQL and a fake Kubernetes API server. Meanwhile, an
+// unauthenticated client repeatedly calls sys/init on every node.
 import assert from 'node:assert/strict';
 import { randomBytes, X509Certificate } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -59,7 +60,7 @@ async function main(): Promise<void> {
     `${seconds.toFixed(1)} s: three voters with TLS; on each a pod logged in and got a secret, a certificate and a database user`,
   );
   await checkDrift(machines, token);
-  assert(values.kills || seconds < promisedSeconds, `it must take less than ${promisedSeconds} s`);
+  assert(values.kills || seconds < promisedSeconds, `bootstrap must take less than ${promisedSeconds} s`);
   console.log('1 passed, 0 failed');
 }
 
@@ -102,7 +103,7 @@ async function writeFiles(database: RealPostgresql, kubernetes: ApiServer): Prom
 async function untilReady({ log }: Machines): Promise<string> {
   let token = '';
   for (const deadline = performance.now() + giveUpMs; ; await setTimeout(askEveryMs)) {
-    for (const { address } of nodes) assert.notEqual(await strangerInit(address), 200, 'a stranger got the root token');
+    for (const { address } of nodes) assert.notEqual(await strangerInit(address), 200, 'an unauthenticated client obtained the root token');
     try {
       token ||= String(at(await call(first, '', 'auth/userpass/login/mia', { password }), 'auth', 'client_token'));
       for (const accessor of [at(await call(first, token, 'auth/token/accessors?list=true'), 'data', 'keys')].flat())
@@ -167,10 +168,10 @@ async function checkDrift(machines: Machines, token: string): Promise<void> {
   assert(code === 2 && drift.startsWith('~ auth/kubernetes/role/web\n'), drift);
   await run('apply');
   assert.deepEqual(await run('drift'), [0, 'Nothing differs.\n']);
-  console.log(`a change by hand is found and mended:\n${drift}`);
+  console.log(`a manual change was detected and reverted:\n${drift}`);
 }
 
-/** A read, or with a body a write, over verified TLS. Throws on an error. */
+/** Sends a GET, or a POST if there is a body, over verified TLS. Throws on an error status. */
 async function call(
   address: string,
   token: string,

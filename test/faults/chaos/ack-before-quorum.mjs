@@ -1,12 +1,12 @@
-// A build of the node that lies: it acknowledges a write as soon as its own log has it, and replicates half a second later.
-// The demo must be able to tell. Loaded with `node --import`, it changes the source of two modules as they are loaded.
+// Deliberate bug that the demo must detect: the node acknowledges a write once it is in the local log, and replicates
+// it 500 ms later. Load with `node --import`.
 import { patchSources } from '../../support/patch-sources.ts';
 
 patchSources([
   {
     module: '/packages/server/src/request/host.ts',
     from: 'else pendingWrites.wait(outcome, resolve);',
-    // Honest for its first writes, so that the mount can be set up.
+    // Handle the first writes correctly, so that the mount can be set up.
     to: `else if ((globalThis.writesSoFar = (globalThis.writesSoFar ?? 0) + 1) > 20) resolve({ kind: 'applied', results: [] });
           else pendingWrites.wait(outcome, resolve);`,
   },

@@ -13,23 +13,23 @@ export interface Exit {
   readonly node: string;
   /** An exit code, or the name of the signal. */
   readonly how: number | string;
-  /** Whether a fault on that node explains it. */
+  /** Whether an injected fault explains the exit. */
   readonly isExpected: boolean;
 }
 
-/** Where faults happen: the cluster, its network, and a supervisor that starts again what ends. */
+/** Controls the cluster and its network during fault injection, and restarts nodes that exit. */
 export class Arena {
   readonly cluster: DevCluster;
   readonly network: PeerNetwork;
   readonly random: () => number;
   readonly smallDisk: ProxiedCluster['smallDisk'];
   readonly exits: Exit[] = [];
-  /** Exit codes that a fault may cause on a node just now, by its name. */
+  /** Exit codes that the active faults may cause, by node name. */
   readonly #mayExit = new Map<string, readonly number[]>();
-  /** Nodes whose state was damaged. */
+  /** Names of the nodes whose state files were corrupted. */
   readonly #damagedStates = new Set<string>();
   readonly #sizeLimits = new Map<string, number>();
-  /** Nodes that are to stay down. */
+  /** Names of the nodes that must not be restarted automatically. */
   readonly #held = new Set<string>();
   readonly #restarts = new Set<Promise<void>>();
   #isOver = false;
@@ -47,7 +47,7 @@ export class Arena {
     return this.cluster.nodes;
   }
 
-  /** The largest number of nodes that the cluster can do without. */
+  /** Maximum number of nodes that can fail without losing quorum. */
   get minority(): number {
     return Math.floor((this.nodes.length - 1) / 2);
   }
@@ -56,12 +56,15 @@ export class Arena {
     return this.nodes.filter((other) => other !== node);
   }
 
-  /** While a fault lasts that ends the node's process with one of these codes. None: no such fault. */
+  /** Marks these exit codes as expected for the node. Pass an empty list when the fault ends. */
   mayExit(node: DevNode, codes: readonly number[]): void {
     this.#mayExit.set(node.name, codes);
   }
 
-  /** From now on that node may come upon the damage: LevelDB aborts, or a file of the state can't be read; the next start scans it. */
+  /**
+   * Marks the node's future LevelDB aborts and state read failures as expected. The node scans its state on the next
+   * start.
+   */
   mayComeUponDamage(node: DevNode): void {
     this.#damagedStates.add(node.name);
   }
@@ -87,7 +90,10 @@ export class Arena {
     await node.process.stop();
   }
 
-  /** No file of the node's process may grow past so many bytes; undefined lifts it. Survives a restart of the process. */
+  /**
+   * Sets the node's maximum file size, or removes the limit if `bytes` is undefined. The limit persists across
+   * restarts.
+   */
   limitFileSizes(node: DevNode, bytes: number | undefined): void {
     if (bytes === undefined) this.#sizeLimits.delete(node.name);
     else this.#sizeLimits.set(node.name, bytes);
@@ -96,21 +102,21 @@ export class Arena {
 
   setFaults(node: DevNode, faults: Partial<Omit<FaultFile, 'source'>>): void {
     const place = placesOf(this.cluster.files).find(({ name }) => name === node.name);
-    if (place === undefined) throw new Error(`${node.name} has no place`);
+    if (place === undefined) throw new Error(`${node.name} has no peer endpoint`);
     writeFaultFile(node.configFile, { ...soundFaultFile(place.source), ...faults });
   }
 
-  /** Resolves when the node serves, however often its process ends and is started again until then. */
+  /** Waits until the node is healthy, tolerating restarts. Throws on timeout. */
   async untilReady(node: DevNode): Promise<void> {
     const isReady = await comesTrue(readyWithinMs, async () => {
       if (!node.process.isRunning) return false;
       const answer = await this.cluster.call(node, 'GET', 'sys/health?standbyok=true').catch(() => undefined);
       return answer?.status === 200;
     });
-    if (!isReady) throw new Error(`${node.name} does not serve after ${readyWithinMs} ms; its log is ${node.logFile}`);
+    if (!isReady) throw new Error(`${node.name} is not ready after ${readyWithinMs} ms; see ${node.logFile}`);
   }
 
-  /** One of a node's metrics; undefined where it does not answer. */
+  /** Returns the value of a metric, or undefined if the node does not respond. */
   async metric(node: DevNode, name: string): Promise<number | undefined> {
     const answer = await adminCall({
       address: node.http,
@@ -123,7 +129,7 @@ export class Arena {
     return found === undefined ? undefined : Number(found);
   }
 
-  /** What a node has logged since it had so many bytes in its log. */
+  /** Returns the node's log from the given byte offset. */
   logSince(node: DevNode, bytes: number): string {
     return readFileSync(node.logFile).subarray(bytes).toString();
   }
@@ -132,7 +138,7 @@ export class Arena {
     return statSync(node.logFile).size;
   }
 
-  /** No process is started again after this. */
+  /** Disables automatic restarts. */
   async close(): Promise<void> {
     this.#isOver = true;
     await Promise.all(this.#restarts);
@@ -155,6 +161,6 @@ function limitFileSize(node: DevNode, bytes: number | undefined): void {
   const { status, stderr, error } = spawnSync('prlimit', ['--pid', String(node.process.pid), limit], {
     encoding: 'utf8',
   });
-  // The process may just have ended.
+  // Ignore the failure if the process has just exited.
   if (status !== 0 && node.process.isRunning) throw new Error(`prlimit: ${error?.message ?? stderr}`);
 }

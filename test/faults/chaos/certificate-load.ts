@@ -3,32 +3,32 @@ import type { Client, IssuedCertificate, Outcome } from '@lockstep/client/client
 import { role } from '../../support/pki-cluster.ts';
 import { Ledger } from './ledger.ts';
 
-/** What became of one logical request, which clients may have sent several times under one idempotency key. */
+/** Outcome of one logical request, which may have been sent several times with the same idempotency key. */
 interface Issue {
   readonly commonName: string;
-  /** Those that were acknowledged: each repeat takes the place of what came before. */
+  /** Acknowledged serial numbers. Each retry supersedes the previous certificate. */
   readonly serials: readonly string[];
-  /** A request of which nobody knows may have taken the place of them all. */
+  /** Whether an attempt had an unknown outcome, and so may have superseded all of `serials`. */
   readonly hasUnknown: boolean;
 }
 
-/** Reads under way at once. */
+/** Maximum concurrent reads. */
 const readersMax = 24;
-/** Serials in one page of a list. */
+/** Page size for listing serial numbers. */
 const pageMax = 1_000;
 
 /**
- * Certificates, each for a name of its own. Whatever is acknowledged must be readable on every node ever after; and one
- * idempotency key never has two live certificates, however often the client tried.
+ * Workload that issues certificates with unique names. Every acknowledged certificate must remain readable on every
+ * node, and an idempotency key must never have two live certificates.
  */
 export class CertificateLoad {
-  /** Those acknowledged at the first try, without a key, and those under a key. */
+  /** All acknowledged certificates, issued with or without an idempotency key. */
   readonly ledger: Ledger = new Ledger();
   readonly #issues: Issue[] = [];
   #names = 0;
   retried = 0;
 
-  /** One certificate, by a client that tries once and uses no key. */
+  /** Issues a certificate without retries or an idempotency key. Returns whether it was acknowledged. */
   async once(client: Client): Promise<boolean> {
     const outcome = await client.issueCertificate({ role, common_name: this.#name('single'), ttl: '24h' });
     if (outcome.kind === 'applied') {
@@ -39,7 +39,7 @@ export class CertificateLoad {
     return false;
   }
 
-  /** One certificate under one idempotency key, by clients that go on; each sends it, one after the other or all at once. */
+  /** Sends the same request and idempotency key through every client, sequentially or concurrently. */
   async underKey(clients: readonly Client[], { isAtOnce }: { readonly isAtOnce: boolean }): Promise<boolean> {
     const commonName = this.#name('keyed');
     const issue = (client: Client): Promise<Outcome<IssuedCertificate>> =>
@@ -61,7 +61,10 @@ export class CertificateLoad {
     return serials.length > 0;
   }
 
-  /** Looks at everything that is stored: what has two live certificates, or none where one was acknowledged. In words. */
+  /**
+   * Reads all stored certificates and reports requests with several live certificates, or with none despite an
+   * acknowledgement.
+   */
   async check(client: Client): Promise<{ readonly stored: number; readonly violations: readonly string[] }> {
     const live = new Map<string, string[]>();
     const serials = (await this.#allSerials(client)).values();

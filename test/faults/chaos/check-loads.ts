@@ -7,7 +7,7 @@ import type { Loads } from './workers.ts';
 export interface Checked {
   readonly violations: readonly string[];
   readonly operations: number;
-  /** Operations whose outcome is unknown. */
+  /** Number of operations with an unknown outcome. */
   readonly open: number;
   readonly stored: number;
   readonly lost: number;
@@ -15,7 +15,10 @@ export interface Checked {
 
 const readersPerNode = 16;
 
-/** Reads everything back from every node, once no fault is left and no load runs, and holds it to what was said. */
+/**
+ * Reads all data from every node and compares it with the acknowledged results. Call after faults and load have
+ * stopped.
+ */
 export async function checkLoads(cluster: DevCluster, { registers, certificates, grants }: Loads): Promise<Checked> {
   const violations: string[] = [];
   for (const node of cluster.nodes) {
@@ -28,7 +31,7 @@ export async function checkLoads(cluster: DevCluster, { registers, certificates,
   violations.push(...lost.map((serial) => `lost: ${serial}`));
   const patient = openPatientClients(cluster);
   const [client] = patient;
-  if (client === undefined) throw new Error('there is a client of every node');
+  if (client === undefined) throw new Error('expected at least one client');
   const effects = await certificates.check(client);
   for (const one of patient) one.close();
   const order = registers.check();
@@ -57,8 +60,8 @@ export function loadRows({ registers, certificates, grants }: Loads, checked: Ch
     ['certificates', `${ledger.certificates.size} acknowledged, ${ledger.refused} refused, ${ledger.unknown} unknown`],
     ['', `${checked.stored} stored, ${retried} of them superseded by a repeat`],
     [
-      'rights taken away',
-      `${grants.counts.taken}, then ${grants.counts.denied} questions denied, ${grants.counts.unserved} not answered`,
+      'access revocations',
+      `${grants.counts.taken}, then ${grants.counts.denied} requests denied, ${grants.counts.unserved} unanswered`,
     ],
   ];
 }

@@ -6,10 +6,10 @@ import { comesTrue, pick } from '../../support/wait.ts';
 
 const second = 1_000;
 const hour = 3_600 * second;
-/** The fault file is read again and again; a busy node may take a moment. */
+/** Time allowed for a busy node to poll the fault file and apply the change. */
 const seenWithinMs = 5_000;
 
-/** Wall clocks that are wrong. What is measured by the monotonic clock goes on. */
+/** Faults that skew the wall clock. The monotonic clock is unaffected. */
 export const clockFaults: readonly Fault[] = [
   jump('clock 10 s ahead', 10 * second),
   jump('clock 10 s behind', -10 * second),
@@ -50,7 +50,7 @@ async function bent(arena: Arena, clock: Exclude<ClockFault, { kind: 'right' }>)
   };
 }
 
-/** How far a node's wall clock is ahead of this process's. */
+/** Returns how far the node's wall clock is ahead of this process's clock. */
 async function offsetOf(arena: Arena, node: DevNode): Promise<number | undefined> {
   const answer = await arena.cluster.call(node, 'GET', 'sys/health?standbyok=true').catch(() => undefined);
   const seconds = answer?.body['server_time_utc'];

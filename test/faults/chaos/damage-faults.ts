@@ -6,10 +6,10 @@ import type { Fault, Injected } from './fault.ts';
 import { comesTrue, pick } from '../../support/wait.ts';
 
 const outcomeWithinMs = 20_000;
-/** How a node that refuses its data ends: they are damaged, or not whole. */
+/** Exit code of a node whose data is corrupt or incomplete. */
 export const exitOfRefusal = 65;
 
-/** Files of a stopped node that were changed while it was down. It must refuse them and say why, or lose nothing by them. */
+/** Faults that corrupt a stopped node's files. The node must either refuse to start, with a reason, or lose no data. */
 export const damageFaults: readonly Fault[] = [
   damage('flipped bit in the log', 'data/log', /^\d+\.log$/, flipBit),
   damage('truncated log', 'data/log', /^\d+\.log$/, truncateHalf),
@@ -24,7 +24,10 @@ function damage(name: string, folder: string, files: RegExp, change: Change): Fa
   return { name, inject: async (arena) => await damaged(arena, { folder, files, change }) };
 }
 
-/** Stops a node, damages a file of it, and starts it: it must refuse, and then gets its files back, or go on. */
+/**
+ * Stops a node, corrupts one file and restarts the node. If it refuses to start, healing restores its files from a
+ * backup.
+ */
 async function damaged(
   arena: Arena,
   how: { readonly folder: string; readonly files: RegExp; readonly change: Change },
@@ -47,14 +50,14 @@ async function damaged(
     heal: async () => {
       await comesTrue(outcomeWithinMs, async () => isRefused() || (await isReady(arena, node)));
       const reason = isRefused() ? /^lockstep: (.*)$/m.exec(arena.logSince(node, logged))?.[1] : undefined;
-      // A node that took part on what was left must not be set back: it would have forgotten votes.
+      // Restore only if the node refused to start. A node that rejoined would lose the votes it has cast since.
       if (isRefused()) await restore(arena, node, { data, kept });
       rmSync(kept, { recursive: true });
       arena.mayExit(node, []);
       await arena.untilReady(node);
       if (isRefused()) return reason === undefined ? undefined : `refused: ${reason}`;
       const isFetched = arena.logSince(node, logged).includes('"event":"state-refetch"');
-      return isFetched ? 'started, and fetches its state anew' : 'started: it has not come upon the damage';
+      return isFetched ? 'started and is refetching its state' : 'started without encountering the corruption';
     },
   };
 }
@@ -65,7 +68,7 @@ async function restore(
   { data, kept }: { readonly data: string; readonly kept: string },
 ): Promise<void> {
   await arena.stop(node);
-  // What is in it, not the folder itself: that may be a file system of its own.
+  // Remove only the contents, because the directory may be a mount point.
   for (const name of readdirSync(data)) rmSync(join(data, name), { recursive: true });
   cpSync(kept, data, { recursive: true, preserveTimestamps: true });
   arena.start(node);

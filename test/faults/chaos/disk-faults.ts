@@ -5,15 +5,15 @@ import type { Arena } from './arena.ts';
 import type { Fault, Injected } from './fault.ts';
 import { comesTrue, pick } from '../../support/wait.ts';
 
-/** No file may grow past this, so every write that appends fails. */
+/** File size limit, small enough that every append fails. */
 const fullBytes = 4_096;
-/** A disk that is full has at most this left. */
+/** Maximum free space left after filling a disk. */
 const leftBytesMax = 256 * 1024;
 const showsWithinMs = 10_000;
-/** Above half of the shortest election timeout a disk counts as stalled. */
+/** Delay added to each fsync. A delay above half the minimum election timeout would count as a stall. */
 const slowMs = 250;
 
-/** Disks that are full, that fail, that are slow and that hang. */
+/** Faults for full, failing, slow and stalled disks. */
 export const diskFaults: readonly Fault[] = [
   {
     name: 'full disk',
@@ -23,7 +23,7 @@ export const diskFaults: readonly Fault[] = [
   {
     name: 'disk fills up',
     unavailable: ({ smallDisk }) =>
-      smallDisk === undefined ? 'no file system of its own can be mounted here' : undefined,
+      smallDisk === undefined ? 'cannot mount a tmpfs on this machine' : undefined,
     inject: (arena) => Promise.resolve(fillsUp(arena)),
   },
   { name: 'failing fsync', inject: async (arena) => failing(arena, await anyNode(arena)) },
@@ -31,7 +31,7 @@ export const diskFaults: readonly Fault[] = [
   { name: 'stalled fsync on the leader', inject: async (arena) => stalled(arena, await arena.cluster.waitForLeader()) },
 ];
 
-/** The leader as often as not. */
+/** Picks the leader with probability 0.5, otherwise a random follower. */
 async function anyNode(arena: Arena): Promise<DevNode> {
   const leader = await arena.cluster.waitForLeader();
   return arena.random() < 0.5 ? leader : pick(arena.others(leader), arena.random);
@@ -44,7 +44,10 @@ function full(arena: Arena, node: DevNode): Injected {
   return ending(arena, { node, before, end: () => arena.limitFileSizes(node, undefined) });
 }
 
-/** ENOSPC itself, on the node whose data has a file system of its own: it gives up what needs room, and ends at a write that fails. */
+/**
+ * Causes a real ENOSPC on the node with a dedicated file system. The node stops work that needs space, and exits if a
+ * write fails.
+ */
 function fillsUp(arena: Arena): Injected {
   const { smallDisk } = arena;
   const node = arena.nodes.find(({ name }) => name === smallDisk?.node);
@@ -66,11 +69,11 @@ interface Ending {
   readonly node: DevNode;
   readonly before: number;
   readonly end: () => void;
-  /** In the node's log, where it can see the fault coming. */
+  /** Matches the log line of a node that detects the fault before a write fails. */
   readonly sign?: RegExp;
 }
 
-/** Such a fault shows by the process's end, at the first write that needs the disk. */
+/** Tracks a fault that is expected to terminate the node at its next disk write. */
 function ending(arena: Arena, { node, before, end, sign }: Ending): Injected {
   const logged = arena.logBytes(node);
   const exits = (): number => arena.exitsOf(node, exitDiskFailed) - before;
@@ -83,7 +86,7 @@ function ending(arena: Arena, { node, before, end, sign }: Ending): Injected {
       await arena.untilReady(node);
       arena.mayExit(node, []);
       if (exits() > 0) return `${exits()} exits with ${exitDiskFailed}`;
-      return isSeen() ? 'the node saw it and took no more entries' : undefined;
+      return isSeen() ? 'the node detected it and stopped accepting entries' : undefined;
     },
   };
 }
@@ -104,7 +107,7 @@ function slow(arena: Arena, node: DevNode): Injected {
   };
 }
 
-/** The node must give its leadership up by itself. */
+/** Stalls the leader's fsync. The leader must step down on its own. */
 function stalled(arena: Arena, node: DevNode): Injected {
   const logged = arena.logBytes(node);
   const sinceMs = performance.now();
@@ -119,7 +122,7 @@ function stalled(arena: Arena, node: DevNode): Injected {
       const movedMs = Math.round(performance.now() - sinceMs);
       arena.setFaults(node, {});
       const isLogged = arena.logSince(node, logged).includes('disk-stalled');
-      return hasMoved && isLogged ? `another led after at most ${movedMs} ms` : undefined;
+      return hasMoved && isLogged ? `leadership moved within ${movedMs} ms` : undefined;
     },
   };
 }

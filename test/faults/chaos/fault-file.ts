@@ -1,27 +1,27 @@
 import { renameSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
-/** Lies beside a node's configuration, and is read again and again by node-faults.ts in the node. */
+/** Name of the file, next to a node's configuration, that node-faults.ts polls inside the node. */
 export const faultFileName = 'faults.json';
 export const rereadEveryMs = 20;
 
 export type ClockFault =
   | { readonly kind: 'right' }
   | { readonly kind: 'off'; readonly byMs: number }
-  /** Ahead and behind in turn, for `everyMs` each. */
+  /** The clock alternates between ahead and behind every `everyMs`. */
   | { readonly kind: 'strobe'; readonly byMs: number; readonly everyMs: number };
 
 export type DiskFault =
   | { readonly kind: 'sound' }
-  /** What is written is there to be read, but every sync fails, as with EIO from fsync. */
+  /** Writes remain readable, but every fsync fails as with EIO. */
   | { readonly kind: 'failing-sync' }
-  /** Every sync takes so much longer. */
+  /** Every fsync is delayed by `ms`. */
   | { readonly kind: 'slow-sync'; readonly ms: number }
-  /** No sync returns until the disk is sound again. */
+  /** Every fsync blocks until the fault is cleared. */
   | { readonly kind: 'stalled-sync' };
 
 export interface FaultFile {
-  /** Where the node dials from. */
+  /** Source IP address of the node's outbound connections. */
   readonly source: string;
   readonly clock: ClockFault;
   readonly disk: DiskFault;
@@ -31,7 +31,7 @@ export function soundFaultFile(source: string): FaultFile {
   return { source, clock: { kind: 'right' }, disk: { kind: 'sound' } };
 }
 
-/** Whole or not at all: the node reads at any moment. */
+/** Replaces the fault file atomically, because the node may read it at any time. */
 export function writeFaultFile(configFile: string, faults: FaultFile): void {
   const file = join(dirname(configFile), faultFileName);
   writeFileSync(`${file}.new`, JSON.stringify(faults));

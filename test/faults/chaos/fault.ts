@@ -1,21 +1,21 @@
 import type { Arena } from './arena.ts';
 
-/** A kind of fault. */
+/** A fault that the chaos test can inject. */
 export interface Fault {
   readonly name: string;
-  /** The cluster goes on under it, so that another fault may come on top. */
+  /** Whether the cluster stays available during this fault, so that it can be combined with another. */
   readonly isMild?: boolean;
-  /** Why it can't happen here; undefined when it can. */
+  /** Returns the reason the fault cannot be injected in this environment, or undefined if it can. */
   readonly unavailable?: (arena: Arena) => string | undefined;
   readonly inject: (arena: Arena) => Promise<Injected>;
 }
 
-/** A fault that is under way. */
+/** An active fault. */
 export interface Injected {
-  /** What it was done to, in words. */
+  /** Description of the affected nodes or links. */
   readonly target: string;
-  /** How long it should last, where the fault itself knows better. */
+  /** Fault duration. Defaults to a random duration. */
   readonly holdMs?: number;
-  /** Ends it. Resolves with how it showed; undefined when nothing shows that it happened. */
+  /** Ends the fault. Returns a description of its observed effect, or undefined if none was observed. */
   readonly heal: () => Promise<string | undefined>;
 }

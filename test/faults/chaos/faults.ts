@@ -7,13 +7,13 @@ import { pause, pick, shuffled } from '../../support/wait.ts';
 export interface FaultTally {
   readonly name: string;
   injected: number;
-  /** Injected and seen to have happened. */
+  /** Number of injections with an observed effect. */
   shown: number;
-  /** Why it cannot happen here. */
+  /** Reason the fault cannot be injected in this environment. */
   readonly unavailable: string | undefined;
 }
 
-/** Injects one fault after the other, each in turn before any comes again, and waits after each until the cluster is whole. */
+/** Injects faults in shuffled rounds, each fault once per round, and waits for the cluster to recover after each. */
 export class Faults {
   readonly violations: string[] = [];
   readonly tallies: readonly FaultTally[];
@@ -32,26 +32,26 @@ export class Faults {
   }
 
   async goOn(shouldGoOn: () => boolean): Promise<void> {
-    if (this.#faults.length === 0) throw new Error('there is no such fault');
+    if (this.#faults.length === 0) throw new Error('no available fault matches the filter');
     while (shouldGoOn()) {
       for (const fault of shuffled(this.#faults, this.#arena.random)) {
         if (!shouldGoOn()) return;
         await this.#injectUntilShown(fault);
-        // A cluster that does not recover has nothing more to show.
+        // Further faults are pointless if the cluster did not recover.
         if (this.violations.length > 0) return;
       }
     }
   }
 
-  /** A fault that leaves no trace may never have happened, and then nothing is proven by it. */
+  /** Repeats a fault until its effect is observed, since a fault without an effect tests nothing. */
   async #injectUntilShown(fault: Fault): Promise<void> {
     for (let tries = 0; tries < triesUntilShown && this.violations.length === 0; tries++)
       if (await this.#injectAll(fault)) return;
     if (this.violations.length === 0)
-      this.violations.push(`"${fault.name}" was injected ${triesUntilShown} times, and nothing shows it`);
+      this.violations.push(`"${fault.name}" was injected ${triesUntilShown} times with no observed effect`);
   }
 
-  /** Injects a fault, sometimes on top of a mild one; resolves with whether the fault showed. */
+  /** Injects a fault, sometimes combined with a mild one. Returns whether its effect was observed. */
   async #injectAll(fault: Fault): Promise<boolean> {
     const { random } = this.#arena;
     const milds = this.#faults.filter(({ isMild }) => isMild === true);
@@ -66,11 +66,11 @@ export class Faults {
     const recovered = await recoveryMs(this.#arena.cluster);
     faults.forEach((one, at) => this.#tally(one, shown[at] !== undefined));
     this.#report(
-      `${faults.map(({ name }, at) => `${name} (${injected[at]?.target}): ${shown[at] ?? 'nothing shows it'}`).join('; ')}; ` +
+      `${faults.map(({ name }, at) => `${name} (${injected[at]?.target}): ${shown[at] ?? 'no observed effect'}`).join('; ')}; ` +
         `after ${Math.round(holdMs)} ms ${recovered === undefined ? 'not recovered' : `recovered in ${Math.round(recovered)} ms`}`,
     );
     if (recovered === undefined)
-      this.violations.push(`after "${fault.name}" not every node took a write within ${recoveredWithinMs} ms`);
+      this.violations.push(`after "${fault.name}" not every node accepted a write within ${recoveredWithinMs} ms`);
     else this.slowestRecoveryMs = Math.max(this.slowestRecoveryMs, recovered);
     await pause(restBetweenMs.least + random() * restBetweenMs.span);
     return shown.at(-1) !== undefined;

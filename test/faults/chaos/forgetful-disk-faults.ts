@@ -6,20 +6,25 @@ import type { Fault, Injected } from './fault.ts';
 import { exitOfRefusal } from './damage-faults.ts';
 import { comesTrue, pause, pick } from '../../support/wait.ts';
 
-/** What a node must have written for its older copy to be one that has forgotten something: more than comes while it is being stopped. */
+/**
+ * Entries to write so that the older copy is certain to be stale. Exceeds the number that can arrive during shutdown.
+ */
 const forgottenEntries = 100;
 const writtenWithinMs = 60_000;
-/** Nodes tell each other each second what they hold. */
+/** Wait for one status report. Nodes exchange their durable index every second. */
 const toldWithinMs = 1_500;
 const recognisedWithinMs = 15_000;
 
-/** Disks that are sound, but not the ones that the cluster knows: it must take note, and not count them. */
+/**
+ * Faults that replace a node's data with an older copy or an empty disk. The cluster must detect this and exclude the
+ * node.
+ */
 export const forgetfulDiskFaults: readonly Fault[] = [
   { name: 'disk set back to an older copy', inject: async (arena) => await setBack(arena) },
   { name: 'disk wiped', inject: async (arena) => await wiped(arena) },
 ];
 
-/** A node that gets back what it had some writes ago has forgotten what it acknowledged, and perhaps a vote. */
+/** Restores an older copy of a follower's data, so that it loses acknowledged entries and possibly a vote. */
 async function setBack(arena: Arena): Promise<Injected> {
   const { node, data, kept, older } = await chosen(arena);
   const lastIndex = async (): Promise<number> => (await arena.metric(node, 'lockstep_raft_last_index')) ?? 0;
@@ -36,7 +41,7 @@ async function setBack(arena: Arena): Promise<Injected> {
   return recognised(arena, { node, sign: /"event":"quarantined".*|a backup of an older time.*/, by: [node] });
 }
 
-/** A node whose disk was replaced by an empty one. */
+/** Empties a follower's data directory. */
 async function wiped(arena: Arena): Promise<Injected> {
   const { node, data, kept } = await chosen(arena);
   await arena.kill(node);
@@ -52,11 +57,14 @@ async function wiped(arena: Arena): Promise<Injected> {
 interface Sign {
   readonly node: DevNode;
   readonly sign: RegExp;
-  /** In whose logs. */
+  /** Nodes whose logs are searched for the pattern. */
   readonly by: readonly DevNode[];
 }
 
-/** Starts the node. A node that was not recognised keeps what it has: set back once more it would forget that, too. */
+/**
+ * Starts the node and watches the logs for detection of the data loss. The backup is restored only after detection: a
+ * node that rejoined undetected would be rolled back a second time.
+ */
 function recognised(arena: Arena, { node, sign, by }: Sign): Injected {
   const logged = by.map((one) => ({ one, bytes: arena.logBytes(one) }));
   arena.mayExit(node, [exitOfRefusal]);
@@ -98,7 +106,7 @@ function foldersOf(node: DevNode): Folders {
   return { data: join(home, 'data'), kept: join(home, 'data.kept'), older: join(home, 'data.older') };
 }
 
-/** What is in it, not the folder itself: that may be a file system of its own. */
+/** Removes only the contents, because the directory may be a mount point. */
 function empty(folder: string): void {
   for (const name of readdirSync(folder)) rmSync(join(folder, name), { recursive: true });
 }

@@ -1,4 +1,4 @@
-// A build of the node that takes every idempotency key for a new one, so that a retry has its effect twice.
+// Deliberate bug: the node ignores idempotency keys, so a retried request takes effect twice.
 import { patchSources } from '../../support/patch-sources.ts';
 
 patchSources([

@@ -6,12 +6,12 @@ import { singleDeadlineMs } from './limits.ts';
 import { openPatientClients } from './patient-clients.ts';
 import { pick } from '../../support/wait.ts';
 
-/** Questions with one token, before and after its rights are taken away. */
+/** Number of requests sent with a token before its access is revoked, and again afterwards. */
 const questionsMax = 4;
 
 /**
- * Tokens whose rights are taken away again. Until then no node may deny one, whatever its clock says; from the moment that the
- * change is acknowledged none may serve it.
+ * Workload that grants and revokes access. No node may deny the token before the revocation, regardless of clock skew,
+ * or accept it after the revocation is acknowledged.
  */
 export class GrantLoad {
   readonly counts = { made: 0, taken: 0, denied: 0, unserved: 0 };
@@ -44,7 +44,7 @@ export class GrantLoad {
   }
 }
 
-/** Undefined where it was refused, or nobody knows what became of it: then there is nothing to hold anybody to. */
+/** Returns undefined if the operation was refused or its outcome is unknown, since there is then nothing to verify. */
 function certain<T>(made: Promise<T>): Promise<T | undefined> {
   return made.catch(() => undefined);
 }

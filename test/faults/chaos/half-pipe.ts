@@ -1,13 +1,13 @@
 import type { Socket } from 'node:net';
 import { queuedBytesMax } from './limits.ts';
 
-/** What becomes of the bytes from one node to another. TCP loses nothing: a lost segment is a stall, or in the end a reset. */
+/** Simulated condition of a one-way link. Over TCP, packet loss appears as a stall or eventually a reset. */
 export type Weather =
   | { readonly kind: 'fair' }
-  /** Nothing arrives, and nobody is told: it comes when the weather is fair again, unless the connection was reset. */
+  /** Data is silently buffered. It is delivered when the link heals, unless the connection was reset. */
   | { readonly kind: 'cut' }
   | { readonly kind: 'delay'; readonly ms: number; readonly spreadMs: number }
-  /** Each chunk is lost with this chance (0 to 1), and so stalls the connection until it is sent again. */
+  /** Each chunk stalls the connection with probability `chance` (0 to 1), simulating a retransmission. */
   | { readonly kind: 'loss'; readonly chance: number; readonly stallMs: number };
 
 export interface PipeCounts {
@@ -18,12 +18,12 @@ export interface PipeCounts {
 }
 
 interface Chunk {
-  /** Undefined: the sender has closed. */
+  /** The data, or undefined for end of stream. */
   readonly bytes: Buffer | undefined;
   readonly dueMs: number;
 }
 
-/** One direction of a proxied connection: in order, whatever the weather. */
+/** One direction of a proxied connection. Preserves byte order under all link conditions. */
 export class HalfPipe {
   readonly #from: Socket;
   readonly #to: Socket;
@@ -53,7 +53,7 @@ export class HalfPipe {
     this.#to.on('close', () => clearTimeout(this.#timer));
   }
 
-  /** Passes on what may go; to be called when the weather changes, too. */
+  /** Forwards the chunks that are due. Must also be called when the link condition changes. */
   pump(): void {
     clearTimeout(this.#timer);
     while (!this.#to.destroyed && !this.#to.writableNeedDrain) {
@@ -75,10 +75,10 @@ export class HalfPipe {
   #take(bytes: Buffer | undefined): void {
     this.#counts.bytes += bytes?.length ?? 0;
     this.#queuedBytes += bytes?.length ?? 0;
-    // Never before what came earlier.
+    // Preserve order: a chunk is never due before its predecessor.
     this.#lastDueMs = Math.max(this.#lastDueMs, performance.now() + this.#waitMs());
     this.#queue.push({ bytes, dueMs: this.#lastDueMs });
-    // As TCP's window does: what is not taken stays with its sender.
+    // Apply backpressure, like a full TCP window.
     if (this.#queuedBytes >= queuedBytesMax) this.#from.pause();
     this.pump();
   }

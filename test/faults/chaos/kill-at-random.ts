@@ -1,26 +1,29 @@
 import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import { pause, pick } from '../../support/wait.ts';
 
-/** A kill in so many hits the leader; the others any node. */
+/** Fraction of faults that target the leader. The rest target a random node. */
 const leaderShare = 0.7;
-/** Between two kills, and how long a node stays dead: about what an election takes, and less. */
+/** Maximum interval between kills and maximum downtime, both about the length of an election. */
 const [betweenMsMax, deadMsMax] = [2_000, 3_000];
-/** Others are halted for a while instead, and go on in the middle of what they did. Longer than a lease waits for its account. */
+/**
+ * Fraction of faults that pause the node instead of killing it, and the maximum pause, which exceeds the time a lease
+ * waits for its account to be created.
+ */
 const [haltedShare, haltedMsMax] = [0.4, 12_000];
 
 export interface Kills {
   readonly kills: number;
-  /** How many of them hit the leader. */
+  /** Number of kills and pauses that hit the leader. */
   readonly leaders: number;
 }
 
-/** Kills and halts one node after the other, each back before the next, until `isOver` says so. */
+/** Kills or pauses random nodes until `isDone` returns true. Each node recovers before the next fault. */
 export async function killAtRandom(
   cluster: DevCluster,
   of: {
     readonly isOver: (kills: number) => boolean;
     readonly random: () => number;
-    /** What has been done so far, for the reports. */
+    /** Returns a progress summary for the log. */
     readonly progress: () => string;
     readonly report: (line: string) => void;
   },

@@ -1,10 +1,10 @@
-/** Everything that the cluster acknowledged, so that each can be asked for again. */
+/** Records every acknowledged certificate for later verification. */
 export class Ledger {
   /** Certificate (PEM) by serial number. */
   readonly certificates: Map<string, string> = new Map();
   refused: number = 0;
   unknown: number = 0;
-  /** Acknowledged since the last kill. */
+  /** Number of certificates acknowledged since the last kill. */
   sinceKill: number = 0;
   #lastAcknowledgedMs = performance.now();
   #longestGapMs = 0;
@@ -17,7 +17,7 @@ export class Ledger {
     this.#lastAcknowledgedMs = now;
   }
 
-  /** The load begins anew: the time before it is no gap. */
+  /** Restarts the gap timer, so that idle time before the load starts does not count as an outage. */
   resumed(): void {
     this.#lastAcknowledgedMs = performance.now();
   }

@@ -1,31 +1,36 @@
-/** Bytes that one direction of a proxied connection holds back before it stops reading: about a TCP window. */
+/** Maximum bytes buffered per direction of a proxied connection, about one TCP window. */
 export const queuedBytesMax: number = 1024 * 1024;
-/** How long a proxy waits for the node behind it to take a connection. */
+/** Timeout for a proxy's connection to its node. */
 export const connectWithinMs = 2_000;
-/** Registers that are written at once: few, so that their operations overlap. */
+/** Number of registers in use at a time. Small, so that operations on a register overlap. */
 export const registersAtOnce = 4;
-/** Operations on one register: what is unknown stays open, and the search for an order grows with it. */
+/**
+ * Maximum operations per register. Operations with unknown outcomes accumulate and enlarge the linearizability search.
+ */
 export const operationsPerKeyMax = 150;
-/** Steps of one register's search; a history of 200 operations without many open ones needs some hundreds. */
+/**
+ * Maximum linearizability search steps per register. A history of 200 operations with few unknown outcomes needs a few
+ * hundred.
+ */
 export const checkStepsMax = 2_000_000;
-/** Workers of each kind. Two cores run the cluster as well as the clients. */
+/** Workers per workload, sized for two cores shared by the cluster and the clients. */
 export const registerWorkers = 8;
 export const certificateWorkers = 3;
-/** Each worker rests this long between two operations. */
+/** Pause between a worker's operations. */
 export const restMs = 40;
-/** A client that tries once gives up after this, one that goes on after that. */
+/** Request deadlines for single-attempt clients and for retrying clients. */
 export const singleDeadlineMs = 3_000;
 export const patientDeadlineMs = 15_000;
-/** A process that ended by itself is started again after this, as a supervisor would. */
+/** Delay before restarting a node that exited on its own. */
 export const restartAfterMs = 300;
-/** Longest time from the end of a fault to a write through every node. */
+/** Maximum time from the end of a fault until every node accepts a write. */
 export const recoveredWithinMs = 30_000;
-/** How long faults last, and how long the cluster has between two of them. */
+/** Ranges for the duration of a fault and for the interval between faults. */
 export const faultMs = { least: 1_000, span: 3_000 };
 export const restBetweenMs = { least: 500, span: 1_500 };
-/** This share of the faults that are not mild comes on top of a mild one. */
+/** Probability that a disruptive fault is combined with a mild one. */
 export const mildShare = 0.3;
-/** A fault that nothing shows is injected again: a network may have had nothing to say just then. */
+/** Maximum injections of a fault with no observed effect. A link may simply have been idle during an attempt. */
 export const triesUntilShown = 3;
-/** A process that is started has opened its files and unsealed itself by then, on a busy machine too. */
+/** Time allowed for a node to start and unseal, even on a busy machine. */
 export const readyWithinMs = 60_000;

@@ -45,7 +45,7 @@ function readArguments(): { readonly [name: string]: string | boolean | undefine
   }
 }
 
-// Accounts of a real database have a run of their own, and so have logins.
+// Database accounts and service logins have separate subcommands.
 if (process.argv[2] === 'database') process.exit(await accountChaosCommand(process.argv.slice(3)));
 if (process.argv[2] === 'services') process.exit(await loginChaosCommand(process.argv.slice(3)));
 const values = readArguments();
@@ -61,7 +61,7 @@ const nodes = Number(values['nodes'] ?? 3);
 if (nodes !== 3 && nodes !== 5) fail('--nodes must be 3 or 5');
 const only = typeof values['only'] === 'string' ? values['only'] : undefined;
 const sabotage = values['sabotage'];
-if (sabotage !== undefined && !isSabotage(sabotage)) fail(`there is no sabotage ${sabotage}`);
+if (sabotage !== undefined && !isSabotage(sabotage)) fail(`unknown sabotage ${sabotage}`);
 
 const startedMs = performance.now();
 const report = (line: string): void =>

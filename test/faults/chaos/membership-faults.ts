@@ -4,13 +4,13 @@ import type { Arena } from './arena.ts';
 import type { Fault, Injected } from './fault.ts';
 import { comesTrue, pause, pick } from '../../support/wait.ts';
 
-/** A change waits for a leader, for one that goes before it, and for a learner that must catch up. */
+/** Timeout for a membership change, which may wait for a leader, an earlier change and a learner's catch-up. */
 const changedWithinMs = 60_000;
 const askAgainMs = 200;
-/** In this time after a change was asked for, its entry is on its way. */
+/** Approximate time that a membership change is in flight after the request. */
 const changeUnderWayMs = 60;
 
-/** Changes of who votes and who leads, while everything goes on. */
+/** Faults that change the voters or the leader under load. */
 export const membershipFaults: readonly Fault[] = [
   { name: 'leadership moved about', inject: (arena) => Promise.resolve(movedAbout(arena)) },
   { name: 'follower demoted', inject: async (arena) => await demoted(arena, await follower(arena)) },
@@ -22,7 +22,7 @@ async function follower(arena: Arena): Promise<DevNode> {
   return pick(arena.others(await arena.cluster.waitForLeader()), arena.random);
 }
 
-/** Leadership is handed over again and again, to whom the leader chooses. */
+/** Transfers leadership repeatedly, letting the leader choose its successor. */
 function movedAbout(arena: Arena): Injected {
   let isOver = false;
   let moved = 0;
@@ -44,13 +44,13 @@ function movedAbout(arena: Arena): Injected {
   };
 }
 
-/** A voter becomes a learner, and a voter again. */
+/** Demotes a voter to learner. Healing promotes it again. */
 async function demoted(arena: Arena, node: DevNode): Promise<Injected> {
   const isLearner = await becomes(arena, node, 'learner');
   return { target: node.name, heal: async () => await promotedAgain(arena, node, isLearner) };
 }
 
-/** The leader that is to order the change dies with it: whatever became of it, the cluster must know. */
+/** Kills the leader while a demotion is in flight. The cluster must settle on one outcome. */
 async function demotedByTheDying(arena: Arena): Promise<Injected> {
   const leader = await arena.cluster.waitForLeader();
   const node = pick(arena.others(leader), arena.random);
@@ -65,7 +65,7 @@ async function demotedByTheDying(arena: Arena): Promise<Injected> {
       await arena.untilReady(leader);
       const roleAfter = await roleOf(arena, node);
       const shown = await promotedAgain(arena, node, roleAfter !== undefined);
-      // What was acknowledged must have been done; what was not may have been.
+      // An acknowledged demotion must have taken effect. An unacknowledged one may have.
       if (answer?.status === 200 && roleAfter !== 'learner') return undefined;
       return shown === undefined
         ? undefined
@@ -77,10 +77,10 @@ async function demotedByTheDying(arena: Arena): Promise<Injected> {
 async function promotedAgain(arena: Arena, node: DevNode, wasSeen: boolean): Promise<string | undefined> {
   const isVoter = await becomes(arena, node, 'voter');
   if (!isVoter) throw new Error(`${node.name} does not become a voter within ${changedWithinMs} ms`);
-  return wasSeen ? 'a learner, and a voter again' : undefined;
+  return wasSeen ? 'demoted and promoted again' : undefined;
 }
 
-/** Asks, again and again, through any node, until it is so. */
+/** Requests the role through random nodes until the node has it. Returns false on timeout. */
 async function becomes(arena: Arena, node: DevNode, role: 'learner' | 'voter'): Promise<boolean> {
   return await comesTrue(changedWithinMs, async () => {
     if ((await roleOf(arena, node)) === role) return true;
@@ -91,7 +91,7 @@ async function becomes(arena: Arena, node: DevNode, role: 'learner' | 'voter'): 
   });
 }
 
-/** As the leader sees it; undefined while nobody answers for it. */
+/** Returns the node's role according to the leader, or undefined if the request fails. */
 async function roleOf(arena: Arena, node: DevNode): Promise<string | undefined> {
   const answer = await arena.cluster
     .call(pick(arena.nodes, arena.random), 'GET', 'sys/cluster/members')

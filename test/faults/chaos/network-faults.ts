@@ -6,7 +6,7 @@ import { pause, pick, shuffled } from '../../support/wait.ts';
 
 const cut: Weather = { kind: 'cut' };
 
-/** Every partition that a few nodes can have, and links that are slow, lossy, flapping or reset. */
+/** Faults for network partitions and for slow, lossy, flapping or reset links. */
 export const networkFaults: readonly Fault[] = [
   around('leader cut off', 'both', true),
   around('follower cut off', 'both', false),
@@ -18,7 +18,7 @@ export const networkFaults: readonly Fault[] = [
   { name: 'bridge', inject: async (arena) => bridge(arena, await arena.cluster.waitForLeader()) },
   {
     name: 'ring',
-    unavailable: ({ nodes }) => (nodes.length < 4 ? 'a ring of three is whole' : undefined),
+    unavailable: ({ nodes }) => (nodes.length < 4 ? 'a ring of three nodes is fully connected' : undefined),
     inject: (arena) => Promise.resolve(ring(arena)),
   },
   { name: 'flapping link', inject: async (arena) => flapping(arena, await arena.cluster.waitForLeader()) },
@@ -27,7 +27,7 @@ export const networkFaults: readonly Fault[] = [
   { name: 'resets', isMild: true, inject: (arena) => Promise.resolve(resets(arena)) },
 ];
 
-/** All links of one node, in one direction or both. */
+/** Creates a fault that cuts all links of one node, in one or both directions. */
 function around(name: string, ways: 'to' | 'from' | 'both', isLeader: boolean): Fault {
   return {
     name,
@@ -39,13 +39,13 @@ function around(name: string, ways: 'to' | 'from' | 'both', isLeader: boolean): 
   };
 }
 
-/** Nothing passes between two groups, neither of which is empty. */
+/** Partitions the cluster into two non-empty groups. */
 function halves(arena: Arena): Injected {
   const [few, many] = split(arena);
   return held(arena, few.map(({ name }) => name).join('+'), () => between(arena, few, many));
 }
 
-/** Two groups that only one node, which is not the leader, can reach both of. */
+/** Partitions the cluster into two groups, with one follower connected to both. */
 function bridge(arena: Arena, leader: DevNode): Injected {
   const between_ = pick(arena.others(leader), arena.random);
   const rest = shuffled(arena.others(between_), arena.random);
@@ -53,7 +53,7 @@ function bridge(arena: Arena, leader: DevNode): Injected {
   return held(arena, `over ${between_.name}`, () => between(arena, rest.slice(0, middle), rest.slice(middle)));
 }
 
-/** Each node reaches its two neighbours, so that no two see the same majority. */
+/** Connects each node only to its two neighbors, so that no two nodes see the same majority. */
 function ring(arena: Arena): Injected {
   const order = shuffled(arena.nodes, arena.random);
   return held(arena, order.map(({ name }) => name).join('-'), () => {
@@ -65,7 +65,7 @@ function ring(arena: Arena): Injected {
   });
 }
 
-/** A link of the leader's that comes and goes: two followers have little to say to each other. */
+/** Repeatedly cuts and restores one of the leader's links. Links between followers carry too little traffic to test. */
 function flapping(arena: Arena, one: DevNode): Injected {
   const other = pick(arena.others(one), arena.random);
   let isOver = false;
@@ -106,7 +106,7 @@ function everywhere(name: string, weather: Weather, counted: 'delayed' | 'lost')
   };
 }
 
-/** Connections break again and again, at random places. */
+/** Repeatedly resets the connections between random pairs of nodes. */
 function resets({ nodes, network, random }: Arena): Injected {
   let isOver = false;
   const before = network.counts.resets;
@@ -128,7 +128,7 @@ function resets({ nodes, network, random }: Arena): Injected {
   };
 }
 
-/** Cuts links now, and shows by the chunks that were held back that they were cut. */
+/** Cuts links by calling `begin`. The number of buffered chunks confirms that the partition had an effect. */
 function held(arena: Arena, target: string, begin: () => void): Injected {
   const before = arena.network.counts.held;
   begin();
@@ -150,7 +150,7 @@ function between(arena: Arena, some: readonly DevNode[], rest: readonly DevNode[
   }
 }
 
-/** A minority of at least one, and the rest. */
+/** Splits the nodes at random into a non-empty minority and a majority. */
 function split(arena: Arena): readonly [readonly DevNode[], readonly DevNode[]] {
   const order = shuffled(arena.nodes, arena.random);
   const few = 1 + Math.floor(arena.random() * arena.minority);
@@ -162,5 +162,5 @@ function shown(what: string, count: number): string | undefined {
 }
 
 function unreachable(): never {
-  throw new Error('a cluster has more nodes than that');
+  throw new Error('expected at least two nodes');
 }

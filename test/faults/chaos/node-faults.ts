@@ -1,5 +1,5 @@
-// Loaded into a node by `node --import`, for tests only: gives the process an address of its own to dial from, and a clock and a
-// disk that fail when the fault file says so.
+// Test-only module, loaded into a node with `node --import`. Sets the source address of outbound connections and
+// injects the clock and disk faults listed in the fault file.
 import { readFileSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { dirname, join } from 'node:path';
@@ -14,7 +14,7 @@ if (isMainThread) {
   dialFrom(faults().source);
   bendClock(faults);
   await failDisk(faults);
-  // Whoever limits the size of a process's files wants to see a write fail, not the process end by the signal's default.
+  // Ignore SIGXFSZ, so that exceeding the file size limit fails the write instead of killing the process.
   process.on('SIGXFSZ', () => undefined);
 }
 
@@ -25,7 +25,7 @@ function watched(file: string): () => FaultFile {
   return () => newest;
 }
 
-/** Everything that this process dials on loopback comes from `source`. */
+/** Binds all outbound loopback connections to the address `source`. */
 function dialFrom(source: string): void {
   // oxlint-disable-next-line typescript/unbound-method -- it is called with the socket that it was called on
   const connect = Socket.prototype.connect;
@@ -42,7 +42,7 @@ function isTarget(options: unknown): options is { readonly host: string; localAd
   return typeof options === 'object' && options !== null && 'host' in options && typeof options.host === 'string';
 }
 
-/** The wall clock only: the monotonic one is right whatever somebody sets. */
+/** Patches `Date.now` to apply clock faults. The monotonic clock is unaffected. */
 function bendClock(faults: () => FaultFile): void {
   const now = Date.now;
   Date.now = () => {
@@ -61,7 +61,7 @@ function bendClock(faults: () => FaultFile): void {
   };
 }
 
-/** Every synced write of LevelDB and every sync of a file goes by the fault file. */
+/** Applies disk faults to every synchronous LevelDB write and every fsync. */
 async function failDisk(faults: () => FaultFile): Promise<void> {
   const sync: Sync = async (honest, unsynced) => {
     const { disk } = faults();

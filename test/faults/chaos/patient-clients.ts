@@ -4,7 +4,7 @@ import { openHttpClient } from '@lockstep/client/http-client';
 import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { patientDeadlineMs } from './limits.ts';
 
-/** Clients of all nodes, one for each door. */
+/** Opens one gRPC and one HTTP client, each of which fails over across all nodes. */
 export function openPatientClients(cluster: DevCluster): readonly Client[] {
   const settings = { caFile: cluster.files.caFile, token: cluster.rootToken, deadlineMs: patientDeadlineMs };
   return [

@@ -2,7 +2,7 @@ import { connect, createServer, type Server, type Socket } from 'node:net';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { PeerNetwork } from './peer-network.ts';
 
-// Two places of which `b` listens and `a` dials: the weather is the pair's, each way by itself.
+// Node `a` connects to node `b`. Each direction has its own link condition.
 let network: PeerNetwork;
 let server: Server;
 let atB: Promise<Socket>;
@@ -49,14 +49,14 @@ async function connected(): Promise<{ readonly a: End; readonly b: End }> {
   return { a, b: end(await atB) };
 }
 
-test('in fair weather everything passes, both ways', async () => {
+test('forwards data in both directions on a healthy link', async () => {
   const { a, b } = await connected();
   a.socket.write('to b');
   b.socket.write('to a');
   await expect.poll(() => [a.heard(), b.heard()]).toEqual(['to a', 'to b']);
 });
 
-test('a cut holds one way back, and only that one; nothing is lost when it ends', async () => {
+test('buffers only the cut direction and delivers its data after healing', async () => {
   const { a, b } = await connected();
   network.set('a', 'b', { kind: 'cut' });
   a.socket.write('held');
@@ -67,20 +67,20 @@ test('a cut holds one way back, and only that one; nothing is lost when it ends'
   await expect.poll(() => b.heard()).toBe('held');
 });
 
-test('the end of a connection is held back as well', async () => {
+test('delays end of stream on a cut link', async () => {
   const { a, b } = await connected();
   let hasEnded = false;
   b.socket.on('end', () => (hasEnded = true));
   network.setAround('a', 'from', { kind: 'cut' });
-  a.socket.end('last words');
+  a.socket.end('final data');
   b.socket.write('answer');
   await expect.poll(() => [a.heard(), network.counts.held]).toEqual(['answer', 2]);
   expect(hasEnded).toBe(false);
   network.heal();
-  await expect.poll(() => [b.heard(), hasEnded]).toEqual(['last words', true]);
+  await expect.poll(() => [b.heard(), hasEnded]).toEqual(['final data', true]);
 });
 
-test('delay and loss keep the order, and are counted', async () => {
+test('preserves order under delay and loss, and counts both', async () => {
   const { a, b } = await connected();
   network.set('a', 'b', { kind: 'delay', ms: 20, spreadMs: 0 });
   a.socket.write('1');
@@ -93,7 +93,7 @@ test('delay and loss keep the order, and are counted', async () => {
   await expect.poll(() => b.heard()).toBe('123');
 });
 
-test('a reset breaks both ends', async () => {
+test('closes both ends on reset', async () => {
   const { a, b } = await connected();
   const closed = Promise.all([a, b].map(({ socket }) => new Promise((resolve) => socket.once('close', resolve))));
   network.reset('b', 'a');
@@ -101,7 +101,7 @@ test('a reset breaks both ends', async () => {
   expect(network.counts.resets).toBe(1);
 });
 
-test('whoever dials from elsewhere is let in nowhere', async () => {
+test('rejects connections from an unknown source address', async () => {
   const stranger = end(dial('127.0.0.99'));
   await new Promise((resolve) => stranger.socket.once('close', resolve));
   expect(network.counts).toMatchObject({ refused: 1, connections: 0 });

@@ -2,12 +2,12 @@ import { connect, createServer, type Server, type Socket } from 'node:net';
 import { HalfPipe, type PipeCounts, type Weather } from './half-pipe.ts';
 import { connectWithinMs } from './limits.ts';
 
-/** A node as the network sees it. It dials from an address of its own, so that a proxy can tell who it is. */
+/** A node's network addresses. Proxies identify the node by its unique source address. */
 export interface Place {
   readonly name: string;
-  /** An address of 127.0.0.0/8, where it dials from. */
+  /** Source address of outbound connections, in 127.0.0.0/8. */
   readonly source: string;
-  /** Where it really listens for its peers. */
+  /** Address of the node's peer listener, behind the proxy. */
   readonly listens: { readonly host: string; readonly port: number };
 }
 
@@ -27,8 +27,8 @@ interface Connection {
 const fair: Weather = { kind: 'fair' };
 
 /**
- * The network between the nodes of a cluster: a TCP proxy before each node's peer port. Weather is set for each direction of each
- * pair of nodes, whoever of the two dialled.
+ * Simulated cluster network, with a TCP proxy in front of each node's peer port. Link conditions apply per direction
+ * and pair of nodes, regardless of which node opened the connection.
  */
 export class PeerNetwork {
   readonly counts: NetworkCounts = { bytes: 0, held: 0, delayed: 0, lost: 0, connections: 0, refused: 0, resets: 0 };
@@ -49,20 +49,20 @@ export class PeerNetwork {
     return network;
   }
 
-  /** Where the others must dial a node. */
+  /** Returns the proxy address that peers use to reach a node. */
   addressOf(name: string): string {
     const address = this.#servers.get(name)?.address();
     if (typeof address !== 'object' || address === null) throw new Error(`${name} has no proxy`);
     return `${address.address}:${address.port}`;
   }
 
-  /** Sets the weather from one node to another, one way. */
+  /** Sets the condition of the one-way link between two nodes. */
   set(from: string, to: string, weather: Weather): void {
     this.#weather.set(`${from}>${to}`, weather);
     this.#pump();
   }
 
-  /** Sets it from all the others to a node, from it to them, or both. */
+  /** Sets the condition of all of a node's inbound links, outbound links, or both. */
   setAround(name: string, ways: 'to' | 'from' | 'both', weather: Weather): void {
     for (const other of this.#places) {
       if (other.name === name) continue;
@@ -72,13 +72,13 @@ export class PeerNetwork {
     this.#pump();
   }
 
-  /** Fair weather everywhere. Connections that were held go on. */
+  /** Restores all links and resumes delivery of buffered data. */
   heal(): void {
     this.#weather.clear();
     this.#pump();
   }
 
-  /** Breaks every connection between two nodes, at both ends. */
+  /** Resets both ends of every connection between two nodes. */
   reset(one: string, other: string): void {
     for (const connection of this.#connections) {
       const ends = [connection.dialer, connection.listener];
@@ -122,7 +122,7 @@ export class PeerNetwork {
     const end = (socket: Socket, other: Socket): void => {
       socket.on('error', () => other.destroy());
       socket.on('close', () => {
-        // What is still held for the other end may go on; a broken connection may not.
+        // After a clean close, buffered data can still be delivered. After an error, close the other end too.
         if (socket.errored !== null) other.destroy();
         if (dialed.destroyed && onward.destroyed) this.#connections.delete(connection);
       });
@@ -130,7 +130,7 @@ export class PeerNetwork {
     end(dialed, onward);
     end(onward, dialed);
     onward.once('timeout', () => {
-      if (onward.connecting) onward.destroy(new Error(`${to.name} takes no connection`));
+      if (onward.connecting) onward.destroy(new Error(`connection to ${to.name} timed out`));
     });
     onward.once('connect', () => {
       pipes.push(this.#pipe({ from, to }, dialed, onward), this.#pipe({ from: to, to: from }, onward, dialed));

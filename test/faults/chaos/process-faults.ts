@@ -7,12 +7,12 @@ import { comesTrue, pause, pick, shuffled } from '../../support/wait.ts';
 const startedWithinMs = 30_000;
 const compactAnswersWithinMs = 5_000;
 const crashes = 5;
-/** Twice what a node takes to open its files and to catch up. */
+/** Maximum uptime before a crash: twice the time a node needs to start and catch up. */
 const crashAfterMsMax = 3_000;
-/** What a node must miss before its log is no use any more. */
+/** Downtime that puts a node far enough behind to need a snapshot after compaction. */
 const missedMs = 1_000;
 
-/** Processes that are killed, paused, and restarted in turn. */
+/** Faults that kill, pause and restart node processes. */
 export const processFaults: readonly Fault[] = [
   { name: 'leader killed', inject: async (arena) => await killed(arena, [await arena.cluster.waitForLeader()]) },
   { name: 'follower killed', inject: async (arena) => await killed(arena, [await follower(arena)]) },
@@ -52,7 +52,7 @@ async function killed(arena: Arena, nodes: readonly DevNode[]): Promise<Injected
   };
 }
 
-/** The others compact their logs past the dead node's, so that it can only come back by a snapshot. */
+/** Kills a follower and compacts the other nodes' logs, so that it must catch up from a snapshot. */
 async function leftBehind(arena: Arena): Promise<Injected> {
   const node = await follower(arena);
   await arena.kill(node);
@@ -80,7 +80,7 @@ async function compactOthers(arena: Arena, node: DevNode): Promise<void> {
     ]);
 }
 
-/** A node that is killed again and again while it opens its files, catches up, or installs a snapshot. */
+/** Repeatedly kills a follower while it starts, catches up or installs a snapshot. */
 async function crashLoop(arena: Arena, { isBehind }: { readonly isBehind: boolean }): Promise<Injected> {
   const node = await follower(arena);
   await arena.kill(node);

@@ -1,18 +1,18 @@
 import { readFileSync } from 'node:fs';
 
-/** Whether a process is stopped by a signal (proc(5)). False where the system doesn't tell. */
+/** Returns whether a process is stopped by a signal (see proc(5)). Returns false if /proc is unavailable. */
 export function isStopped(pid: number): boolean {
   const stat = readProc(`/proc/${pid}/stat`);
   return stat.slice(stat.lastIndexOf(')') + 2, stat.lastIndexOf(')') + 3) === 'T';
 }
 
-/** Bytes that the kernel holds for connections to a local port, which its process has not read (proc_net_tcp). */
+/** Returns the bytes in the kernel's receive queues for connections to a local port, from /proc/net/tcp. */
 export function unreadBytes(port: number): number {
   const suffix = `:${port.toString(16).toUpperCase().padStart(4, '0')}`;
   let bytes = 0;
   for (const line of readProc('/proc/net/tcp').split('\n')) {
     const [, local = '', , state, queues = ''] = line.trim().split(/\s+/);
-    // 01 is ESTABLISHED; a listener counts connections there.
+    // State 01 is ESTABLISHED. For a listening socket, the field counts connections instead of bytes.
     if (local.endsWith(suffix) && state === '01') bytes += Number.parseInt(queues.split(':')[1] ?? '0', 16);
   }
   return bytes;
@@ -22,7 +22,7 @@ function readProc(file: string): string {
   try {
     return readFileSync(file, 'utf8');
   } catch {
-    // Another system than Linux, or the process has ended.
+    // The system is not Linux, or the process has exited.
     return '';
   }
 }

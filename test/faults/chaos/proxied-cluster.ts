@@ -11,9 +11,9 @@ import { mountSmallDisk, type SmallDisk } from './small-disk.ts';
 export interface ProxiedCluster {
   readonly cluster: DevCluster;
   readonly network: PeerNetwork;
-  /** The data of the node that has a small disk, where one was asked for and can be had here. */
+  /** The node with a size-limited file system, if one was requested and could be mounted. */
   readonly smallDisk: { readonly node: string; readonly disk: SmallDisk } | undefined;
-  /** Also of nodes that are paused. */
+  /** Stops all nodes, including paused ones, and the proxies. */
   readonly stop: () => Promise<void>;
 }
 
@@ -23,9 +23,9 @@ export interface ProxiedClusterOptions {
   readonly basePort: number;
   readonly random: () => number;
   readonly report: (line: string) => void;
-  /** Whether one node's data is to lie on a file system of its own. */
+  /** Whether to put one node's data on a size-limited file system. */
   readonly hasSmallDisk?: boolean;
-  /** What each node's process is started with, besides. */
+  /** Additional Node.js arguments for each node process. */
   readonly nodeArguments?: readonly string[];
 }
 
@@ -70,7 +70,7 @@ function smallDiskOf({ nodes }: ClusterFiles): ProxiedCluster['smallDisk'] {
   return node === undefined || disk === undefined ? undefined : { node: node.name, disk };
 }
 
-/** Where each node dials from and listens for its peers. */
+/** Returns each node's source address and peer listen address. */
 export function placesOf(files: ClusterFiles): readonly Place[] {
   return files.nodes.map(({ name, peer }, at) => {
     const host = `127.0.0.${firstAddress + at}`;
@@ -78,13 +78,16 @@ export function placesOf(files: ClusterFiles): readonly Place[] {
   });
 }
 
-/** Tells each node to listen on its own address, and that the others are to be dialled at their proxies. */
+/**
+ * Configures each node to listen on its own address and reach peers through their proxies, and writes its initial fault
+ * file.
+ */
 function writeFaultFiles(files: ClusterFiles, network: PeerNetwork): void {
   const places = placesOf(files);
   for (const { name, configFile } of files.nodes) {
     const config: Config = JSON.parse(readFileSync(configFile, 'utf8'));
     const place = places.find((one) => one.name === name);
-    if (place === undefined) throw new Error(`${name} has no place`);
+    if (place === undefined) throw new Error(`${name} has no peer endpoint`);
     const members = config.members.map((member) => ({ ...member, peer_address: network.addressOf(member.name) }));
     const peer = { ...config.peer, address: `${place.listens.host}:${place.listens.port}` };
     writeFileSync(configFile, JSON.stringify({ ...config, peer, members }, null, 2));

@@ -2,17 +2,20 @@ import type { Client } from '@lockstep/client/client';
 import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import { clientOf, type Door, doors } from '../../support/pki-cluster.ts';
 
-/** Certificates in one page of a list: every one is read from the node's state, opened and parsed there, in about 20 ms for a page. */
+/** Certificates per list page. A node needs about 20 ms to read, decrypt and parse one page. */
 const pageSize = 500;
-/** Certificates that are read one by one from each node as well, as a service would. */
+/** Number of certificates that are also read individually from each node. */
 const singleReads = 120;
 const readersPerNode = 12;
-/** For one question: the nodes are busy with each other's pages and with openssl, and what is slow is not lost. */
+/**
+ * Request deadline. Generous, so that a node competing with other nodes and openssl for CPU is not reported as losing
+ * data.
+ */
 const deadlineMs = 60_000;
 
 /**
- * Asks every node for every certificate, as they are stored there; resolves with those that a node doesn't have, or has otherwise
- * than they were acknowledged. The pages come through both doors in turn; some certificates are read singly, too.
+ * Reports acknowledged certificates that are missing or different on any node. List pages alternate between HTTP and
+ * gRPC, and a sample of certificates is also read individually.
  */
 export async function missingFrom(
   cluster: DevCluster,
@@ -43,13 +46,13 @@ async function missingFromNode(
 
 type DoorClients = readonly { readonly door: Door; readonly client: Client }[];
 
-/** Everything that a node has stored: certificate (PEM) by serial. */
+/** Returns all PEM certificates stored on a node, by serial number. */
 async function storedOn(clients: DoorClients): Promise<ReadonlyMap<string, string>> {
   const stored = new Map<string, string>();
   let after = '';
   for (let page = 0; ; page++) {
     const asked = clients[page % clients.length];
-    if (asked === undefined) throw new Error('a node has a door');
+    if (asked === undefined) throw new Error('expected at least one client');
     const outcome = await asked.client.request('list', 'pki/certs/detailed', { limit: pageSize, after });
     if (outcome.kind !== 'applied')
       throw new Error(`listing certificates through ${asked.door} after "${after}": ${outcome.message}`);
@@ -58,7 +61,7 @@ async function storedOn(clients: DoorClients): Promise<ReadonlyMap<string, strin
       if (certificate !== undefined) stored.set(serial, certificate);
     }
     const last = lastOf(outcome.data['keys']);
-    // A page that is not cut is the last one.
+    // A page without a truncation warning is the last one.
     if (outcome.warnings === undefined || last === undefined) return stored;
     after = last;
   }
@@ -94,7 +97,7 @@ async function refusedReads(
   return lost;
 }
 
-/** At most `count` of them, from the first to the last. */
+/** Returns up to `count` evenly spaced items. */
 function spread<T>(all: readonly T[], count: number): readonly T[] {
   const step = Math.max(1, all.length / count);
   return Array.from({ length: Math.min(count, all.length) }, (_, at) => all[Math.floor(at * step)]).filter(

@@ -4,7 +4,7 @@ import { clientOf } from '../../support/pki-cluster.ts';
 import { recoveredWithinMs, singleDeadlineMs } from './limits.ts';
 import { comesTrue } from '../../support/wait.ts';
 
-/** How long it takes until a write through each node is acknowledged; undefined when that takes too long. */
+/** Returns the time until every node has acknowledged a write, or undefined on timeout. */
 export async function recoveryMs(cluster: DevCluster): Promise<number | undefined> {
   const sinceMs = performance.now();
   const options = { deadlineMs: singleDeadlineMs, attemptsMax: 1 };

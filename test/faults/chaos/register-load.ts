@@ -9,7 +9,7 @@ export interface RegisterCounts {
   writes: number;
   checkAndSets: number;
   mismatches: number;
-  /** Writes that were sent more than once under one key. */
+  /** Number of writes sent more than once with the same idempotency key. */
   repeats: number;
   refused: number;
   unknown: number;
@@ -18,13 +18,13 @@ export interface RegisterCounts {
 interface Register {
   readonly path: string;
   readonly history: HistoryOperation<RegisterOperation>[];
-  /** Under way or done. */
+  /** Number of operations started, including those in flight. */
   begun: number;
 }
 
 /**
- * Registers over KV: secrets with versions, read, written and checked-and-set by all clients at once. Each lives for so many
- * operations, since what is unknown about one stays open for ever.
+ * Workload that treats versioned KV secrets as registers, with concurrent reads, writes and check-and-sets. A register
+ * is retired after a fixed number of operations, because unknown outcomes stay pending in its history forever.
  */
 export class RegisterLoad {
   readonly counts: RegisterCounts = {
@@ -46,7 +46,10 @@ export class RegisterLoad {
     this.#random = random;
   }
 
-  /** One write, sent by each client in turn under one idempotency key: it must be done once, and answered alike. */
+  /**
+   * Sends one write through each client with the same idempotency key. It must be applied once and return the same
+   * version each time.
+   */
   async repeated(clients: readonly Client[]): Promise<boolean> {
     const register = this.#register();
     const value = `v${this.#values++}`;
@@ -60,7 +63,7 @@ export class RegisterLoad {
       if (outcome.kind !== 'applied') continue;
       const answered = Number(outcome.data['version']);
       if (version !== undefined && answered !== version)
-        this.#violations.push(`${register.path}: one key was answered with versions ${version} and ${answered}`);
+        this.#violations.push(`${register.path}: one idempotency key returned versions ${version} and ${answered}`);
       version ??= answered;
       returnedAt ??= performance.now();
     }
@@ -71,7 +74,7 @@ export class RegisterLoad {
     return version !== undefined;
   }
 
-  /** One operation. */
+  /** Performs a random read, write or check-and-set. */
   async once(client: Client): Promise<boolean> {
     const register = this.#register();
     const drawn = this.#random();
@@ -79,7 +82,7 @@ export class RegisterLoad {
     return await this.#write(client, register, { checks: drawn < 0.75 });
   }
 
-  /** Reads every register through a client, as the last word of its history. */
+  /** Appends a final read to every register's history. Returns the number of failed reads. */
   async readAll(client: Client, readersMax: number): Promise<number> {
     const waiting = this.#all.values();
     let unread = 0;
@@ -90,7 +93,7 @@ export class RegisterLoad {
     return unread;
   }
 
-  /** What no order of operations explains, in words; and how many operations were checked. */
+  /** Checks every register's history for linearizability. Returns the violations and operation counts. */
   check(): { readonly operations: number; readonly overlapping: number; readonly violations: readonly string[] } {
     const violations = [...this.#violations];
     let operations = 0;
@@ -100,14 +103,14 @@ export class RegisterLoad {
       overlapping += history.filter(({ returnedAt }) => returnedAt === undefined).length;
       const verdict = checkLinearizable(history, versionedRegister, checkStepsMax);
       if (verdict.kind === 'violation')
-        violations.push(`${path} is not linearizable: ${JSON.stringify(verdict.stuckAt)} has no place`);
-      // A check that was given up proves nothing, and must not pass for one that did.
+        violations.push(`${path} is not linearizable: ${JSON.stringify(verdict.stuckAt)} cannot be ordered`);
+      // An inconclusive check must not count as a pass.
       if (verdict.kind === 'undecided') violations.push(`${path} could not be checked in ${checkStepsMax} steps`);
     }
     return { operations, overlapping, violations };
   }
 
-  /** The history of the registers that a violation names, for the report. */
+  /** Returns a register's history, for reporting a violation. */
   historyOf(path: string): readonly HistoryOperation<RegisterOperation>[] {
     return this.#all.find((register) => register.path === path)?.history ?? [];
   }
@@ -128,7 +131,7 @@ export class RegisterLoad {
     const calledAt = performance.now();
     const outcome = await client.request('read', path);
     const found = foundIn(outcome);
-    // A read that was not answered says nothing.
+    // A failed read does not constrain the history.
     if (found === undefined) {
       this.counts.refused++;
       return false;
@@ -166,7 +169,7 @@ export class RegisterLoad {
           history.push({ calledAt, returnedAt, operation: { kind: 'mismatch', expected } });
           return true;
         }
-        // It was certainly not done: a history without it must be explained.
+        // A refused write was not applied, so the history must be linearizable without it.
         this.counts.refused++;
         return false;
       default:
@@ -175,7 +178,7 @@ export class RegisterLoad {
   }
 }
 
-/** The newest version that anybody has been told of: most check-and-sets should have a chance. */
+/** Returns the version most recently seen by any client, so that most check-and-sets can succeed. */
 function newestIn(history: readonly HistoryOperation<RegisterOperation>[]): number {
   const last = history.findLast(({ operation }) => operation.kind !== 'mismatch' && operation.version !== undefined);
   return last === undefined || last.operation.kind === 'mismatch' ? 0 : (last.operation.version ?? 0);
@@ -185,7 +188,7 @@ function foundIn(outcome: Outcome): { readonly version: number; readonly value: 
   if (outcome.kind === 'refused' && outcome.code === 'not-found') return { version: 0, value: '' };
   if (outcome.kind !== 'applied') return undefined;
   const { data, metadata } = outcome.data;
-  if (!isObject(data) || !isObject(metadata)) throw new Error(`a secret came as ${JSON.stringify(outcome.data)}`);
+  if (!isObject(data) || !isObject(metadata)) throw new Error(`unexpected secret format: ${JSON.stringify(outcome.data)}`);
   return { version: Number(metadata['version']), value: String(data['value']) };
 }
 

@@ -23,11 +23,11 @@ export interface ChaosOptions {
   readonly seed: number;
   readonly nodes: number;
   readonly basePort: number;
-  /** Only faults whose names contain it. */
+  /** Restricts the run to faults whose names contain this text. */
   readonly only?: string | undefined;
-  /** Runs a build that is wrong on purpose. */
+  /** Deliberate bug to inject into the nodes. */
   readonly sabotage?: Sabotage | undefined;
-  /** Keeps the cluster's folder for a look at its logs. */
+  /** Whether to keep the cluster's directory for inspecting logs. */
   readonly keep?: boolean;
 }
 
@@ -47,7 +47,7 @@ const everyFault: readonly Fault[] = [
   ...membershipFaults,
 ];
 
-/** Runs a cluster of real processes under load and faults, then heals it and holds it to everything that it said. */
+/** Runs a cluster under load and faults, then heals it and verifies every acknowledged result. */
 export async function runChaos(options: ChaosOptions, report: (line: string) => void): Promise<ChaosResult> {
   const folder = temporaryFolder('lockstep-chaos-');
   if (options.keep === true) report(`the cluster's folder is ${folder.path}`);
@@ -121,5 +121,5 @@ function resultOf(measured: Measured): ChaosResult {
 function unexplained(arena: Arena): readonly string[] {
   return arena.exits
     .filter(({ isExpected }) => !isExpected)
-    .map(({ node, how }) => `${node} ended (${how}), and no fault explains it`);
+    .map(({ node, how }) => `${node} exited unexpectedly (${how})`);
 }

@@ -1,6 +1,6 @@
 export type Sabotage = 'stale-reads' | 'ack-before-quorum' | 'forgets-keys';
 
-/** Builds of the node that are wrong on purpose, each a module for `node --import`: chaos must find every one of them out. */
+/** Modules for `node --import` that inject deliberate bugs into a node. The chaos test must detect each one. */
 export const sabotages: { readonly [S in Sabotage]: string } = {
   'stale-reads': new URL('../revocation/sabotage.mjs', import.meta.url).href,
   'ack-before-quorum': new URL('./ack-before-quorum.mjs', import.meta.url).href,

@@ -3,20 +3,20 @@ import { mkdirSync, rmSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
 import { atEnd } from '../../support/at-end.ts';
 
-/** A file system of its own for a node's data, which can be filled without filling anybody else's. */
+/** A dedicated file system for a node's data, which can be filled without affecting the host. */
 export interface SmallDisk {
-  /** Leaves at most so many bytes free. */
+  /** Fills the disk until at most `leaveBytes` are free. */
   readonly fill: (leaveBytes: number) => void;
   readonly freeBytes: () => number;
   readonly free: () => void;
   readonly unmount: () => void;
 }
 
-/** Twice the space below which a node warns. Memory is only taken for what is written. */
+/** Size of the tmpfs: twice a node's low-space warning threshold. Only written data uses memory. */
 const diskBytes = 2 * 1024 * 1024 * 1024;
 const fillingName = 'filling';
 
-/** Mounts a tmpfs; undefined where this process may not. */
+/** Mounts a tmpfs. Returns undefined if mounting is not permitted. */
 export function mountSmallDisk(folder: string): SmallDisk | undefined {
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   const mounted = spawnSync('mount', ['-t', 'tmpfs', '-o', `size=${diskBytes},mode=700`, 'lockstep-chaos', folder]);

@@ -20,15 +20,15 @@ export function newLoads(random: () => number): Loads {
   return { registers, certificates, grants: new GrantLoad(random) };
 }
 
-/** Clients that go on asking through all of it, until they are stopped. */
+/** Runs the workloads continuously until stopped. */
 export class Workers {
-  /** When anything was last acknowledged. */
+  /** Time of the most recent acknowledgement. */
   lastAcknowledgedMs: number = performance.now();
   /** The longest time between two acknowledged operations. */
   longestGapMs: number = 0;
-  /** Try once, one for each node and door. */
+  /** Clients without retries, one per node and transport. */
   readonly #single: readonly Client[];
-  /** Go on from node to node, with an idempotency key for each write. */
+  /** Clients that fail over between nodes and use an idempotency key for each write. */
   readonly #patient: readonly Client[];
   readonly #working: readonly Promise<void>[];
   readonly #restMs: number;
@@ -71,7 +71,7 @@ export class Workers {
     for (const client of [...this.#single, ...this.#patient]) client.close();
   }
 
-  /** `once` resolves with whether it was acknowledged. */
+  /** Repeats `operation`, which returns whether it was acknowledged, until stopped. */
   async #work(once: () => Promise<boolean>): Promise<void> {
     while (!this.#isStopped) {
       if (await once()) this.#acknowledged();

@@ -28,7 +28,7 @@ export async function accountChaosCommand(args: readonly string[]): Promise<numb
   for (const violation of violations.slice(0, 20)) console.log(`FAILED: ${violation}`);
   console.log(
     violations.length === 0
-      ? 'The accounts in the databases are exactly those of the live leases, and each logs in.'
+      ? 'The database accounts match the live leases, and every account can log in.'
       : `${violations.length} violations, seed ${options.seed}`,
   );
   return violations.length === 0 ? 0 : 1;

@@ -5,14 +5,14 @@ import { pause, pick } from '../../support/wait.ts';
 import { clientAt, doors } from '../../support/pki-cluster.ts';
 import type { OutsideDatabase } from './outside-database.ts';
 
-/** An account that a service was given, and what the cluster has said of its lease since. */
+/** A database account issued to a service, with the last known state of its lease. */
 export interface Account {
-  /** Where it is. */
+  /** Name of the database that holds the account. */
   readonly database: string;
   readonly username: string;
   readonly password: string;
   readonly leaseId: string;
-  /** `unsure`: the answer to a renewal or a revocation was lost. */
+  /** Lease state. `brief`: never renewed. `unsure`: a renewal or revocation was not acknowledged. */
   state: 'brief' | 'renewed' | 'revoked' | 'unsure';
 }
 
@@ -20,19 +20,22 @@ export interface AccountLoadOptions {
   readonly login: Login;
   readonly databases: readonly OutsideDatabase[];
   readonly random: () => number;
-  /** Of each service, between two accounts. */
+  /** Pause between a service's account requests. */
   readonly restMs: number;
-  /** How long an account lives that nobody renews. */
+  /** TTL of an account that is not renewed. */
   readonly briefSeconds: number;
 }
 
-/** Longer than an election: a service waits for its account. */
+/** Request deadline, long enough to outlast an election. */
 const deadlineMs = 20_000;
-/** Accounts that are kept at once; who wants another one gives one back. */
+/** Maximum number of renewed accounts. Above it, each renewal is followed by a revocation. */
 const keptMax = 100;
 const renewedShare = 0.5;
 
-/** Services that log in by AppRole, get accounts of their own, log in to the database with them, and renew, return or forget them. */
+/**
+ * Simulates services that log in with AppRole, request and use database accounts, then renew, revoke or abandon the
+ * leases.
+ */
 export class AccountLoad {
   readonly accounts: Account[] = [];
   readonly violations: string[] = [];
@@ -45,7 +48,7 @@ export class AccountLoad {
 
   constructor(cluster: DevCluster, options: AccountLoadOptions) {
     this.#options = options;
-    // Each begins with a node of its own, and goes on with the others.
+    // Each client starts at a different node and fails over to the others.
     this.#clients = cluster.nodes.flatMap((_, first) => {
       const nodes = [...cluster.nodes.slice(first), ...cluster.nodes.slice(0, first)];
       return doors.map((door) => clientAt(cluster, nodes, door, { deadlineMs, token: '' }));
@@ -80,9 +83,9 @@ export class AccountLoad {
     this.counts.issued++;
     this.accounts.push(account);
     const refusal = await database.refusalOf(account);
-    // Its time counts from some moment after the question.
+    // The TTL starts after the request was sent, so the lease cannot expire within this window.
     if (refusal !== undefined && performance.now() - askedMs < briefSeconds * 1_000)
-      this.violations.push(`${account.username} was given out and can't log in: ${refusal}`);
+      this.violations.push(`${account.username} was issued but cannot log in: ${refusal}`);
     if (random() >= renewedShare) return;
     await this.#renew(service, account);
     if (this.#kept.length > keptMax || random() < renewedShare) await this.#giveBack(service);

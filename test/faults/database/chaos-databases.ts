@@ -6,7 +6,7 @@ import { type RealDatabase, realDatabases } from '@lockstep/engine-database/test
 import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import type { OutsideDatabase } from './outside-database.ts';
 
-/** A real server that accounts are made on while nodes and servers die. */
+/** A real database server that the chaos test can kill and pause. */
 export interface ChaosDatabase extends OutsideDatabase {
   readonly server: RealDatabase;
   readonly stop: () => Promise<void>;
@@ -19,12 +19,12 @@ path "sys/leases/renew" { capabilities = ["update"] }
 path "sys/leases/revoke" { capabilities = ["update"] }
 `;
 
-/** PostgreSQL, and MariaDB and Redis where they are installed. */
+/** Starts PostgreSQL, and also MariaDB and Redis if they are installed. */
 export async function startDatabases(report: (line: string) => void): Promise<readonly ChaosDatabase[]> {
   const started: ChaosDatabase[] = [];
   for (const [name, start] of Object.entries(realDatabases)) {
     const server = await start();
-    if (server === undefined) report(`${name} is not installed, and left out`);
+    if (server === undefined) report(`${name} is not installed; skipping it`);
     else started.push(databaseOf(name, server));
   }
   return started;
@@ -52,7 +52,7 @@ async function refusalOf(
 ): Promise<string | undefined> {
   const signal = AbortSignal.timeout(loginWithinMs);
   try {
-    return (await database.canLogIn({ username, password: secretOf(password) }, signal)) ? undefined : 'it is refused';
+    return (await database.canLogIn({ username, password: secretOf(password) }, signal)) ? undefined : 'login rejected';
   } catch (error) {
     if (signal.aborted || (error instanceof LockstepError && error.code === 'unavailable')) return undefined;
     return error instanceof Error ? error.message : String(error);
@@ -63,7 +63,9 @@ function secretOf(text: unknown): Secret {
   return Secret.fromText(String(text));
 }
 
-/** Lets services log in by AppRole for accounts of every database. One that nobody renews ends after `briefSeconds`. */
+/**
+ * Configures each database with a default TTL of `shortTtlSeconds`. Returns an AppRole login that may request accounts.
+ */
 export async function enableDatabases(
   cluster: DevCluster,
   databases: readonly ChaosDatabase[],

@@ -11,22 +11,22 @@ const account = (state: Account['state']): Account => ({
 });
 
 test.each<[string, Account['state'], readonly string[], readonly string[], readonly string[]]>([
-  ['a renewed account that is there', 'renewed', ['a'], ['v-a'], []],
-  ['an account that is gone with its lease', 'brief', [], [], []],
-  ['a lost renewal, either way', 'unsure', [], [], []],
-  ['an account that was left behind', 'brief', [], ['v-a'], ['v-a is in the database without a lease']],
-  ['an account of nobody', 'revoked', [], ['v-b'], ['v-b is in the database without a lease']],
-  ['an account that was dropped too early', 'renewed', ['a'], [], ['v-a has a lease and is not in the database']],
-  ['a lease that was lost', 'renewed', [], [], ['v-a was renewed for an hour, and its lease is gone']],
-  ['a lease that outlives its end', 'brief', ['a'], ['v-a'], ['v-a was never renewed, and its lease is still there']],
+  ['accepts a renewed account that still exists', 'renewed', ['a'], ['v-a'], []],
+  ['accepts an account that was dropped when its lease expired', 'brief', [], [], []],
+  ['accepts a missing account after a renewal with unknown outcome', 'unsure', [], [], []],
+  ['reports an account that outlives its lease', 'brief', [], ['v-a'], ['v-a is in the database without a lease']],
+  ['reports an unknown account', 'revoked', [], ['v-b'], ['v-b is in the database without a lease']],
+  ['reports an account that was dropped too early', 'renewed', ['a'], [], ['v-a has a lease and is not in the database']],
+  ['reports a lost lease', 'renewed', [], [], ['v-a was renewed for an hour, and its lease is gone']],
+  ['reports a lease that outlives its TTL', 'brief', ['a'], ['v-a'], ['v-a was never renewed, and its lease is still there']],
   [
-    'a lease that outlives its revocation',
+    'reports a lease that outlives its revocation',
     'revoked',
     ['a'],
     ['v-a'],
     ['v-a was revoked, and its lease is still there'],
   ],
-  ['a lease whose answer was lost', 'revoked', ['b'], [], ['b was given to nobody and has not ended']],
+  ['reports an unexpired lease that no client received', 'revoked', ['b'], [], ['b was never received by a client and has not expired']],
 ])('%s', (_, state, leases, inDatabase, expected) => {
   const found = { leases: new Set(leases), inDatabase: new Set(inDatabase) };
   expect(differences([account(state)], found)).toEqual(expected);

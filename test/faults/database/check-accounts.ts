@@ -5,19 +5,19 @@ import { clientAt } from '../../support/pki-cluster.ts';
 import type { Account } from './account-load.ts';
 import type { OutsideDatabase } from './outside-database.ts';
 
-/** What is over when the load stops has ended by then, retries after the last kill included. */
+/** Time allowed for pending revocations to finish after the load stops, including retries after the last kill. */
 const settledWithinMs = 90_000;
 const leasesInPage = 1_000;
 
 export interface CheckedAccounts {
   readonly violations: readonly string[];
-  /** Accounts whose lease lives; each has logged in, unless a violation says otherwise. */
+  /** Number of accounts with a live lease. Each one that cannot log in is reported as a violation. */
   readonly alive: number;
-  /** Accounts whose lease has ended. */
+  /** Number of accounts whose lease expired or was revoked. */
   readonly ended: number;
 }
 
-/** Holds the accounts in the databases against the leases of the cluster, and logs in with each that should be there. */
+/** Compares the database accounts with the cluster's leases, and logs in with each account that has a live lease. */
 export async function checkAccounts(
   of: { readonly cluster: DevCluster; readonly databases: readonly OutsideDatabase[] },
   accounts: readonly Account[],
@@ -57,13 +57,13 @@ async function checkDatabase(
   for (const account of alive) {
     const refusal = await database.refusalOf(account);
     if (refusal !== undefined && (await isAlive(client, account)))
-      refused.push(`${account.username} can't log in though its lease lives: ${refusal}`);
+      refused.push(`${account.username} has a live lease but cannot log in: ${refusal}`);
   }
   const found = [...violations, ...refused].map((violation) => `${database.name}: ${violation}`);
   return { violations: found, alive: alive.length, ended: accounts.length - alive.length };
 }
 
-/** Whoever is refused may have lost his lease since the leases were listed. */
+/** Rechecks a lease after a failed login, since it may have expired after the leases were listed. */
 async function isAlive(client: Client, { leaseId }: Account): Promise<boolean> {
   const found = await client.request('write', 'sys/leases/lookup', { lease_id: leaseId });
   return found.kind === 'applied' ? Number(found.data['ttl']) > 0 : found.kind === 'unknown';
@@ -82,7 +82,7 @@ async function leasesOf(client: Client, path: string): Promise<readonly string[]
   }
 }
 
-/** What does not fit, in words. */
+/** Returns one message for each inconsistency between issued accounts, leases and database users. */
 export function differences(
   accounts: readonly Account[],
   found: { readonly leases: ReadonlySet<string>; readonly inDatabase: ReadonlySet<string> },
@@ -95,7 +95,7 @@ export function differences(
     ...[...alive]
       .filter((name) => !inDatabase.has(name))
       .map((name) => `${name} has a lease and is not in the database`),
-    ...[...leases].filter((id) => !given.has(id)).map((id) => `${id} was given to nobody and has not ended`),
+    ...[...leases].filter((id) => !given.has(id)).map((id) => `${id} was never received by a client and has not expired`),
     ...accounts.flatMap(({ username, leaseId, state }) => {
       if (state === 'renewed' && !leases.has(leaseId))
         return [`${username} was renewed for an hour, and its lease is gone`];

@@ -1,13 +1,13 @@
 import { pause, pick } from '../../support/wait.ts';
 import type { ChaosDatabase } from './chaos-databases.ts';
 
-/** Between two of them: long enough for accounts to be made meanwhile. */
+/** Maximum interval between faults, long enough for accounts to be created in between. */
 const restMsMax = 15_000;
-/** Shorter than a request for an account waits, and longer. */
+/** Maximum pause. Chosen so that some pauses exceed the timeout of an account request. */
 const haltedMsMax = 15_000;
 const haltedShare = 0.5;
 
-/** Kills and halts one database after the other until it is stopped. Each is back before the next. */
+/** Kills or pauses random databases until stopped. Each database recovers before the next fault. */
 export class DatabaseStrikes {
   readonly #striking: Promise<number>;
   readonly #stopped = new AbortController();
@@ -17,11 +17,11 @@ export class DatabaseStrikes {
     of: { readonly random: () => number; readonly report: (line: string) => void },
   ) {
     this.#striking = this.#strike(databases, of);
-    // Whoever stops it hears of a failure.
+    // `stop` rethrows any failure.
     this.#striking.catch(() => undefined);
   }
 
-  /** Answers how many there were. */
+  /** Stops injecting faults and returns the number injected. */
   async stop(): Promise<number> {
     this.#stopped.abort();
     return await this.#striking;

@@ -11,7 +11,10 @@ path "sys/leases/renew" { capabilities = ["update"] }
 path "sys/leases/revoke" { capabilities = ["update"] }
 `;
 
-/** Makes a table, and lets services log in by AppRole for accounts that may read it. One that nobody renews ends after `briefSeconds`. */
+/**
+ * Creates a test table and returns an AppRole login that may request accounts to read it. Their default TTL is
+ * `shortTtlSeconds`.
+ */
 export async function enableAccounts(
   cluster: DevCluster,
   postgresql: DevPostgresql,

@@ -3,7 +3,7 @@ import { table } from './enable-accounts.ts';
 
 const connectWithinMs = 10_000;
 
-/** Logs in to the database and reads from it; answers what it says when that fails. */
+/** Logs in to PostgreSQL and reads the test table. Returns the error message, or undefined on success. */
 export async function refusalOf(
   login: { readonly username: string; readonly password: string },
   port: number,
@@ -16,7 +16,7 @@ export async function refusalOf(
     password: login.password,
     connectionTimeoutMillis: connectWithinMs,
   });
-  // An account that is dropped loses its connection.
+  // Dropping an account terminates its connections.
   client.on('error', () => undefined);
   try {
     await client.connect();

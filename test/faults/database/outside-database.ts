@@ -2,21 +2,21 @@ import type { DevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
 import pg from 'pg';
 import { refusalOf } from './log-in.ts';
 
-/** Where accounts are, as it is asked without the cluster. */
+/** Direct access to a database, bypassing the cluster. */
 export interface OutsideDatabase {
   readonly name: string;
-  /** `database/creds/…`. */
+  /** API path that issues credentials: `database/creds/…`. */
   readonly path: string;
-  /** Those that the cluster has drawn the names of. */
+  /** Lists the usernames that the cluster generated. */
   readonly accounts: () => Promise<readonly string[]>;
-  /** Answers why an account can't log in, and nothing where it can, or where the server can't be asked. */
+  /** Returns the reason an account cannot log in, or undefined if it can or the server is unreachable. */
   readonly refusalOf: (account: {
     readonly username: string;
     readonly password: string;
   }) => Promise<string | undefined>;
 }
 
-/** The one that the demo and `npm start` have. */
+/** Wraps the PostgreSQL server used by the demo and `npm start`. */
 export function devDatabase({ port, login }: DevPostgresql): OutsideDatabase {
   return {
     name: 'PostgreSQL',

@@ -12,7 +12,7 @@ export interface AccountChaosOptions {
   readonly kills: number;
   readonly seed: number;
   readonly basePort: number;
-  /** Leaves the cluster's folder for a look at its logs. */
+  /** Whether to keep the cluster's directory for inspecting logs. */
   readonly keep: boolean;
 }
 
@@ -21,10 +21,13 @@ export interface AccountChaosResult {
   readonly violations: readonly string[];
 }
 
-/** So that many accounts end by themselves while nodes are killed. */
+/** Short enough that many leases expire while nodes are being killed. */
 const briefSeconds = 10;
 
-/** Kills and halts nodes and databases while services get, renew and return accounts; then accounts and leases must be the same. */
+/**
+ * Kills and pauses nodes and databases while services request, renew and revoke accounts, then checks that accounts and
+ * leases match.
+ */
 export async function runAccountChaos(
   options: AccountChaosOptions,
   report: (line: string) => void,
@@ -43,23 +46,23 @@ export async function runAccountChaos(
       const strikes = new DatabaseStrikes(databases, { random, report });
       const { leaders } = await killAtRandom(cluster, {
         isOver: (kills) => kills === options.kills,
-        progress: () => `${load.counts.issued} accounts given out`,
+        progress: () => `${load.counts.issued} accounts issued`,
         random,
         report,
       }).finally(() => void strikes.stop());
       const struck = await strikes.stop();
       await load.stop();
-      report('no more kills; holding the accounts in the databases against the leases');
+      report('faults finished; comparing database accounts with leases');
       const checked = await checkAccounts({ cluster, databases }, load.accounts);
       const { issued, renewed, revoked, unserved } = load.counts;
       return {
         violations: [...load.violations, ...checked.violations],
         rows: [
-          ['kills and halts', `${options.kills}, ${leaders} of them of the leader; ${struck} of a database`],
+          ['kills and pauses', `${options.kills} on nodes (${leaders} on the leader); ${struck} on databases`],
           ['databases', databases.map(({ name }) => name).join(', ')],
-          ['accounts given out', `${issued}; ${renewed} renewed, ${revoked} returned; ${unserved} requests failed`],
-          ['leases that live', `${checked.alive}`],
-          ['leases that ended', `${checked.ended}`],
+          ['accounts issued', `${issued}; ${renewed} renewed, ${revoked} revoked; ${unserved} requests failed`],
+          ['live leases', `${checked.alive}`],
+          ['ended leases', `${checked.ended}`],
         ],
       };
     } finally {

@@ -3,14 +3,14 @@ import { fileURLToPath } from 'node:url';
 import { cpuSeconds } from '../../support/cpu-time.ts';
 import type { CrowdOptions, CrowdTally } from './crowd.ts';
 
-/** A machine that has other things to do takes its time for thousands of connections. */
+/** Time allowed to open thousands of connections on a busy machine. */
 const comeWithinMs = 120_000;
 
-/** All strangers, in their own process. */
+/** Controls the child process that runs the unauthenticated clients. */
 export class Crowd {
   readonly #process: ChildProcess;
   readonly #complete = Promise.withResolvers<void>();
-  #tally: CrowdTally = { came: 0, began: 0, closed: 0 };
+  #tally: CrowdTally = { started: 0, opened: 0, closed: 0 };
   #cpuSeconds = 0;
 
   constructor({ strangers, nodes }: CrowdOptions) {
@@ -20,17 +20,17 @@ export class Crowd {
     this.#process.on('message', (tally: CrowdTally) => {
       this.#tally = tally;
       this.#cpuSeconds = cpuSeconds(this.#process.pid ?? 0) ?? 0;
-      if (tally.came === strangers) this.#complete.resolve();
+      if (tally.started === strangers) this.#complete.resolve();
     });
-    this.#process.on('exit', () => this.#complete.reject(new Error('the strangers ended')));
+    this.#process.on('exit', () => this.#complete.reject(new Error('the flood process exited')));
     const late = (): void =>
-      this.#complete.reject(new Error(`only ${this.#tally.came} of ${strangers} strangers came`));
+      this.#complete.reject(new Error(`only ${this.#tally.started} of ${strangers} attackers started`));
     setTimeout(late, comeWithinMs).unref();
-    // Whoever waits hears of it.
+    // `waitUntilStarted` reports the rejection.
     this.#complete.promise.catch(() => undefined);
   }
 
-  /** Resolves once each of them has begun all its connections. */
+  /** Resolves when every attacker has initiated all its connections. */
   hasCome(): Promise<void> {
     return this.#complete.promise;
   }
@@ -40,7 +40,7 @@ export class Crowd {
   }
 
   told(): string {
-    const { began, closed } = this.#tally;
-    return `they began ${began} connections, of which ${closed} were closed again, and used ${this.#cpuSeconds.toFixed(1)} s of the processor`;
+    const { opened, closed } = this.#tally;
+    return `the attackers opened ${opened} connections (${closed} closed) and used ${this.#cpuSeconds.toFixed(1)} s of CPU`;
   }
 }

@@ -1,18 +1,18 @@
-// All strangers, in a process of their own: what they cost themselves is no part of what they cost others.
+// Runs the unauthenticated clients in a separate process, so that their overhead does not distort the measurements.
 import { habits, type Place } from './stranger.ts';
 
-/** What the program is started with, as JSON. */
+/** Options passed to this process as a JSON argument. */
 export interface CrowdOptions {
   readonly strangers: number;
   readonly nodes: readonly Place[];
 }
 
-/** What it tells each second. */
+/** Counters sent to the parent every second. */
 export interface CrowdTally {
-  /** Strangers that have begun all their connections. */
-  readonly came: number;
-  /** Connections that were begun, and those that were closed again. */
-  readonly began: number;
+  /** Number of attackers that have initiated all their connections. */
+  readonly started: number;
+  /** Number of connections initiated. */
+  readonly opened: number;
   readonly closed: number;
 }
 
@@ -21,26 +21,28 @@ const tellEveryMs = 1_000;
 const atOnce = 50;
 
 const { strangers, nodes }: CrowdOptions = JSON.parse(process.argv[2] ?? '');
-// Its starter has ended, or wants no more of it.
+// Exit when the parent exits or disconnects.
 process.on('disconnect', () => process.exit(0));
 
 const everyone = Promise.withResolvers<void>();
-const tally = { came: 0, began: 0, closed: 0 };
+const tally = { started: 0, opened: 0, closed: 0 };
 setInterval(() => process.send?.({ ...tally }), tellEveryMs);
 for (let stranger = 0; stranger < strangers; stranger += 1) {
   for (const [at, habit] of habits.entries()) void keepComing(habit, at + stranger);
-  tally.came += 1;
-  // Or nobody would be heard of before the last has come.
-  if (tally.came % atOnce === 0) await new Promise((resolve) => setImmediate(resolve));
+  tally.started += 1;
+  // Yield, so that connections and progress reports proceed during startup.
+  if (tally.started % atOnce === 0) await new Promise((resolve) => setImmediate(resolve));
 }
 everyone.resolve();
 
-/** Whoever is sent away comes back, to another node, once everyone has been there. */
+/**
+ * Repeats an attack on the next node whenever its connection closes. Reconnects only after all attackers have started.
+ */
 async function keepComing(habit: (typeof habits)[number], first: number): Promise<never> {
   for (let turn = first; ; turn += 1) {
     const node = nodes[turn % nodes.length];
-    if (node === undefined) throw new Error('there is no node to come to');
-    tally.began += 1;
+    if (node === undefined) throw new Error('expected at least one node');
+    tally.opened += 1;
     await habit(node);
     tally.closed += 1;
     await everyone.promise;

@@ -27,7 +27,7 @@ try {
   const seconds = choices.count('seconds', 60, 86_400);
   const failures = await runStrangers({ strangers, seconds, basePort: anyBasePort() }, report);
   for (const failure of failures) console.log(`FAILED: ${failure}`);
-  if (failures.length === 0) console.log('members and clients with a token had their place');
+  if (failures.length === 0) console.log('peers and authenticated clients were served throughout the flood');
   process.exit(failures.length === 0 ? 0 : 1);
 } catch (error) {
   if (!(error instanceof UsageError)) throw error;

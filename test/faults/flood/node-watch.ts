@@ -22,7 +22,7 @@ export async function lookAt(cluster: DevCluster, node: DevNode): Promise<Look> 
 
 const lookEveryMs = 500;
 
-/** The most memory that it has until then. */
+/** Returns the node's peak resident memory, sampled until `signal` aborts. */
 export async function mostMegabytes(node: DevNode, over: AbortSignal): Promise<number> {
   let most = 0;
   while (!over.aborted) {
@@ -32,13 +32,13 @@ export async function mostMegabytes(node: DevNode, over: AbortSignal): Promise<n
   return most;
 }
 
-/** Linux tells; elsewhere it counts as none. */
+/** Reads resident memory from /proc. Returns 0 on systems other than Linux. */
 function megabytesOf(node: DevNode): number {
   try {
     const status = readFileSync(`/proc/${node.process.pid}/status`, 'utf8');
     return Math.round(Number(/^VmRSS:\s+(\d+) kB$/m.exec(status)?.[1] ?? 0) / 1024);
   } catch {
-    // It has ended, which is told elsewhere.
+    // The node has exited. The exit handler reports that.
     return 0;
   }
 }

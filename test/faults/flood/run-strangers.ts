@@ -11,12 +11,12 @@ export interface StrangersOptions {
   readonly basePort: number;
 }
 
-/** What went wrong, with a thousand strangers at every port of a real cluster; nothing, if all is well. */
+/** Floods every port of a cluster with unauthenticated clients. Returns the failed checks. */
 export async function runStrangers(
   options: StrangersOptions,
   report: (line: string) => void,
 ): Promise<readonly string[]> {
-  const folder = temporaryFolder('lockstep-strangers-');
+  const folder = temporaryFolder('lockstep-flood-');
   const choice = { directory: folder.path, nodes: 3, basePort: options.basePort, plainHttp: false };
   const cluster = await DevCluster.start(choice, { report });
   const failures: string[] = [];
@@ -24,7 +24,7 @@ export async function runStrangers(
     node.process.onUnexpectedExit((code, signal) => failures.push(`${node.name} ended (${signal ?? `exit ${code}`})`));
   try {
     const seen = await besiege(cluster, options, report);
-    report(`what they cost:\n\n${tableOf(seen)}`);
+    report(`impact of the flood:\n\n${tableOf(seen)}`);
     failures.push(...failuresOf(seen));
   } catch (error) {
     failures.push(error instanceof Error ? error.message : String(error));
@@ -36,7 +36,7 @@ export async function runStrangers(
   return failures;
 }
 
-/** Clients with a token ask from the moment that the first stranger comes, until all have been there for so long. */
+/** Runs authenticated clients from the start of the flood until all attackers have been active for `seconds`. */
 async function besiege(
   cluster: DevCluster,
   { strangers, seconds }: StrangersOptions,
@@ -49,7 +49,7 @@ async function besiege(
   const serving = askForSecrets(cluster, over.signal);
   try {
     await crowd.hasCome();
-    report(`${strangers} strangers have come, and stay for ${seconds} s`);
+    report(`${strangers} attackers started; flooding for ${seconds} s`);
     await new Promise((resolve) => setTimeout(resolve, seconds * 1000));
     report(crowd.told());
   } finally {
@@ -61,7 +61,7 @@ async function besiege(
   const after = await Promise.all(cluster.nodes.map((node) => lookAt(cluster, node)));
   const nodes = cluster.nodes.flatMap((node, at) => {
     const [first, last, megabytes] = [before[at], after[at], most[at]];
-    return first && last && megabytes !== undefined ? [{ node, first, last, mostMegabytes: megabytes }] : [];
+    return first && last && megabytes !== undefined ? [{ node, first, last, peakMegabytes: megabytes }] : [];
   });
   return { nodes, served };
 }

@@ -5,10 +5,10 @@ import type { DevNode } from '@lockstep/dev-cluster/dev-cluster';
 
 export type Place = Pick<DevNode, 'http' | 'grpc' | 'peer'>;
 
-/** What a stranger does with one connection, for as long as it may; resolves once it was closed. */
+/** Abuses one unauthenticated connection, and resolves when it closes. */
 export type Habit = (node: Place) => Promise<void>;
 
-/** What one stranger keeps doing, all at once. */
+/** Attacks that each attacker runs concurrently. */
 export const habits: readonly Habit[] = [
   unfinishedMessages,
   unfinishedBody,
@@ -20,8 +20,8 @@ export const habits: readonly Habit[] = [
 ];
 
 /**
- * Not where somebody with a token comes from, as who sets the cluster up does from 127.0.0.1: whoever is there is let in. All of
- * 127.0.0.0/8 is this machine on Linux, and only there.
+ * Source address of attackers. It must differ from addresses that have presented a valid token, such as 127.0.0.1,
+ * because nodes admit those. Only Linux routes all of 127.0.0.0/8 to loopback.
  */
 const from = process.platform === 'linux' ? { localAddress: '127.0.0.3' } : {};
 
@@ -31,7 +31,7 @@ const noiseEveryMs = 1_000;
 const beginning = Buffer.alloc(unfinishedBytes);
 beginning.writeUInt32BE(1024 * 1024, 1);
 
-/** Messages of a megabyte each, of which no more than the beginning comes. */
+/** Announces 1 MiB gRPC messages but sends only the start of each. */
 async function unfinishedMessages(node: Place): Promise<void> {
   const socket = secured(node.grpc, 'h2');
   const session = connectHttp2(`https://${node.grpc}`, { createConnection: () => socket });
@@ -47,7 +47,7 @@ async function unfinishedMessages(node: Place): Promise<void> {
       .request(headers)
       .on('error', () => undefined)
       .write(beginning);
-  // Not the session: one that ends before it began never says so.
+  // Wait on the socket, because a session that closes before it connects emits no event.
   await untilClosed(socket);
   session.destroy();
 }
@@ -70,7 +70,7 @@ async function idleTls(node: Place): Promise<void> {
   await untilClosed(secured(new URL(node.http).host).resume());
 }
 
-/** Requests without a token, or with one that was never given: each as long as it may be. */
+/** Repeatedly sends requests with a long path and a long invalid token. */
 async function noise(node: Place): Promise<void> {
   const socket = secured(new URL(node.http).host);
   const ask = (): void => {
@@ -83,7 +83,9 @@ async function noise(node: Place): Promise<void> {
   clearInterval(asking);
 }
 
-/** One for all: making it costs more than a handshake. The curve is the one that costs a stranger least. */
+/**
+ * Shared TLS context, since creating one costs more than a handshake. X25519 is the cheapest curve for the attacker.
+ */
 const secureContext = createSecureContext({ ecdhCurve: 'X25519' });
 
 function secured(address: string, protocol: 'h2' | 'http/1.1' = 'http/1.1'): Socket {

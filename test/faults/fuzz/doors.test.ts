@@ -8,8 +8,8 @@ import { http2Exchange } from './http2-exchange.ts';
 import { httpExchange } from './http-exchange.ts';
 import { sendExchange } from './send-exchange.ts';
 
-// What nobody catches would end a node; here it fails the run.
-test('what is nearly right, at both doors, causes no fault', async () => {
+// An uncaught error would crash a node. Here it fails the test run.
+test('handles malformed HTTP and gRPC requests without internal errors', async () => {
   const faults: unknown[] = [];
   const common: Parameters<typeof openHttpDoor>[0] = {
     host: '127.0.0.1',

@@ -1,16 +1,16 @@
 import { seededRandom } from '../../support/random.ts';
 
-/** Choices of one exchange, which the same seed repeats. */
+/** Deterministic source of random values for one fuzz exchange. */
 export class Draw {
   readonly #random: () => number;
 
   constructor(seed: number, turn: number) {
-    // Neighbouring seeds of a xorshift begin alike.
+    // Mix the seed, because adjacent xorshift seeds produce similar initial values.
     this.#random = seededRandom(Math.imul(seed ^ 0x9e3779b9, 0x85ebca6b) ^ Math.imul(turn + 1, 0xc2b2ae35));
     for (let skipped = 0; skipped < 8; skipped += 1) this.#random();
   }
 
-  /** A whole number from 0 to below `end`. */
+  /** Returns an integer in [0, `end`). */
   below(end: number): number {
     return Math.floor(this.#random() * end);
   }
@@ -21,7 +21,7 @@ export class Draw {
 
   one<T>(of: readonly T[]): T {
     const found = of[this.below(of.length)];
-    if (found === undefined) throw new Error('there is nothing to choose from');
+    if (found === undefined) throw new Error('cannot pick from an empty list');
     return found;
   }
 
@@ -33,7 +33,7 @@ export class Draw {
     return Buffer.from(this.some(most, () => this.below(256)));
   }
 
-  /** A few small changes: bytes that differ, are gone, are there twice, or come from elsewhere. */
+  /** Applies up to three mutations, each of which deletes, duplicates or overwrites a short byte range. */
   mutated(bytes: Buffer): Buffer {
     let changed = bytes;
     for (let left = this.below(4); left > 0 && changed.length > 0; left -= 1) {
@@ -51,7 +51,7 @@ export class Draw {
     return changed;
   }
 
-  /** Cut where packets may end. */
+  /** Splits the bytes at random packet boundaries. */
   packets(bytes: Buffer): readonly Buffer[] {
     const cuts = this.chance(0.6)
       ? []

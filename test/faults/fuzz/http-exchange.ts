@@ -30,7 +30,7 @@ const headers = [
   'Range: bytes=0-',
 ];
 
-/** Up to four requests on one connection, each nearly right. */
+/** Generates up to four slightly malformed HTTP/1 requests for one connection. */
 export function httpExchange(draw: Draw, token: string): Exchange {
   const requests = [request(draw, token), ...draw.some(3, () => request(draw, token))];
   const bytes = Buffer.concat(requests);

@@ -37,7 +37,7 @@ const extras: readonly (readonly [string, string])[] = [
   ['expect', '100-continue'],
 ];
 
-/** In the order of their numbers in sys.proto. */
+/** Operations in the order of their enum values in sys.proto. */
 const operations: readonly Operation[] = ['read', 'write', 'patch', 'delete', 'list', 'scan'];
 const preface = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
 const kinds = {
@@ -55,7 +55,7 @@ const kinds = {
 const endStream = 1;
 const endHeaders = 4;
 
-/** HTTP/2 frames that are nearly a gRPC client's, at a door or at the peer port. */
+/** Generates slightly malformed gRPC traffic, as HTTP/2 frames, for a client listener or the peer port. */
 export function http2Exchange(draw: Draw, port: Port, token: string): Exchange {
   const frames = [frame(kinds.settings, 0, 0, Buffer.alloc(0))];
   const streams = 1 + draw.below(4);
@@ -93,7 +93,7 @@ function call(draw: Draw, port: Port, of: { readonly stream: number; readonly to
 
 function message(draw: Draw): Buffer {
   const { operation, path, data } = anyRequest(draw);
-  // SysService.Call: the operation, the path, the body. To other calls it is a message of some other shape.
+  // Encode a SysService.Call request (operation, path, body). Other RPCs see a message of the wrong type.
   const own = Buffer.concat([
     Buffer.from([8, operations.indexOf(operation) + 1]),
     field(2, Buffer.from(path)),
@@ -126,7 +126,7 @@ function frame(kind: number, flags: number, stream: number, payload: Buffer): Bu
   return Buffer.concat([head, payload]);
 }
 
-/** Literals that are not indexed (RFC 7541 6.2.2): all that a sender needs. */
+/** Encodes headers as HPACK literals without indexing (RFC 7541, section 6.2.2). */
 function hpack(headers: readonly (readonly [string, string])[]): Buffer {
   const text = (value: string): Buffer => {
     const bytes = Buffer.from(value, 'latin1');

@@ -14,7 +14,10 @@ function pem(label: string, bytes: Buffer): string {
   return `-----BEGIN ${label}-----\n${bytes.toString('base64').replaceAll(/.{1,64}/g, '$&\n')}-----END ${label}-----\n`;
 }
 
-/** A DSA private key in PKCS #8 (RFC 5958). OpenSSL computes g^x mod p while it parses one. `bytes` is at least 256. */
+/**
+ * Builds a PKCS #8 DSA private key (RFC 5958). OpenSSL computes g^x mod p when parsing it. `bytes` must be at least
+ * 256.
+ */
 export function dsaPrivateKey(bytes: number): string {
   const integer = (fill: number): Buffer => der(2, Buffer.alloc(bytes, fill));
   const parameters = der(0x30, integer(0x7f), integer(0x7d), integer(0x35));
@@ -23,7 +26,7 @@ export function dsaPrivateKey(bytes: number): string {
   return pem('PRIVATE KEY', key);
 }
 
-/** An RSA key pair in PEM. The size of the private parameters is independent of the modulus. */
+/** Builds a PEM RSA key pair whose private parameters are sized independently of the modulus. */
 export function rsaKeyPair(modulusBytes: number, factorBytes: number): { privateKey: string; publicKey: string } {
   const integer = (bytes: number, fill: number): Buffer => der(2, Buffer.alloc(1), Buffer.alloc(bytes, fill));
   const publicPart = [integer(modulusBytes, 0xfd), der(2, bigEndian(65_537, 3))];
@@ -35,7 +38,10 @@ export function rsaKeyPair(modulusBytes: number, factorBytes: number): { private
   };
 }
 
-/** A DSA public key in base64, with a self-signature that only the full computation refutes (RFC 4880, section 5.2.4). */
+/**
+ * Builds a base64 OpenPGP DSA public key whose invalid self-signature is detected only by full verification (RFC 4880,
+ * section 5.2.4).
+ */
 export function pgpDsaKey(bytes: number): string {
   const join = (...parts: readonly (Buffer | readonly number[])[]): Buffer =>
     Buffer.concat(parts.map((part) => Buffer.from(part)));

@@ -4,14 +4,17 @@ import * as engines from '@lockstep/server/engines';
 import type { Draw } from './draw.ts';
 import { anyObject, anyValue, paths, texts } from './values.ts';
 
-/** A request before it is written down for one of the doors. */
+/** A generated request, before it is encoded for HTTP or gRPC. */
 export interface Asked {
   readonly operation: Operation;
   readonly path: string;
   readonly data: { readonly [name: string]: unknown };
 }
 
-/** These reach for other systems, by whatever address they are given: here nobody gives them one. */
+/**
+ * Engines that connect to a configured address. Their config routes are excluded, so that fuzzing causes no outbound
+ * traffic.
+ */
 const reachingOut = new Set(['database', 'jwt', 'oidc', 'kubernetes', 'ldap']);
 
 const mounted = Object.values(engines).map(({ class: kind, kind: type, routes }) => ({
@@ -20,7 +23,7 @@ const mounted = Object.values(engines).map(({ class: kind, kind: type, routes })
   routes: routes.filter(({ path }) => !reachingOut.has(type) || !path.startsWith('config')),
 }));
 
-/** What has to be written first, so that each engine's routes are there. */
+/** Setup requests that mount every engine. */
 export const mounts: readonly Asked[] = [...new Map(mounted.map((mount) => [mount.path, mount])).values()].map(
   ({ path, type }) => ({
     operation: 'write',
@@ -29,7 +32,7 @@ export const mounts: readonly Asked[] = [...new Map(mounted.map((mount) => [moun
   }),
 );
 
-/** Any route of any engine, with fields of its own that are nearly right; or something else altogether. */
+/** Generates a request for a random engine route with mostly valid fields, or for a known path with arbitrary data. */
 export function anyRequest(draw: Draw): Asked {
   if (draw.chance(0.3))
     return {
@@ -77,7 +80,7 @@ const repeatedUnits = [
   '-----BEGIN A-----',
 ];
 
-/** A write to any engine route, in which one field has about the largest value that its declaration accepts. */
+/** Generates a write to a random engine route, with one field close to its maximum accepted size. */
 export function largeRequest(draw: Draw): Asked {
   const { mount, route, name, spec } = draw.one(writableFields);
   const required = Object.entries(route.fields).filter(([, { isRequired }]) => isRequired);
@@ -104,7 +107,7 @@ function largestValue(draw: Draw, spec: FieldSpec<unknown>): unknown {
   return unit;
 }
 
-/** Few, so that what one request makes another finds. */
+/** A small set of names, so that requests often refer to objects created by earlier ones. */
 const names = ['a', 'a', 'web', 'web', 'b/c', 'default'];
 
 function valueOf(draw: Draw, type: FieldType): unknown {

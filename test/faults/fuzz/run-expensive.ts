@@ -60,7 +60,7 @@ class MeasuringClient implements Client {
   constructor(node: DevNode, rootToken: string) {
     this.#node = node;
     this.#rootToken = rootToken;
-    // Start-up is not a request.
+    // Discard the stalls logged during startup.
     this.#readLongestStallMs();
   }
 
@@ -87,7 +87,7 @@ class MeasuringClient implements Client {
     return [response.body['auth'], response.body['data']].find(isObject) ?? {};
   }
 
-  /** The longest stall that was logged since the previous call. */
+  /** Returns the longest stall logged since the previous call. */
   #readLongestStallMs(): number {
     const log = readFileSync(this.#node.logFile, 'latin1');
     const stalls = [...log.slice(this.#logOffset).matchAll(/"event":"stall","cpuMs":(\d+)/g)];

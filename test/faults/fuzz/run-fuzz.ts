@@ -13,7 +13,7 @@ export interface FuzzOptions {
   readonly nodes: number;
   readonly seconds: number;
   readonly seed: number;
-  /** Only these turns, to see one of them again. */
+  /** Range of exchange numbers to send, for reproducing a failure. */
   readonly turns: { readonly from: number; readonly to: number };
   readonly basePort: number;
 }
@@ -23,12 +23,12 @@ export interface FuzzOutcome {
   readonly failures: readonly string[];
 }
 
-/** Connections at once: enough to keep a node busy, few enough to tell which one ended it. */
+/** Concurrent connections: enough to keep a node busy, but few enough to identify the one that crashed it. */
 const atOnce = 16;
-/** Faults of the program that a request caused: nobody is told more than "internal error", but it is a mistake all the same. */
+/** Log events that indicate a bug, even if the client only sees "internal error". */
 const faultEvents = new Set(['fatal', 'door-fault', 'request-fault']);
 
-/** Sends what is nearly right to every port of a real cluster. No node may end, and none may answer with a fault of its own. */
+/** Sends malformed traffic to every port of a cluster. Reports a failure if a node exits or logs an internal error. */
 export async function runFuzz(options: FuzzOptions, report: (line: string) => void): Promise<FuzzOutcome> {
   const folder = temporaryFolder('lockstep-fuzz-');
   const choice = { directory: folder.path, nodes: options.nodes, basePort: options.basePort, plainHttp: false };
@@ -63,7 +63,7 @@ async function sendAll(
   const until = performance.now() + seconds * 1000;
   let next = turns.from;
   const [first] = cluster.nodes;
-  if (first === undefined) throw new Error('a cluster has nodes');
+  if (first === undefined) throw new Error('expected at least one node');
   const member = memberContext(first);
   const others = cluster.nodes.filter((node) => node !== first);
   const sendSome = async (): Promise<void> => {
@@ -73,7 +73,7 @@ async function sendAll(
       const exchange = exchangeOf(draw, cluster.rootToken);
       recent.set(turn, toldOf(exchange));
       recent.delete(turn - 4 * atOnce);
-      // The stolen key is the first node's.
+      // Peer traffic uses the first node's key, so send it to the other nodes.
       await sendExchange(
         draw.one(exchange.port === 'peer' && others.length > 0 ? others : cluster.nodes),
         exchange,
@@ -90,7 +90,7 @@ function exchangeOf(draw: Draw, token: string): Exchange {
   return port === 'http' ? httpExchange(draw, token) : http2Exchange(draw, port, token);
 }
 
-/** A few of each kind. */
+/** Returns up to ten distinct internal errors from a node's log. */
 export function faultsOf(node: DevNode): readonly string[] {
   const seen = new Map<string, string>();
   for (const line of readFileSync(node.logFile, 'utf8').split('\n')) {

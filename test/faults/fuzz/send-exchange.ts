@@ -5,18 +5,18 @@ import { connect as connectTls, createSecureContext, type SecureContext } from '
 import type { DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import type { Exchange, Port } from './exchange.ts';
 
-/** A member's key, as somebody has it who took the files of its node. */
+/** Loads a node's peer key and certificate, simulating an attacker who stole its files. */
 export function memberContext({ configFile }: DevNode): SecureContext {
   const read = (name: string): Buffer => readFileSync(join(dirname(configFile), name));
   return createSecureContext({ cert: read('peer.pem'), key: read('peer.key') });
 }
 
-/** What an answer may take; most that comes has none. */
+/** Time to wait for a response. Short, because most malformed input gets none. */
 const answerWithinMs = 100;
-/** All of it, on a machine that has other things to do. */
+/** Timeout for a whole exchange, allowing for a busy machine. */
 const overWithinMs = 5_000;
 
-/** Does what an exchange says, to one node. Resolves once the connection is over, whatever came of it. */
+/** Sends an exchange to a node. Resolves when the connection closes, regardless of the outcome. */
 export function sendExchange(node: Pick<DevNode, Port>, exchange: Exchange, member: SecureContext): Promise<void> {
   const [host = '', port = ''] = new URL(
     exchange.port === 'http' ? node.http : `https://${node[exchange.port]}`,
@@ -30,7 +30,7 @@ export function sendExchange(node: Pick<DevNode, Port>, exchange: Exchange, memb
       resolve();
     };
     const late = setTimeout(over, overWithinMs);
-    // Of the two, Node tells only one for sure.
+    // Node.js may emit these events on only one of the TCP and TLS sockets.
     for (const one of new Set([network, socket])) one.on('error', over).once('close', over);
     void converse({ network, socket }, exchange);
   });

@@ -1,6 +1,6 @@
 import type { Draw } from './draw.ts';
 
-/** Where requests go that may do anything with what they are given, and leave the cluster in one piece. */
+/** API paths that can receive arbitrary data without breaking the cluster. */
 export const paths: readonly string[] = [
   'secret/data/a',
   'secret/metadata/a',
@@ -106,7 +106,7 @@ export function anyObject(draw: Draw, depth = 0): { readonly [name: string]: unk
   return Object.fromEntries(draw.some(5, () => [draw.one(fields), anyValue(draw, depth)]));
 }
 
-/** Mostly as it is. */
+/** Encodes a value as JSON, and mutates the bytes with probability 0.2. */
 export function jsonOf(draw: Draw, value: unknown): Buffer {
   const json = Buffer.from(JSON.stringify(value));
   return draw.chance(0.2) ? draw.mutated(json) : json;

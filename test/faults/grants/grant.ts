@@ -8,17 +8,20 @@ import type { Grant, GrantsByChange } from './use.ts';
 
 const grants: GrantsByChange = { ...tokenGrants, ...identityGrants, ...loginGrants, ...leaseGrants };
 
-/** Ways to take away what somebody may do. Their number has no factor of 60, so that trials hinder each in every way. */
+/**
+ * Names of the ways to revoke access. Their count is coprime to 60, so that the trials combine each with every node
+ * fault.
+ */
 export const changes: readonly string[] = Object.keys(grants);
 
-/** Grants something under a name that nothing else has. */
+/** Creates a grant that is revoked by the method `change`. `name` must be unique. */
 export async function makeGrant(client: Client, change: string, name: string): Promise<Grant> {
   const make = grants[change];
-  if (make === undefined) throw new Error(`nothing is taken away by "${change}"`);
+  if (make === undefined) throw new Error(`unknown revocation method "${change}"`);
   return await make(client, name);
 }
 
-/** Stores what is asked for, and enables what logs in and leases. */
+/** Writes the probe secret and enables the auth methods and the SSH engine that grants use. */
 export async function prepareGrants(client: Client): Promise<void> {
   await must(client, ['write', probePath, { data: { held: 'back' } }]);
   for (const type of ['approle', 'userpass']) await must(client, ['write', `sys/auth/${type}`, { type }]);

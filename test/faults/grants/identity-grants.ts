@@ -4,7 +4,7 @@ import { must } from './root.ts';
 import { probedBy, writePolicy } from './token-grants.ts';
 import type { Grant, GrantsByChange } from './use.ts';
 
-/** Somebody who logged in, and may read the probe only by a group that he is in. */
+/** Grants in which an entity can read the probe secret only through group membership. */
 export const identityGrants: GrantsByChange = {
   'group left': async (client, name) =>
     await member(client, name, (group) => ['write', group, { member_entity_ids: [] }]),

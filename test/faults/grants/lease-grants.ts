@@ -3,7 +3,7 @@ import { must } from './root.ts';
 import { probePath } from './token-grants.ts';
 import type { GrantsByChange, Use } from './use.ts';
 
-/** What ends by itself, and is ended before. */
+/** Grants for leases and wrapping tokens, which are invalidated before they expire. */
 export const leaseGrants: GrantsByChange = {
   'lease revoked': async (client) => {
     const lease_id = await getLease(client);
@@ -22,7 +22,7 @@ export const leaseGrants: GrantsByChange = {
 
 async function getLease(client: Client): Promise<string> {
   const { lease } = await must(client, ['write', 'ssh/creds/otp', { ip: '127.0.0.1' }]);
-  if (lease === undefined) throw new Error('ssh/creds/otp leases nothing');
+  if (lease === undefined) throw new Error('ssh/creds/otp returned no lease');
   return lease.id;
 }
 

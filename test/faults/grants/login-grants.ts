@@ -5,7 +5,7 @@ import { probedBy, writePolicy } from './token-grants.ts';
 import type { GrantsByChange, Use } from './use.ts';
 import { textIn } from '../../support/text-in.ts';
 
-/** Logins, and what they gave. Roles, accounts and secret ids have the grant's name. */
+/** Grants for login credentials and the tokens they produce. Roles and users are named after the grant. */
 export const loginGrants: GrantsByChange = {
   'role bound to another network': async (client, name) => {
     const login = await enableRole(client, name);
@@ -53,7 +53,7 @@ export const loginGrants: GrantsByChange = {
 
 const refusals = ['invalid-input', 'denied'];
 
-/** What a service logs in with by AppRole. */
+/** Credentials for an AppRole login. */
 export interface RoleLogin extends JsonObject {
   readonly role_id: string;
   readonly secret_id: string;
@@ -83,7 +83,7 @@ function byRole(login: RoleLogin): Use {
   return { operation: 'write', path: 'auth/approle/login', data: login, token: '', refusals };
 }
 
-/** A mount of the grant's name, which trusts a cluster of its own. */
+/** Mounts a Kubernetes auth method at `name` that trusts a newly generated signing key. */
 async function enablePods(client: Client, name: string): Promise<{ readonly path: string; readonly use: Use }> {
   const pods = new PodTokens();
   const path = `auth/${name}/role/web`;

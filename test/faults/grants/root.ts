@@ -1,9 +1,9 @@
 import type { Applied, Client, JsonObject, Operation } from '@lockstep/client/client';
 
-/** Longer than two elections: a change may have to wait for a leader. */
+/** Request deadline, long enough to outlast two elections. */
 const changeWithinMs = 30_000;
 
-/** Rejects where it is not certain that it was done. As root, unless a token is given. */
+/** Sends a request and throws unless it was applied. Uses the client's root token unless `token` is given. */
 export async function must(
   client: Client,
   asked: readonly [operation: Operation, path: string, data?: JsonObject | undefined],

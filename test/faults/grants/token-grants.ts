@@ -2,11 +2,11 @@ import type { Client, JsonObject } from '@lockstep/client/client';
 import { must } from './root.ts';
 import type { GrantsByChange, Use } from './use.ts';
 
-/** Where the secret lies that granted tokens may read. */
+/** Path of the secret that is read to test a token's access. */
 export const probePath = 'secret/data/probe';
 const mayCreate = 'path "auth/token/create" { capabilities = ["update"] }';
 
-/** Tokens, each with a policy of its own. */
+/** Grants for tokens, each with its own policy. */
 export const tokenGrants: GrantsByChange = {
   'token revoked': async (client, name) => {
     const { token } = await reader(client, name);
@@ -57,6 +57,6 @@ async function reader(client: Client, name: string): Promise<Made> {
 async function makeToken(client: Client, fields: JsonObject, creator?: string): Promise<Made> {
   const { auth = {} } = await must(client, ['write', 'auth/token/create', { ...fields, ttl: '1h' }], creator);
   const { client_token: token, accessor } = auth;
-  if (typeof token !== 'string' || typeof accessor !== 'string') throw new Error('auth/token/create answers no token');
+  if (typeof token !== 'string' || typeof accessor !== 'string') throw new Error('auth/token/create returned no token');
   return { token, accessor };
 }

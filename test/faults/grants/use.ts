@@ -1,17 +1,17 @@
 import type { Client, JsonObject, Operation } from '@lockstep/client/client';
 
-/** What somebody does by what he was given: a token, a password, a lease. */
+/** A request that tests whether a token, password or lease is still valid. */
 export interface Use {
   readonly operation: Operation;
   readonly path: string;
   readonly data?: JsonObject;
-  /** `''` for whoever has none yet; root's where there is nothing said. */
+  /** Token to send: `''` for an unauthenticated request. Defaults to the root token. */
   readonly token?: string;
-  /** How he is refused once it was taken away. */
+  /** Error codes that show the access was revoked. */
   readonly refusals: readonly string[];
 }
 
-/** What a use came to. */
+/** Result of an access probe. `unserved` is inconclusive. */
 export type Answer = 'served' | 'denied' | 'unserved';
 
 export async function tryUse(client: Client, use: Use, deadlineMs: number): Promise<Answer> {
@@ -21,18 +21,18 @@ export async function tryUse(client: Client, use: Use, deadlineMs: number): Prom
     ...(token === undefined ? {} : { token }),
   });
   if (outcome.kind === 'applied') return 'served';
-  // Anything else tells nothing about it: no leader, a broken connection, a deadline.
+  // Other failures (no leader, broken connection, timeout) are inconclusive.
   return outcome.kind === 'refused' && refusals.includes(outcome.code) ? 'denied' : 'unserved';
 }
 
-/** Something that somebody may do, and how to take that away. */
+/** Granted access, with a probe that tests it and a function that revokes it. */
 export interface Grant {
   readonly use: Use;
-  /** Resolves once the change is acknowledged; rejects where that is not certain. Through `client`, as root. */
+  /** Revokes the access using a root client. Rejects unless the revocation is acknowledged. */
   readonly take: (client: Client) => Promise<unknown>;
 }
 
-/** By the way in which each is taken away. Each makes something of its own, by the name that it is given. */
+/** Grant factories by revocation method. Each creates its own resources under the given name. */
 export interface GrantsByChange {
   readonly [change: string]: (client: Client, name: string) => Promise<Grant>;
 }

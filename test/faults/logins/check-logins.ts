@@ -7,7 +7,7 @@ import type { HeldLease, LoginLedger } from './login-ledger.ts';
 import { type Lost, type Made, unclaimed } from './unclaimed.ts';
 import { textIn } from '../../support/text-in.ts';
 
-/** What has ended is forgotten by then, and what it gave out is taken back. */
+/** Time allowed for expired tokens to be deleted and their leases revoked. */
 const settledWithinMs = 60_000;
 const askedAtOnce = 32;
 const pageLength = 1_000;
@@ -18,7 +18,10 @@ export interface CheckedLogins {
   readonly leasesAlive: number;
 }
 
-/** Looks each token and each lease up on every node, and holds it against what must be; then, whether there is any that nobody was given. */
+/**
+ * Checks every token and lease against its expected lifetime on every node, then looks for ones that no request
+ * accounts for.
+ */
 export async function checkLogins(
   cluster: DevCluster,
   ledger: LoginLedger,
@@ -30,13 +33,13 @@ export async function checkLogins(
     const violations: string[] = [];
     report(`looking ${ledger.tokens.length} tokens up on every node`);
     for (const { name, client } of clients)
-      violations.push(...(await checkTokens(client, ledger)).map((found) => `${found}, says ${name}`));
+      violations.push(...(await checkTokens(client, ledger)).map((found) => `${found} (on ${name})`));
     report(`looking ${ledger.leases.length} leases up on every node`);
     for (const { name, client } of clients)
-      violations.push(...(await checkLeases(client, ledger)).map((found) => `${found}, says ${name}`));
-    report('looking for what nobody was given, and for what was not forgotten');
+      violations.push(...(await checkLeases(client, ledger)).map((found) => `${found} (on ${name})`));
+    report('checking for unexplained and overdue tokens and leases');
     const [first] = clients;
-    if (first === undefined) throw new Error('a cluster has nodes');
+    if (first === undefined) throw new Error('expected at least one node');
     const left = await checkLeft(first.client, ledger);
     return { ...left, violations: [...violations, ...left.violations] };
   } finally {
@@ -46,7 +49,7 @@ export async function checkLogins(
 
 const patient = { deadlineMs: 60_000 };
 
-/** All leases of its path may have been taken back since it was given out, or while it was. */
+/** Updates a lease's lifetime with the prefix revocations that ran during or after its issuance. */
 function takenWithPath({ path, given, life }: HeldLease, { takenPaths }: LoginLedger): void {
   for (const { path: taken, span, isSure } of takenPaths) {
     if (taken !== path || span.answeredMs + (isSure ? 0 : lostForMs) < given.askedMs) continue;
@@ -65,11 +68,11 @@ async function checkTokens(client: Client, { tokens }: LoginLedger): Promise<rea
     const verdict = life.judge({ askedMs, answeredMs: Date.now() }, isAlive);
     if (verdict !== 'right') return `${accessor} of ${service} ${verdict}`;
     const said = isAlive ? textIn(outcome.data, 'expire_time') : undefined;
-    return said === undefined || life.mayExpireAt(Date.parse(said)) ? undefined : `${accessor} says it ends at ${said}`;
+    return said === undefined || life.mayExpireAt(Date.parse(said)) ? undefined : `${accessor} reports an unexpected expiry time: ${said}`;
   });
 }
 
-/** What was taken back may take a moment to be gone. */
+/** Checks each lease's lifetime, polling because revocation is asynchronous. */
 async function checkLeases(client: Client, { leases }: LoginLedger): Promise<readonly string[]> {
   return await forEach(leases, async ({ id, life }) => {
     let found: string | undefined;
@@ -89,7 +92,10 @@ function wrong(name: string, verdict: ReturnType<Lifetime['judge']>): string | u
   return verdict === 'right' ? undefined : `${name} ${verdict}`;
 }
 
-/** Until all that there is belongs to somebody, or to a request whose answer was lost. */
+/**
+ * Polls until every listed token and lease is either held by a service or explained by a request with an unknown
+ * outcome.
+ */
 async function checkLeft(client: Client, ledger: LoginLedger): Promise<CheckedLogins> {
   const livesByAccessor = new Map(ledger.tokens.map(({ accessor, life }) => [accessor, life]));
   const livesById = new Map(ledger.leases.map(({ id, life }) => [id, life]));
@@ -121,10 +127,10 @@ async function checkLeft(client: Client, ledger: LoginLedger): Promise<CheckedLo
 function tooLong(names: readonly string[], lives: ReadonlyMap<string, Lifetime>, span: Span): readonly string[] {
   return names
     .filter((name) => lives.get(name)?.judge(span, true) === 'lives too long')
-    .map((name) => `${name} is kept`);
+    .map((name) => `${name} is still listed after its end`);
 }
 
-/** Tokens that nobody holds must be of requests whose answers were lost. Root's own is none. */
+/** Reports unknown tokens that no lost response explains. Ignores the root token. */
 async function strangers(
   client: Client,
   accessors: readonly string[],
@@ -154,7 +160,7 @@ async function strangeLeases(
 }
 
 function givenToNobody({ name, path, madeMs }: Made): string {
-  return `${name} by ${path}, made at ${new Date(madeMs).toISOString()}, was given to nobody`;
+  return `${name}, created by ${path} at ${new Date(madeMs).toISOString()}, matches no request`;
 }
 
 async function leasesBelow(client: Client, path: string): Promise<readonly string[]> {
@@ -174,7 +180,7 @@ async function listed(client: Client, path: string): Promise<readonly string[]> 
   }
 }
 
-/** Some at a time; answers what was found. */
+/** Maps items with bounded concurrency and returns the defined results. */
 async function forEach<T, Found>(
   all: readonly T[],
   look: (one: T) => Promise<Found | undefined>,

@@ -1,11 +1,11 @@
 import type { Client, JsonObject } from '@lockstep/client/client';
 import { PodTokens } from '../pod-tokens.ts';
 
-/** How long what a service is given lives that it doesn't renew. */
+/** TTLs of short-lived and long-lived tokens and leases, in seconds. */
 export const terms = { brief: 6, long: 3_600 } as const;
 export type Term = keyof typeof terms;
 
-/** Leases are given out by as many roles, so that those of one can be taken back at once. */
+/** Number of roles that issue leases. A prefix revocation covers one role. */
 export const leaseRoles = 8;
 
 const policy = `
@@ -13,10 +13,10 @@ path "auth/token/create" { capabilities = ["update"] }
 path "+/creds/+" { capabilities = ["update"] }
 `;
 
-/** Proves who a service is: what a pod finds in its file. */
+/** Returns a service account JWT for the named service. */
 export type Prove = (service: string) => string;
 
-/** Lets services log in by AppRole and by the signed tokens of pods, make tokens, and get leases of one-time passwords. */
+/** Enables AppRole and JWT logins, and allows services to create tokens and lease SSH one-time passwords. */
 export async function enableLogins(client: Client): Promise<Prove> {
   const must = async (path: string, data: JsonObject): Promise<void> => {
     const outcome = await client.request('write', path, data);

@@ -1,4 +1,4 @@
-/** From when something was asked until it was answered: somewhere in between the log did it. Wall clock, in milliseconds. */
+/** Wall-clock interval from request to response, in milliseconds. An acknowledged operation took effect within it. */
 export interface Span {
   readonly askedMs: number;
   readonly answeredMs: number;
@@ -7,39 +7,39 @@ export interface Span {
 export type Verdict = 'right' | 'died early' | 'lives too long';
 
 /**
- * The log's time is the median of the nodes' clocks, which a leader estimates from what it last heard; here all have this process's clock.
- * An estimate that lags behind lets something live longer by as much.
+ * Tolerance for log time. All nodes share this machine's clock, but the leader estimates their median from past
+ * reports, and a lagging estimate delays expiry.
  */
 const clockMs = 1_000;
-/** A request that nobody waits for any more is carried out within this time, or never: a node gives it as long. */
+/** Maximum time after which an abandoned request can still be applied. Matches the node's request timeout. */
 export const lostForMs = 30_000;
 
 const never = Number.POSITIVE_INFINITY;
 
 /**
- * When a token or a lease ends, as far as its holder can know: it lives for certain until one moment, and is gone for certain from another
- * one on. Answers that were lost widen what lies in between, and nothing else does.
+ * Bounds on when a token or lease ends, as known to its holder: it must be valid before the earliest end and invalid
+ * after the latest. Lost responses widen the interval.
  */
 export class Lifetime {
   #expires: { readonly leastMs: number; readonly mostMs: number };
-  /** By a renewal whose answer was lost, and which may still come after others. */
+  /** Latest expiry from a renewal with an unknown outcome, which may be applied after later renewals. */
   #maybeExpiresMs = 0;
   #taken = { fromMs: never, byMs: never };
   #parent: Lifetime | undefined;
   #isParentSure = true;
 
-  /** It also ends with its parent, if it has one. */
+  /** If `parent` is given, this lifetime ends no later than the parent's. */
   constructor(span: Span, ttlSeconds: number, parent?: Lifetime) {
     this.#expires = expiry(span, ttlSeconds);
     this.#parent = parent;
   }
 
-  /** Until then it must live. */
+  /** Time until which the token or lease must be valid. */
   get leastMs(): number {
     return Math.min(this.#expires.leastMs, this.#taken.fromMs, this.#parent?.leastMs ?? never);
   }
 
-  /** From then on it must be gone. */
+  /** Time from which the token or lease must be invalid. */
   get mostMs(): number {
     const withParent = this.#isParentSure ? (this.#parent?.mostMs ?? never) : never;
     return Math.min(Math.max(this.#expires.mostMs, this.#maybeExpiresMs), this.#taken.byMs, withParent);
@@ -49,7 +49,7 @@ export class Lifetime {
     this.#expires = expiry(span, ttlSeconds);
   }
 
-  /** The answer was lost: it may have been renewed, for at most this long. */
+  /** Records a renewal for up to `ttlSeconds` whose outcome is unknown. */
   maybeRenewed({ answeredMs }: Span, ttlSeconds: number): void {
     this.#maybeExpiresMs = Math.max(this.#maybeExpiresMs, answeredMs + lostForMs + ttlSeconds * 1_000);
   }
@@ -62,7 +62,7 @@ export class Lifetime {
     this.#taken = { ...this.#taken, fromMs: Math.min(this.#taken.fromMs, askedMs) };
   }
 
-  /** Its parent was revoked alone. */
+  /** Records that the parent was revoked without its children. */
   released(): void {
     this.#parent = undefined;
   }
@@ -71,16 +71,16 @@ export class Lifetime {
     this.#isParentSure = false;
   }
 
-  /** Whether the end that it tells of itself can be right, by the log's clock. */
+  /** Returns whether an expiry time reported by the cluster is within the expected bounds. */
   mayExpireAt(expiresMs: number): boolean {
     const { leastMs, mostMs } = this.#expires;
     return expiresMs >= leastMs - clockMs && expiresMs <= Math.max(mostMs, this.#maybeExpiresMs) + clockMs;
   }
 
-  /** Holds an answer about it against what must be. */
+  /** Compares an observed state with the expected lifetime. */
   judge({ askedMs, answeredMs }: Span, isAlive: boolean): Verdict {
     if (!isAlive) return answeredMs < this.leastMs - clockMs ? 'died early' : 'right';
-    // What was taken back is gone at once, whatever the clocks say.
+    // Revocation is immediate, so no clock tolerance applies.
     const slack = this.#isTakenAt(askedMs) ? 0 : clockMs;
     return askedMs > this.mostMs + slack ? 'lives too long' : 'right';
   }

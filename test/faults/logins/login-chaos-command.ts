@@ -28,7 +28,7 @@ export async function loginChaosCommand(args: readonly string[]): Promise<number
   for (const violation of violations.slice(0, 20)) console.log(`FAILED: ${violation}`);
   console.log(
     violations.length === 0
-      ? 'Nothing lives that should not, and nothing died early.'
+      ? 'No token or lease ended too early or too late.'
       : `${violations.length} violations, seed ${options.seed}`,
   );
   return violations.length === 0 ? 0 : 1;

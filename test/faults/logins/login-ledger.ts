@@ -2,7 +2,7 @@ import type { Lifetime, Span } from './lifetime.ts';
 import type { Lost } from './unclaimed.ts';
 
 export interface HeldToken {
-  /** Whose it is: `service-17`. */
+  /** Name of the owning service, such as `service-17`. */
   readonly service: string;
   readonly token: string;
   readonly accessor: string;
@@ -11,18 +11,18 @@ export interface HeldToken {
 
 export interface HeldLease {
   readonly id: string;
-  /** The path that gave it out. */
+  /** API path that issued the lease. */
   readonly path: string;
   readonly given: Span;
   readonly life: Lifetime;
 }
 
-/** All leases of one path were taken back, or may have been. */
+/** A confirmed or possible revocation of all leases under one path. */
 export interface TakenPath extends Lost {
   readonly isSure: boolean;
 }
 
-/** What services were given, and what became of it, as they were told. */
+/** Records the tokens and leases issued to services, and their expected lifetimes. */
 export class LoginLedger {
   readonly tokens: HeldToken[] = [];
   readonly leases: HeldLease[] = [];
@@ -32,9 +32,9 @@ export class LoginLedger {
   readonly violations: string[] = [];
   readonly counts = { logins: 0, renewals: 0, revocations: 0, lost: 0, unserved: 0 };
 
-  /** An answer about a token on the way: it must fit what is known of it. */
+  /** Records a violation if a token's state, observed during the run, contradicts its expected lifetime. */
   judge(held: HeldToken, span: Span, isAlive: boolean): void {
     const verdict = held.life.judge(span, isAlive);
-    if (verdict !== 'right') this.violations.push(`${held.accessor} of ${held.service} ${verdict}, in the middle`);
+    if (verdict !== 'right') this.violations.push(`${held.accessor} of ${held.service} ${verdict} during the run`);
   }
 }

@@ -8,16 +8,16 @@ import { type HeldLease, type HeldToken, LoginLedger } from './login-ledger.ts';
 import { textIn } from '../../support/text-in.ts';
 
 export interface LoginLoadOptions {
-  /** How many there are in all, and how many begin in a second. */
+  /** Total number of simulated services. */
   readonly services: number;
   readonly beginPerSecond: number;
   readonly prove: Prove;
   readonly random: () => number;
 }
 
-/** Longer than an election: a service waits for its answer. */
+/** Request deadline, long enough to outlast an election. */
 const deadlineMs = 20_000;
-/** Of all leases of one path at once. */
+/** Interval between prefix revocations. */
 const takePathEveryMs = 2_000;
 const renewalsMax = 4;
 const childrenMax = 3;
@@ -25,7 +25,9 @@ const leasesMax = 2;
 
 type Asked = readonly [Outcome, Span];
 
-/** Services that log in, get leases and tokens of their own, renew them, give them back, lose them to an operator, or forget them. */
+/**
+ * Simulates services that log in and create child tokens and leases, which are then renewed, revoked or left to expire.
+ */
 export class LoginLoad {
   readonly ledger: LoginLedger = new LoginLedger();
   readonly #options: LoginLoadOptions;
@@ -34,7 +36,7 @@ export class LoginLoad {
 
   constructor(cluster: DevCluster, options: LoginLoadOptions) {
     this.#options = options;
-    // Each begins with a node of its own, and goes on with the others.
+    // Each client starts at a different node and fails over to the others.
     this.#clients = cluster.nodes.flatMap((_, first) => {
       const nodes = [...cluster.nodes.slice(first), ...cluster.nodes.slice(0, first)];
       return doors.map((door) => clientAt(cluster, nodes, door, { deadlineMs }));
@@ -45,7 +47,7 @@ export class LoginLoad {
     return this.#isOver;
   }
 
-  /** Resolves once every service has done what it came for. */
+  /** Runs all services and resolves when they have finished. */
   async run(): Promise<void> {
     const { services, beginPerSecond } = this.#options;
     const working: Promise<void>[] = [];
@@ -76,7 +78,7 @@ export class LoginLoad {
     for (const lease of leases) if (this.#draws(0.3)) await this.#revoke('sys/leases/revoke', lease);
     for (const child of children) if (this.#draws(0.2)) await this.#revoke('auth/token/revoke', child);
     if (this.#draws(0.4)) return;
-    // Of one that is over by itself nothing is left that could be released.
+    // Only orphan the children of long-lived tokens: a short-lived one may already have expired with its children.
     if (term === 'long' && this.#draws(0.2)) await this.#release(held, children);
     else await this.#revoke(pick(['auth/token/revoke', 'auth/token/revoke-accessor', 'self'], this.#random), held);
   }
@@ -145,7 +147,7 @@ export class LoginLoad {
     held.life.renewed(span, Number(outcome.auth?.['lease_duration']));
   }
 
-  /** By an operator, or by itself. */
+  /** Revokes a token or lease as an operator, or with the token itself if `path` is `self`. */
   async #revoke(path: string, held: HeldToken | HeldLease): Promise<void> {
     const [outcome, span] =
       'id' in held
@@ -171,7 +173,7 @@ export class LoginLoad {
     }
   }
 
-  /** An operator takes back all that one path gave out, again and again. */
+  /** Periodically revokes all leases under a random path. */
   async #takePaths(): Promise<void> {
     while (!this.#isOver) {
       const path = `long/creds/${Math.floor(this.#random() * leaseRoles)}`;
@@ -181,13 +183,13 @@ export class LoginLoad {
     }
   }
 
-  /** Whoever is served or denied has shown whether his token lives. */
+  /** Checks a token's lifetime against a response: success means valid, and `denied` means invalid. */
   #judgeUse(held: HeldToken, [outcome, span]: Asked): void {
     if (outcome.kind === 'applied') this.ledger.judge(held, span, true);
     else if (outcome.kind === 'refused' && outcome.code === 'denied') this.ledger.judge(held, span, false);
   }
 
-  /** By root unless a token is given; '' is none. */
+  /** Sends a timed write. `token` defaults to the root token, and `''` sends none. */
   async #ask(path: string, data: JsonObject, token?: string): Promise<Asked> {
     const askedMs = Date.now();
     const client = pick(this.#clients, this.#random);

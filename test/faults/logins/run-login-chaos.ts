@@ -12,7 +12,7 @@ export interface LoginChaosOptions {
   readonly beginPerSecond: number;
   readonly seed: number;
   readonly basePort: number;
-  /** Leaves the cluster's folder for a look at its logs. */
+  /** Whether to keep the cluster's directory for inspecting logs. */
   readonly keep: boolean;
 }
 
@@ -23,8 +23,8 @@ export interface LoginChaosResult {
 }
 
 /**
- * Kills and halts nodes while services log in, renew, expire and are revoked; then each token and each lease must live, or be gone, on every
- * node, as the cluster has said.
+ * Kills and pauses nodes while services log in, renew and revoke. Then checks that every node reports the expected
+ * state for each token and lease.
  */
 export async function runLoginChaos(
   options: LoginChaosOptions,
@@ -53,12 +53,12 @@ export async function runLoginChaos(
         violations: [...ledger.violations, ...checked.violations],
         leadersKilled: leaders,
         rows: [
-          ['kills and halts', `${kills}, ${leaders} of them of the leader`],
+          ['kills and pauses', `${kills} (${leaders} on the leader)`],
           ['services', `${services}; ${logins} logged in`],
           ['tokens', `${ledger.tokens.length}; ${renewals} renewals; ${checked.tokensAlive} live`],
           ['leases', `${ledger.leases.length}; ${checked.leasesAlive} live`],
-          ['revoked', `${revocations} by name, ${ledger.takenPaths.length} times all of a path`],
-          ['answers', `${lost} lost, ${unserved} refused for want of a leader or by a rule`],
+          ['revoked', `${revocations} individually, ${ledger.takenPaths.length} prefixes`],
+          ['answers', `${lost} lost, ${unserved} refused (no leader, or rejected)`],
         ],
       };
     } finally {

@@ -1,22 +1,25 @@
 import { lostForMs, type Span } from './lifetime.ts';
 
-/** A request for a token or a lease whose answer was lost: there may be one that nobody holds. */
+/** A request whose response was lost. It may have created a token or lease that no client holds. */
 export interface Lost {
   readonly path: string;
   readonly span: Span;
 }
 
-/** What nobody holds, as the cluster tells of it. */
+/** A token or lease that exists in the cluster but that no client holds. */
 export interface Made {
   readonly name: string;
   readonly path: string;
   readonly madeMs: number;
 }
 
-/** Times are told in whole seconds, by another clock. */
+/** Tolerance for creation times, which are whole seconds of log time. */
 const clockMs = 2_000;
 
-/** What no lost request can have made: each made one at most. Of those that may have made it, the one that ends first takes it. */
+/**
+ * Returns the credentials that no lost request explains. Each request explains at most one, and the candidate that ends
+ * first is matched first.
+ */
 export function unclaimed(made: readonly Made[], lost: readonly Lost[]): readonly Made[] {
   const left = [...lost].sort((a, b) => a.span.answeredMs - b.span.answeredMs);
   return [...made]

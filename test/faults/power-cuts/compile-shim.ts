@@ -4,13 +4,13 @@ import { fileURLToPath } from 'node:url';
 
 const source = fileURLToPath(new URL('./unsynced.c', import.meta.url));
 
-/** Why there can be no shim here; undefined where there can. */
+/** Returns the reason the fsync shim cannot be built on this machine, or undefined if it can. */
 export function whyNoShim(): string | undefined {
   if (process.platform !== 'linux') return 'the shim is for Linux';
   return spawnSync('cc', ['--version']).status === 0 ? undefined : 'there is no C compiler (cc) to build the shim with';
 }
 
-/** Builds the shim in a folder; resolves with the file to preload. */
+/** Compiles the fsync shim into `folder` and returns the library path for LD_PRELOAD. */
 export function compileShim(folder: string): string {
   const library = join(folder, 'unsynced.so');
   const built = spawnSync('cc', ['-O2', '-shared', '-fPIC', '-o', library, source, '-ldl', '-pthread'], {

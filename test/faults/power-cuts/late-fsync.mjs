@@ -1,5 +1,5 @@
-// A build of the node that acknowledges before it syncs: a moment later everything is on the disk, and the marker file promises
-// nothing before. Only what was acknowledged in that moment can be lost. The cuts must tell.
+// Deliberate bug that the power-cut test must detect: the node acknowledges writes and syncs them up to 1.5 s later.
+// The marker file stays accurate, so only writes in that window can be lost.
 import { patchSources } from '../../support/patch-sources.ts';
 
 patchSources([

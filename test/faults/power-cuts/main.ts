@@ -51,7 +51,7 @@ function count(name: string, text: string, range: { readonly min: number; readon
 
 function sabotageOf(name: string | boolean | undefined): 'no-fsync' | 'late-fsync' | undefined {
   if (name === undefined || name === 'no-fsync' || name === 'late-fsync') return name;
-  return fail(`there is no sabotage ${name}`);
+  return fail(`unknown sabotage ${name}`);
 }
 
 const values = readArguments();

@@ -1,5 +1,5 @@
-// A build of the node that never syncs its log: what the kernel holds survives a kill, but no power cut. The cuts must tell;
-// most often the nodes do so themselves, since their marker files remember more than their logs.
+// Deliberate bug that the power-cut test must detect: the node never syncs its log, which survives SIGKILL but not a
+// power cut. Nodes usually detect the loss themselves, because their marker file is ahead of the log.
 import { patchSources } from '../../support/patch-sources.ts';
 
 patchSources([

@@ -15,7 +15,7 @@ import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { compileShim, whyNoShim } from './compile-shim.ts';
 import { type Cut, cutPower, type Powered, powerOn } from './power-cut.ts';
 
-// The cut itself is a process that ends itself with SIGKILL: the shim must tell what of its files would have been left.
+// Each test runs a process that kills itself with SIGKILL, then uses the shim's records to simulate a power cut.
 const directory = realpathSync(mkdtempSync(join(tmpdir(), 'power-cut-')));
 const reason = whyNoShim();
 let shim: string;
@@ -36,7 +36,10 @@ afterAll(() => rmSync(directory, { recursive: true, force: true }));
 const strict: Cut = { names: 'strict', tailKept: () => 0 };
 const journaled: Cut = { names: 'journaled', tailKept: () => 0 };
 
-/** Runs a script with the shim in `data`, with `fs`, `sync(path)` and `write(path, text)`; it is killed at its end. */
+/**
+ * Runs a script in `data` with the shim preloaded, then kills it. The script can use `fs`, `sync(path)` and
+ * `write(path, text)`.
+ */
 function run(script: string): Powered {
   const before = powerOn(home);
   const program = `
@@ -65,26 +68,26 @@ function left(): { readonly [name: string]: string } {
   );
 }
 
-test('synced bytes stay, those after them are gone', () => {
+test('keeps synced bytes and discards later ones', () => {
   const before = run(`write(at('a'), 'synced'); sync(at('a')); write(at('a'), ' and not');`);
   expect(left()).toEqual({ a: 'synced and not' });
   expect(cutPower(home, before, strict)).toMatchObject({ bytesLost: 8, namesLost: 0 });
   expect(left()).toEqual({ a: 'synced' });
 });
 
-test('a share of what was not synced may stay', () => {
+test('can keep part of the unsynced tail', () => {
   const before = run(`write(at('a'), 'synced'); sync(at('a')); write(at('a'), ' and not');`);
   cutPower(home, before, { names: 'strict', tailKept: () => 0.5 });
   expect(left()).toEqual({ a: 'synced and' });
 });
 
-test('a file that was never synced is gone; one whose name alone was is empty', () => {
+test('removes an unsynced file, and empties one if only its directory was synced', () => {
   const before = run(`write(at('a'), 'name'); sync(at('.')); write(at('b'), 'nothing');`);
   cutPower(home, before, strict);
   expect(left()).toEqual({ a: '' });
 });
 
-test('a large file, synced again and again, has what the last sync saw', () => {
+test('restores a large file to its last sync', () => {
   const before = run(`
     for (let n = 0; n < 20; n++) { write(at('a'), String(n % 10).repeat(10_000)); sync(at('a')); }
     write(at('a'), 'x'.repeat(10_000));`);
@@ -92,21 +95,21 @@ test('a large file, synced again and again, has what the last sync saw', () => {
   expect(left()['a']).toBe(Array.from({ length: 20 }, (_, n) => String(n % 10).repeat(10_000)).join(''));
 });
 
-test('a rename that was not synced is undone, by the strict model', () => {
+test('undoes an unsynced rename in the strict model', () => {
   writeFileSync(join(home, 'data', 'current'), 'old');
   const script = `write(at('new'), 'new'); sync(at('new')); fs.renameSync(at('new'), at('current'));`;
   cutPower(home, run(script), strict);
   expect(left()).toEqual({ current: 'old', new: 'new' });
 });
 
-test('a rename is kept once its directory is synced', () => {
+test('keeps a rename after its directory is synced', () => {
   writeFileSync(join(home, 'data', 'current'), 'old');
   const script = `write(at('new'), 'new'); sync(at('new')); fs.renameSync(at('new'), at('current')); sync(at('.'));`;
   cutPower(home, run(script), strict);
   expect(left()).toEqual({ current: 'new' });
 });
 
-test('a name that was taken away comes back, with its file, unless the directory was synced', () => {
+test('restores an unlinked file unless its directory was synced', () => {
   writeFileSync(join(home, 'data', 'a'), 'kept');
   const before = run(`fs.unlinkSync(at('a'));`);
   expect(left()).toEqual({});
@@ -116,7 +119,7 @@ test('a name that was taken away comes back, with its file, unless the directory
   expect(left()).toEqual({});
 });
 
-test('with a journal any sync brings earlier names along, and none that are later', () => {
+test('keeps only directory changes made before the last sync in the journaled model', () => {
   writeFileSync(join(home, 'data', 'a'), '');
   const before = run(`
     fs.renameSync(at('a'), at('b')); write(at('c'), 'c'); sync(at('c')); fs.renameSync(at('b'), at('d'));`);
@@ -124,7 +127,7 @@ test('with a journal any sync brings earlier names along, and none that are late
   expect(left()).toEqual({ b: '', c: 'c' });
 });
 
-test('a directory with all that is in it is gone unless its own name is durable', () => {
+test('removes a directory and its contents unless its own entry is durable', () => {
   const before = run(`fs.mkdirSync(at('new')); write(at('new/a'), 'a'); sync(at('new/a')); sync(at('new'));`);
   cutPower(home, before, strict);
   expect(left()).toEqual({});
@@ -132,7 +135,7 @@ test('a directory with all that is in it is gone unless its own name is durable'
   expect(left()).toEqual({ 'new/a': 'a' });
 });
 
-test('what was added to a file from before, and never synced, is gone', () => {
+test('discards unsynced appends to an existing file', () => {
   writeFileSync(join(home, 'audit.log'), 'before');
   const before = run(`write(at('../audit.log'), ' and after');`);
   expect(existsSync(join(home, 'cut/journal'))).toBe(true);
@@ -140,7 +143,7 @@ test('what was added to a file from before, and never synced, is gone', () => {
   expect(readFileSync(join(home, 'audit.log'), 'utf8')).toBe('before');
 });
 
-test('a write to a file that was opened for synced writes stays', () => {
+test('keeps writes to a file opened with O_DSYNC', () => {
   const before = run(`
     const file = fs.openSync(at('marker'), fs.constants.O_CREAT | fs.constants.O_RDWR | fs.constants.O_DSYNC);
     fs.writeSync(file, Buffer.from('first'), 0, 5, 0);

@@ -15,7 +15,7 @@ import { dirname, join } from 'node:path';
 import { type NameModel, namesLeft } from './remains.ts';
 import { type Name, type Names, readSyncJournal } from './sync-journal.ts';
 
-/** What was on a node's disk when its power came back: everything, durably. */
+/** A node's files at power-on, all of which are considered durable. */
 export interface Powered {
   readonly names: Names;
   /** Size of each file, by inode. */
@@ -24,13 +24,13 @@ export interface Powered {
 
 export interface Cut {
   readonly names: NameModel;
-  /** Of the bytes after the last sync of each file, this share stays: 0 for none. Drawn anew for each file. */
+  /** Returns the fraction of a file's unsynced bytes that survives, from 0 to 1. Called once per file. */
   readonly tailKept: () => number;
 }
 
 export interface CutCounts {
   readonly syncs: number;
-  /** Files that were there and are gone, or come back. */
+  /** Number of directory entries that the cut removed. `namesBack` counts those it restored. */
   readonly namesLost: number;
   readonly namesBack: number;
   readonly bytesLost: number;
@@ -39,7 +39,7 @@ export interface CutCounts {
 const shadows = 'cut/shadow';
 const trash = 'cut/trash';
 
-/** Begins to watch a node that is not running: `home` is the folder of its configuration. */
+/** Starts tracking a stopped node's files. `home` is the directory of its configuration. */
 export function powerOn(home: string): Powered {
   rmSync(join(home, 'cut'), { recursive: true, force: true });
   mkdirSync(join(home, shadows), { recursive: true });
@@ -49,7 +49,7 @@ export function powerOn(home: string): Powered {
   return { names, sizes: new Map(files.map(({ path, inode }) => [inode, statSync(join(home, path)).size])) };
 }
 
-/** Leaves of a killed node's files what a power cut would have: everything that was not synced is gone. */
+/** Rewrites a killed node's files to simulate a power cut, discarding unsynced changes. */
 export function cutPower(home: string, before: Powered, cut: Cut): CutCounts {
   const journalFile = join(home, 'cut/journal');
   const synced = existsSync(journalFile) ? readSyncJournal(readFileSync(journalFile, 'latin1')) : [];
@@ -81,11 +81,11 @@ interface Remains {
   readonly target: string;
   readonly cut: Cut;
   readonly before: Powered;
-  /** Where the file is now; undefined when it has no name any more. */
+  /** Current path of the file, or undefined if it was unlinked. */
   readonly current: string | undefined;
 }
 
-/** Returns how many bytes were lost. */
+/** Writes a file's surviving content to `target` and returns the number of bytes lost. */
 function writeRemains(home: string, { name, target, cut, before, current }: Remains): number {
   const { inode } = name;
   const content = current ?? join(home, trash, inode);
@@ -97,12 +97,12 @@ function writeRemains(home: string, { name, target, cut, before, current }: Rema
     cpSync(shadow, target);
     durable = statSync(shadow).size;
   } else if (before.sizes.has(inode)) {
-    // It was there when the power came back; what was added since was never synced.
+    // The file existed at power-on and has not been synced since.
     durable = Math.min(before.sizes.get(inode) ?? 0, size);
     cpSync(content, target);
     truncateSync(target, durable);
   } else writeFileSync(target, '');
-  // As nodes make their files.
+  // Use the same file mode as the node.
   chmodSync(target, 0o600);
   if (size <= durable) return 0;
   const kept = Math.floor((size - durable) * cut.tailKept());
@@ -110,7 +110,7 @@ function writeRemains(home: string, { name, target, cut, before, current }: Rema
   return size - durable - kept;
 }
 
-/** Everything that is tracked: the data, and the audit log. */
+/** Lists the tracked entries: the data directory's contents and the audit log. */
 function namesNow(home: string): Names {
   const names = new Map<string, Name>();
   const note = (path: string): void => {

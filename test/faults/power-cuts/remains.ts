@@ -2,9 +2,12 @@ import { dirname } from 'node:path';
 import type { Name, Names, Synced } from './sync-journal.ts';
 
 /**
- * Which names a power cut leaves. `journaled`: as ext4 and XFS do, where any sync brings all earlier names along. `strict`: as
- * POSIX promises, where a directory's names are what they were when that directory was last synced; only a file that was synced
- * has its own name, as on every file system of Linux.
+ * Determines which directory entries survive a power cut.
+ *
+ * `journaled`: any sync persists all earlier directory changes, as on ext4 and XFS.
+ *
+ * `strict`: a directory reverts to its last sync, as POSIX allows. Syncing a file also persists its own entry, as on
+ * all Linux file systems.
  */
 export type NameModel = 'journaled' | 'strict';
 
@@ -18,13 +21,13 @@ export function namesLeft(before: Names, synced: readonly Synced[], model: NameM
   return reachable(left);
 }
 
-/** A directory's own entries become what they were; what is below its subdirectories is theirs. */
+/** Replaces a directory's direct entries with those in `names`. Contents of subdirectories are unchanged. */
 function replaceWithin(left: Map<string, Name>, directory: string, names: Names): void {
   for (const path of left.keys()) if (dirname(path) === directory) left.delete(path);
   for (const [path, name] of names) if (dirname(path) === directory) left.set(path, name);
 }
 
-/** Without the names below a directory that has none itself. */
+/** Removes entries whose parent directory did not survive. */
 function reachable(names: Names): Names {
   const hasParents = (path: string): boolean => {
     const parent = dirname(path);

@@ -19,7 +19,7 @@ export interface PowerCutOptions {
   readonly seed: number;
   readonly nodes: number;
   readonly basePort: number;
-  /** Runs a build that never syncs, or only after the answer. */
+  /** Deliberate bug to inject: never sync, or sync only after responding. */
   readonly sabotage: 'no-fsync' | 'late-fsync' | undefined;
   readonly keep: boolean;
 }
@@ -29,12 +29,12 @@ export interface PowerCutResult {
   readonly violations: readonly string[];
 }
 
-/** The power goes at a random instant of this span of the load. */
+/** Range of the random time under load before each cut. */
 const powerForMs = { least: 800, span: 2_200 };
-/** Nearly a closed loop: the more is under way, the more a cut can take. */
+/** Minimal pause between operations, so that many writes are in flight at each cut. */
 const restMs = 3;
 
-/** Cuts the power of the whole cluster under load, again and again, and holds it to everything that it acknowledged. */
+/** Repeatedly cuts power to the whole cluster under load, then verifies every acknowledged result. */
 export async function runPowerCuts(options: PowerCutOptions, report: (line: string) => void): Promise<PowerCutResult> {
   const folder = temporaryFolder('lockstep-power-');
   if (options.keep) report(`the cluster's folder is ${folder.path}`);
@@ -79,14 +79,14 @@ interface Cutter {
   readonly report: (line: string) => void;
 }
 
-/** Resolves with what kept the cluster from coming back; undefined when it always did. */
+/** Runs the cuts. Returns the reason the cluster failed to recover, or undefined if it always recovered. */
 async function cutAgainAndAgain(
   { cluster, supply, random, report }: Cutter,
   cuts: number,
 ): Promise<string | undefined> {
   for (let cut = 1; cut <= cuts; cut++) {
     await pause(powerForMs.least + random() * powerForMs.span);
-    // All in one go: nothing runs between the signals.
+    // Send all signals synchronously, so that the nodes die together.
     await Promise.all(cluster.nodes.map((node) => node.process.kill()));
     const names = random() < 0.5 ? 'strict' : 'journaled';
     const isTorn = random() < 0.5;
@@ -121,7 +121,7 @@ function lastWords(node: DevNode): string {
   return readFileSync(node.logFile, 'utf8').trimEnd().split('\n').at(-1) ?? '';
 }
 
-/** The power of all nodes: what was on their disks when it last came on. */
+/** Simulates power cuts for all nodes, and tracks their disk contents at the last power-on. */
 class Supply {
   readonly total: { cuts: number; syncs: number; bytesLost: number; namesLost: number; namesBack: number } = {
     cuts: 0,
@@ -141,7 +141,7 @@ class Supply {
   cut(cut: Cut): CutCounts {
     const all = this.#homes.map((home, at) => {
       const before = this.#powered[at];
-      if (before === undefined) throw new Error(`${home} has no power`);
+      if (before === undefined) throw new Error(`${home} has no disk baseline`);
       return cutPower(home, before, cut);
     });
     this.#powered = this.#homes.map(powerOn);

@@ -1,21 +1,21 @@
-/** One name below a node's folder, and the inode that it leads to. */
+/** A path below a node's directory, and its inode. */
 export interface Name {
   readonly path: string;
   readonly inode: string;
   readonly isDirectory: boolean;
 }
 
-/** All names at one instant, by path. */
+/** Snapshot of all directory entries, by path. */
 export type Names = ReadonlyMap<string, Name>;
 
-/** A sync that has returned, and the names that were there before it began. */
+/** A completed sync, with the directory entries that existed when it began. */
 export type Synced =
   | { readonly kind: 'file'; readonly path: string; readonly inode: string; readonly names: Names }
   | { readonly kind: 'directory'; readonly path: string; readonly names: Names };
 
 /**
- * Reads what unsynced.c has noted. A process that was killed may leave half a record at the end, and another may follow it in the
- * same file: each begins with a line of its own.
+ * Parses the journal written by unsynced.c. A killed process may leave a partial record, and a later process may append
+ * to the same file, starting with a `P` line.
  */
 export function readSyncJournal(text: string): readonly Synced[] {
   const lines = text.split('\n').values();

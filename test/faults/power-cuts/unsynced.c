@@ -1,17 +1,17 @@
 /*
- * What a power cut would leave of a node's files. Preloaded into a node (LD_PRELOAD), it keeps beside the node's data:
+ * LD_PRELOAD shim that records which of a node's data would survive a power cut. It maintains these files:
  *
  *   cut/shadow/<inode>  the bytes of each file as of its last fsync or fdatasync that has returned (or O_DSYNC write)
- *   cut/trash/<inode>   a second name for each file whose name was taken away, since a name's end may not be durable either
+ *   cut/trash/<inode>   a hard link to each unlinked file, since the unlink may not be durable
  *   cut/journal         P                      a process began
- *                       T <tree> <count>       all names below the data, as they are now; <count> lines follow:
+ *                       T <tree> <count>       snapshot of all directory entries; <count> lines follow:
  *                         <d|f> <inode> <path>
- *                       S <tree> <inode> <path>   that file was synced; what <tree> names was there before that began
+ *                       S <tree> <inode> <path>   that file was synced; <tree> was taken before the sync began
  *                       D <tree> <path>           that directory was synced
  *
- * The kernel keeps what it holds when a process is killed, so that all of this survives SIGKILL. It is active in a process with
- * `--config FILE` on its command line whose folder has a folder `cut`; paths are below that folder. LevelDB writes with stdio,
- * whose own calls can't be intercepted; but every sync can be, and then the file itself tells what it holds.
+ * These files survive SIGKILL in the page cache. The shim is active if the process was started with
+ * `--config FILE` and FILE's directory contains `cut`. Paths are relative to that directory. LevelDB writes with stdio,
+ * whose own calls cannot be intercepted, so the shim intercepts each sync and copies the file's content then.
  */
 #define _GNU_SOURCE
 #include <dirent.h>
@@ -61,7 +61,7 @@ static void write_all(int file, const char *bytes, size_t length) {
   }
 }
 
-/* A path below the data, or the audit log; relative to the node's folder. NULL for all others. */
+/* Returns the path relative to the node's directory for data files and the audit log, otherwise NULL. */
 static const char *tracked(const char *path) {
   if (strncmp(path, home, home_length) != 0 || path[home_length] != '/') return NULL;
   const char *below = path + home_length + 1;
@@ -102,7 +102,7 @@ static unsigned long walk(struct text *text, const char *below) {
   return count;
 }
 
-/* Journals all names unless they are the same as last time. With the lock, which keeps renames and unlinks away. */
+/* Journals the directory tree if it changed. The caller holds the lock, which excludes renames and unlinks. */
 static unsigned long names_now(void) {
   struct text text = {0};
   struct stat stat;
@@ -141,7 +141,7 @@ static void copy(int from, int to, off_t at, off_t until) {
   }
 }
 
-/* Brings a file's shadow up to the size that it had when its sync began. Small files may have been written in place. */
+/* Updates the shadow copy to the file's size at sync start. Small files may change in place, so are copied whole. */
 static void shadow(int file, const struct stat *stat) {
   char path[PATH_MAX + 64];
   struct stat before;
@@ -181,7 +181,7 @@ static int synced(int file, int (*real)(int)) {
   return 0;
 }
 
-/* Before a name is taken from a file. With the lock. */
+/* Hard-links a file into the trash before it is unlinked. The caller holds the lock. */
 static void keep(const char *path) {
   struct stat stat;
   char kept[PATH_MAX + 64];

@@ -9,10 +9,12 @@ export interface Asker {
   readonly close: () => void;
 }
 
-/** Longer than two elections: a node that was held back gets the time to answer. */
+/** Longer than two elections, so that a paused or lagging node has time to respond. */
 const answerWithinMs = 15_000;
 
-/** One for each node and door, with a connection of its own. Single tries: each answer is that node's. */
+/**
+ * Opens one client per node and transport. Retries are disabled, so that each response comes from the intended node.
+ */
 export function openAskers(cluster: DevCluster): readonly Asker[] {
   return cluster.nodes.flatMap((node) =>
     doors.map((door) => {

@@ -2,13 +2,13 @@ import type { DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import type { ProxiedCluster } from '../chaos/proxied-cluster.ts';
 import { isStopped, unreadBytes } from '../chaos/process-state.ts';
 
-/** What is the matter with one node while the change is made through another. */
+/** Faults applied to one node while access is revoked through another. */
 export const hindrances = ['none', 'paused', 'paused leader', 'lagging', 'lagging leader'] as const;
 export type Hindrance = (typeof hindrances)[number];
 
 export interface Hindered {
   readonly node: DevNode;
-  /** Resolves when what was asked lies unread in the node's sockets. Only for a paused node. */
+  /** Waits until the requests are queued in a paused node's sockets. Resolves immediately for other faults. */
   readonly requestsAreIn: () => Promise<void>;
   readonly release: () => void;
 }

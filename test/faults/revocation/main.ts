@@ -43,7 +43,7 @@ const seed = Number(values['seed'] ?? Date.now() % 2 ** 31);
 if (!Number.isSafeInteger(seed) || seed < 0) fail('--seed must be a whole number, not negative');
 
 const sabotage = values['sabotage'];
-if (sabotage !== undefined && sabotage !== 'stale-reads') fail(`there is no sabotage ${sabotage}`);
+if (sabotage !== undefined && sabotage !== 'stale-reads') fail(`unknown sabotage ${sabotage}`);
 
 const startedMs = performance.now();
 const report = (line: string): void =>
@@ -56,7 +56,7 @@ const { tallies, gotThrough, failedTrials } = await runRevocationTrials(
 const columns = ['trials', 'asked', 'denied', 'unserved', 'served'] as const;
 const row = (name: string, cells: readonly (string | number)[]): string =>
   `  ${name.padEnd(16)}${cells.map((cell) => String(cell).padStart(10)).join('')}`;
-console.log(`\n${row('hindered', columns)}`);
+console.log(`\n${row('fault', columns)}`);
 for (const hindrance of hindrances) {
   const tally = tallies.get(hindrance);
   if (tally !== undefined)

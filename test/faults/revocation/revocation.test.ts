@@ -3,7 +3,7 @@ import { runRevocationTrials } from './run-trials.ts';
 import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
 
 // `npm run test:system -- revocation` makes a thousand of these.
-test('of 30 rights that were taken away, in every way that there is, none gets through any node, paused and lagging ones included', async () => {
+test('denies revoked access on every node, including paused and lagging ones, for every revocation method', async () => {
   const result = await runRevocationTrials({ trials: 30, seed: 7, basePort: anyBasePort() }, () => undefined);
   expect(result.gotThrough).toEqual([]);
   const asked = [...result.tallies].map(([hindrance, tally]) => [hindrance, tally.trials]);
@@ -14,7 +14,7 @@ test('of 30 rights that were taken away, in every way that there is, none gets t
     ['lagging', 9],
     ['lagging leader', 0],
   ]);
-  // A refusal for want of a leader proves nothing: nearly every question must have been answered.
+  // A failure due to a missing leader is inconclusive, so require that nearly all probes were explicitly denied.
   const tallies = [...result.tallies.values()];
   const sum = (name: 'asked' | 'denied'): number => tallies.reduce((total, tally) => total + tally[name], 0);
   expect(sum('denied')).toBeGreaterThan(sum('asked') * 0.9);

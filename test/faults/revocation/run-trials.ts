@@ -13,7 +13,7 @@ export interface RevocationOptions {
   readonly trials: number;
   readonly seed: number;
   readonly basePort: number;
-  /** Runs the build that reads without asking the leader. */
+  /** Whether to inject a deliberate bug that serves reads without contacting the leader. */
   readonly sabotage?: boolean;
 }
 
@@ -21,25 +21,25 @@ export interface Tally {
   trials: number;
   asked: number;
   denied: number;
-  /** No answer to the question: no leader, a deadline. */
+  /** Number of inconclusive probes (no leader, or timeout). */
   unserved: number;
   served: number;
 }
 
 export interface RevocationResult {
   readonly tallies: ReadonlyMap<Hindrance, Tally>;
-  /** Each question that got through after the change, in words. */
+  /** One message for each probe that succeeded after revocation. */
   readonly gotThrough: readonly string[];
-  /** How many trials had such a question. */
+  /** Number of trials with at least one violation. */
   readonly failedTrials: number;
 }
 
-/** One trial in so many hinders the leader: each costs an election. */
+/** Only every Nth trial faults the leader, because that causes an election. */
 const leaderEvery = 20;
-/** A hindered node is released this soon after the change at most. */
+/** Maximum delay between the revocation and the end of the fault. */
 const releaseMsMax = 40;
 
-/** Takes rights away through one node, again and again, and asks all the others. */
+/** Repeatedly revokes access through one node and checks that the other nodes deny it. */
 export async function runRevocationTrials(
   options: RevocationOptions,
   report: (line: string) => void,
@@ -95,7 +95,7 @@ async function trials(to: ProxiedCluster, { options, random, report }: Run): Pro
 
 const reportEvery = 50;
 
-/** Makes the token for the questions that are no trial. */
+/** Sets up the cluster and returns a decoy probe whose token is never revoked. */
 async function prepare(to: ProxiedCluster): Promise<Use> {
   const client = clientOf(to.cluster, await to.cluster.waitForLeader(), 'grpc');
   try {
@@ -106,7 +106,7 @@ async function prepare(to: ProxiedCluster): Promise<Use> {
   }
 }
 
-/** Changes and hindrances take turns; nodes and instants are drawn. */
+/** Plans a trial. Revocation methods and faults rotate, while nodes and timing are random. */
 function planOf(
   to: ProxiedCluster,
   { trial, leader, random }: { readonly trial: number; readonly leader: DevNode; readonly random: () => number },

@@ -1,4 +1,4 @@
-// A build of the node that answers from what it has applied, without asking whether that is the newest. The trials must tell.
+// Deliberate bug that the revocation test must detect: the node serves reads from local state without ReadIndex.
 import { patchSources } from '../../support/patch-sources.ts';
 
 patchSources([

@@ -11,38 +11,39 @@ export interface TrialPlan {
   readonly change: string;
   readonly hindrance: Hindrance;
   readonly hindered: DevNode;
-  /** Another node: the change is made through it. */
+  /** Healthy node through which access is revoked. */
   readonly through: DevNode;
-  /** How long the hindered node stays so after the change was acknowledged. */
+  /** How long the fault continues after the revocation is acknowledged. */
   readonly releaseAfterMs: number;
 }
 
 export interface TrialParts {
   readonly to: ProxiedCluster;
   readonly askers: readonly Asker[];
-  /** Root's client of each node, by name. */
+  /** Root client for each node, by node name. */
   readonly clients: ReadonlyMap<string, Client>;
-  /** What stays allowed, for questions on the way that a later one must not join. */
+  /**
+   * A probe that stays authorized. It starts a read before the revocation, which later probes must not be batched with.
+   */
   readonly decoy: Use;
 }
 
-/** Where and how a question got through, or what it came to. */
+/** Result of a probe, with its node, transport and timing. */
 export interface Asked {
   readonly answer: Answer;
   readonly where: string;
 }
 
-/** Rounds of questions to the nodes that nothing hinders. */
+/** Number of probe rounds sent to the healthy nodes. */
 const rounds = 3;
 
 /**
- * One trial: something is done on every node through both doors; the right to it is taken away through one node; from the moment
- * that this is acknowledged, it is tried on every node. What a hindered node finds in its sockets was asked before, but the node
- * has not read it yet.
+ * Runs one trial: confirms access on every node and transport, revokes it through one node, and probes every node once
+ * the revocation is acknowledged. A paused node also gets probes that are sent before the revocation but read after it.
  */
 export async function runTrial(parts: TrialParts, plan: TrialPlan): Promise<readonly Asked[]> {
   const client = parts.clients.get(plan.through.name);
-  if (client === undefined) throw new Error(`no client of ${plan.through.name}`);
+  if (client === undefined) throw new Error(`no client for ${plan.through.name}`);
   const grant = await makeGrant(client, plan.change, plan.name);
   for (const asker of parts.askers) await mustServe(asker, grant.use);
   const hindered = await hinder(parts.to, plan.hindrance, plan.hindered);
@@ -50,15 +51,15 @@ export async function runTrial(parts: TrialParts, plan: TrialPlan): Promise<read
   const its = parts.askers.filter(({ node }) => node === hindered?.node);
   try {
     const decoys = its.map((asker) => asker.ask(parts.decoy));
-    const early = plan.hindrance.startsWith('paused') ? its.map((asker) => put(asker, grant.use, 'in its socket')) : [];
+    const early = plan.hindrance.startsWith('paused') ? its.map((asker) => put(asker, grant.use, 'queued before the revocation')) : [];
     await hindered?.requestsAreIn();
     await grant.take(client);
-    const late = its.map((asker) => put(asker, grant.use, 'held back'));
-    const asked = await askOthers(others, grant.use, 'at once');
+    const late = its.map((asker) => put(asker, grant.use, 'during the fault'));
+    const asked = await askOthers(others, grant.use, 'immediately');
     if (hindered !== undefined) await releaseAfter(hindered, plan.releaseAfterMs);
     asked.push(...(await Promise.all([...early, ...late])));
     await Promise.all(decoys);
-    asked.push(...(await Promise.all(its.map((asker) => put(asker, grant.use, 'after its release')))));
+    asked.push(...(await Promise.all(its.map((asker) => put(asker, grant.use, 'after the fault')))));
     return asked;
   } finally {
     hindered?.release();
@@ -76,7 +77,10 @@ async function put(asker: Asker, use: Use, when: string): Promise<Asked> {
   return { answer: await asker.ask(use), where: `${asker.node.name}, ${asker.door}, ${when}` };
 }
 
-/** The creation was acknowledged, so every node must know of it; a node that is still looking for a leader may take a moment. */
+/**
+ * Waits until a node accepts a new grant. Retries while there is no leader, but throws on a denial, since the grant was
+ * acknowledged.
+ */
 async function mustServe(asker: Asker, use: Use): Promise<void> {
   const deadline = performance.now() + serveWithinMs;
   for (;;) {

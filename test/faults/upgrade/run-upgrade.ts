@@ -7,12 +7,14 @@ import { exitOutdated } from '@lockstep/server/node/exit-codes';
 import { useEngines } from './use-engines.ts';
 import { WriteLoad } from './write-load.ts';
 
-/** Nodes report their build and state digest once a second. So many writes on each node take at least three seconds. */
+/**
+ * Writes per node that take at least three seconds, enough for the once-per-second reports of build and state digest.
+ */
 const writesForReports = 150;
 const exitWithinMs = 60_000;
 
 interface Choice {
-  /** The file that starts a server of the previous build. */
+  /** Server entry point of the previous build. */
   readonly oldProgram: string;
   readonly directory: string;
   readonly report: (line: string) => void;
@@ -23,7 +25,7 @@ interface Run extends Choice {
   readonly load: WriteLoad;
 }
 
-/** Throws at the first promise of docs/operations/upgrade.md that does not hold. */
+/** Runs the upgrade scenario. Throws if a guarantee in docs/operations/upgrade.md is violated. */
 export async function runUpgrade(choice: Choice): Promise<void> {
   const { oldProgram: program, directory, report } = choice;
   const cluster = await DevCluster.start(
@@ -63,7 +65,7 @@ async function upgradeAndGoBack(run: Run): Promise<void> {
   await load.progress(writesForReports);
   assert.match((await cluster.call(first, 'POST', 'sys/cluster/upgrade', {})).text, /node-3 .* update it/);
   await replace(run, last, { by: 'stop', build: 'new' });
-  report('going back');
+  report('downgrading');
   for (const node of cluster.nodes) await replace(run, node, { by: 'stop', build: 'old' });
 }
 
@@ -80,7 +82,10 @@ async function replace(
   run.report(`${node.name} runs the ${how.build} build`);
 }
 
-/** A node repairs a state that differs by itself, so only its log shows that two builds applied an entry differently. */
+/**
+ * Asserts that all nodes are running and none has diverged. Checks the logs, because nodes repair divergent state
+ * automatically.
+ */
 function requireHealthy({ nodes }: DevCluster): void {
   for (const { name, process, logFile } of nodes) {
     const log = readFileSync(logFile, 'utf8');
@@ -131,7 +136,7 @@ async function save({ cluster }: Run): Promise<Snapshot> {
   return { file, begunMs, endedMs: performance.now() };
 }
 
-/** A restore drops the writes between the snapshot and itself, and no others. */
+/** Restores the snapshot and verifies that exactly the writes between snapshot and restore were dropped. */
 async function restore(run: Run, snapshot: Snapshot): Promise<void> {
   const { cluster, load, report } = run;
   const before = [...load.acknowledged];

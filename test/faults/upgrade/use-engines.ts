@@ -5,7 +5,7 @@ import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
 type Fields = { readonly [name: string]: unknown };
 type Post = (path: string, body?: Fields) => Promise<Fields>;
 
-/** Creates things of many kinds through one node, and uses them through another, which may run another build. */
+/** Creates resources in each engine through one node and uses them through another, which may run a different build. */
 export async function useEngines(
   cluster: DevCluster,
   nodes: { readonly maker: DevNode; readonly user: DevNode },
@@ -49,7 +49,7 @@ export async function useEngines(
   await make(`sys/quotas/rate-limit/${at}`, { path: `${at}/kv`, rate: 100 });
 }
 
-/** The function returns the response's `auth` or `data`, and throws unless the request succeeds. */
+/** Returns a function that POSTs to the node and returns the response's `auth` or `data`, or throws on failure. */
 function postTo(cluster: DevCluster, node: DevNode): Post {
   return async (path, fields = {}) => {
     const { status, text, body } = await cluster.call(node, 'POST', path, fields);

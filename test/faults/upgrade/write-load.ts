@@ -4,13 +4,13 @@ import { isObject } from '@lockstep/contract/fields';
 import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
 
 const writersPerNode = 2;
-/** Between the writes of one client. It leaves processor time for nodes that start. */
+/** Pause between a client's writes, which leaves CPU time for starting nodes. */
 const pauseMs = 40;
 const valuesRead = 50;
 const pageSize = 5_000;
 const progressWithinMs = 60_000;
 
-/** An acknowledged write. Times are of `performance.now()`. */
+/** An acknowledged write, with timestamps from `performance.now()`. */
 export interface Write {
   readonly key: string;
   readonly node: DevNode;
@@ -18,7 +18,7 @@ export interface Write {
   readonly acknowledgedMs: number;
 }
 
-/** Clients write new secrets to every node all the time, and never retry. */
+/** Continuously writes new secrets through every node, without retries. */
 export class WriteLoad {
   readonly acknowledged: Write[] = [];
   /** Failed writes by HTTP status. 0 means no response: the node was down. */

@@ -13,7 +13,8 @@ import { tokenAdvisories } from './token-advisories.fixture.ts';
 import { tokenReviewAdvisories } from './token-review-advisories.fixture.ts';
 import { unmountAdvisories } from './unmount-advisories.fixture.ts';
 
-// Holes that other stores of secrets had, and inputs that are wrong on purpose: no node may have them, whatever its part.
+// Regression tests for malformed input and for vulnerabilities published in other secrets stores. Each runs on the
+// leader, on a follower, and after a failover.
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-advisories-'));
 let cluster: DevCluster;
 
@@ -49,13 +50,13 @@ const advisories = [
   ...unmountAdvisories,
   ...pkiAdvisories,
 ];
-/** Some have hundreds of accounts made and dropped, on machines that do other work as well. */
+/** Timeout per test. Some tests create and drop hundreds of database users on a loaded machine. */
 const patientMs = 240_000;
 
 describe.each([
   ['the leader', () => cluster.waitForLeader()],
   ['a follower', follower],
-  ['the next leader, after the first was killed', nextLeader],
+  ['the new leader after a failover', nextLeader],
 ])('on %s', (_, node) => {
   test.each(advisories.map((one) => [one.name, one] as const))(
     '%s',

@@ -25,10 +25,10 @@ async function tokenCount(place: Place): Promise<number> {
   return Array.isArray(keys) ? keys.length : 0;
 }
 
-/** AppRole. */
+/** Advisories for AppRole login. */
 const roleAdvisories: readonly Advisory[] = [
   {
-    name: 'a secret id is good in exactly its own form, once (CVE-2025-6014, B71)',
+    name: 'accepts a single-use secret ID once, and only on an exact match (CVE-2025-6014, B71)',
     outcome: async (place) => {
       const login = await role(place, { num_uses: 1 });
       const { role_id, secret_id } = login;
@@ -44,19 +44,19 @@ const roleAdvisories: readonly Advisory[] = [
     expected: [400, 400, 400, 400, 200, 400],
   },
   {
-    name: 'a secret id that has expired is refused, tidied or not (CVE-2026-115362)',
+    name: 'rejects an expired secret ID without waiting for a tidy (CVE-2026-115362)',
     outcome: async (place) => {
       const login = await role(place, { ttl: '1s' });
       for (let tries = 0; tries < 100; tries++) {
         if ((await logIn(place, login)) === 400) return ['refused'];
         await pause(100);
       }
-      return ['let in'];
+      return ['accepted'];
     },
     expected: ['refused'],
   },
   {
-    name: 'no role destroys the secret ids of another (CVE-2023-24999)',
+    name: 'prevents a role from destroying the secret IDs of another role (CVE-2023-24999)',
     outcome: async (place) => {
       const [mine, other] = [await role(place), await role(place)];
       const { secret_id } = other;
@@ -70,7 +70,7 @@ const roleAdvisories: readonly Advisory[] = [
     expected: [true, 200],
   },
   {
-    name: 'a login that is refused at its very end leaves nothing (CVE-2026-46405)',
+    name: 'creates no token if a login fails its final check (CVE-2026-46405)',
     outcome: async (place) => {
       const login = await role(place, { cidr_list: '127.0.0.1/32' });
       const before = await tokenCount(place);
@@ -99,15 +99,15 @@ function median(refusals: readonly Refusal[]): number {
   return sorted[Math.floor(sorted.length / 2)] ?? Number.NaN;
 }
 
-/** Each is tried once less often than locks him out. */
+/** Number of users to time. Each gets one attempt fewer than the lockout threshold. */
 const peopleTried = 4;
-/** A password that isn't hashed is refused several times as fast; a busy machine makes less of a difference between medians. */
+/** Maximum ratio between median login latencies. Skipping the password hash exceeds it, but machine load does not. */
 const slowerMax = 3;
 
-/** Names and passwords. */
+/** Advisories for userpass login. */
 const passwordAdvisories: readonly Advisory[] = [
   {
-    name: 'nobody learns whether there is such a user (CVE-2025-6011)',
+    name: 'returns the same error for known and unknown users (CVE-2025-6011)',
     outcome: async (place) => {
       const name = place.fresh('ann');
       await place.must('POST', `auth/userpass/users/${name}`, { password: 'right' });
@@ -122,7 +122,7 @@ const passwordAdvisories: readonly Advisory[] = [
     expected: [true, 400],
   },
   {
-    name: 'nor by how long the answer takes, and nobody who is locked out is told from them (CVE-2025-6011, CVE-2025-54999)',
+    name: 'rejects known, unknown and locked-out users with the same response and latency (CVE-2025-6011, CVE-2025-54999)',
     outcome: async (place) => {
       const people = Array.from({ length: peopleTried }, () => place.fresh('ann'));
       const locked = place.fresh('locked');
@@ -130,7 +130,7 @@ const passwordAdvisories: readonly Advisory[] = [
         await place.must('POST', `auth/userpass/users/${name}`, { password: 'right' });
       for (let tries = 0; tries < usualLockout.threshold; tries++) await wrongLogin(place, locked);
       const [known, unknown, lockedOut]: [Refusal[], Refusal[], Refusal[]] = [[], [], []];
-      // In turns: whatever else the machine does slows all three alike.
+      // Interleave the attempts so that background load affects all three groups equally.
       for (let tries = 1; tries < usualLockout.threshold; tries++)
         for (const name of people) {
           known.push(await wrongLogin(place, name));
@@ -141,14 +141,14 @@ const passwordAdvisories: readonly Advisory[] = [
       const medians = kinds.map(median);
       return [
         new Set(kinds.flat().map(({ said }) => said)).size,
-        Math.max(...medians) < slowerMax * Math.min(...medians) ? 'as long' : medians,
+        Math.max(...medians) < slowerMax * Math.min(...medians) ? 'similar latency' : medians,
         await place.status('POST', `auth/userpass/login/${locked}`, { token: '', body: { password: 'right' } }),
       ];
     },
-    expected: [1, 'as long', 400],
+    expected: [1, 'similar latency', 400],
   },
   {
-    name: 'wrong passwords are counted together, however the name is spelled (CVE-2025-6004)',
+    name: 'counts failed logins across case variants of a username (CVE-2025-6004)',
     outcome: async (place) => {
       const name = place.fresh('bob');
       await place.must('POST', `auth/userpass/users/${name}`, { password: 'right' });

@@ -2,7 +2,7 @@ import { csrPem, trialKey } from '@lockstep/x509/trial-csr.fixture';
 import type { Advisory, Place } from './place.fixture.ts';
 import { text } from './text.fixture.ts';
 
-/** The path of a mount with a root and a role for names below example.com. */
+/** Mounts a PKI engine with a root CA and a role for subdomains of example.com. Returns the mount path. */
 async function authority(place: Place, role: { readonly [name: string]: unknown } = {}): Promise<string> {
   const mount = place.fresh('pki');
   await place.must('POST', `sys/mounts/${mount}`, { type: 'pki' });
@@ -23,7 +23,7 @@ async function authority(place: Place, role: { readonly [name: string]: unknown 
 
 const mergePatch = { 'content-type': 'application/merge-patch+json' };
 
-/** Names that look as if they were below example.com, or are no names at all. */
+/** DNS names that are malformed or only resemble allowed subdomains of example.com. */
 const strangeNames = [
   '*.a.example.com',
   'a.*.example.com',
@@ -37,10 +37,10 @@ const strangeNames = [
   'a@evil.org@a.example.com',
 ];
 
-/** Certificates. */
+/** Advisories for the PKI engine. */
 export const pkiAdvisories: readonly Advisory[] = [
   {
-    name: 'who may read an issuer changes none (CVE-2023-0665)',
+    name: 'denies issuer changes to a read-only token (CVE-2023-0665)',
     outcome: async (place) => {
       const mount = await authority(place);
       await place.must('POST', `sys/policies/acl/${mount}`, {
@@ -60,7 +60,7 @@ export const pkiAdvisories: readonly Advisory[] = [
     expected: [200, 403, 403, 403, 403],
   },
   {
-    name: 'what was revoked is in every list until it ends (CVE-2021-29653)',
+    name: 'keeps a revoked certificate in the CRL until it expires (CVE-2021-29653)',
     outcome: async (place) => {
       const mount = await authority(place);
       const serials = await Promise.all(
@@ -84,7 +84,7 @@ export const pkiAdvisories: readonly Advisory[] = [
     expected: [[]],
   },
   {
-    name: 'no spelling of a name gets round a role (CVE-2022-25243)',
+    name: 'rejects names crafted to bypass role restrictions (CVE-2022-25243)',
     outcome: async (place) => {
       const mount = await authority(place, { allow_wildcard_certificates: false });
       const issue = (body: object): Promise<number> =>
@@ -100,7 +100,7 @@ export const pkiAdvisories: readonly Advisory[] = [
     expected: [1, 400, 200],
   },
   {
-    name: 'an address in a certificate request is one of the role’s (CVE-2026-115369)',
+    name: 'rejects CSR IP addresses outside the CIDRs of the role (CVE-2026-115369)',
     outcome: async (place) => {
       const mount = await authority(place, { allowed_ip_sans_cidr: '10.0.0.0/8' });
       const key = await trialKey({ type: 'ec', bits: 256 });
@@ -114,7 +114,7 @@ export const pkiAdvisories: readonly Advisory[] = [
     expected: [400, 400, 200],
   },
   {
-    name: 'a change of one field of a role leaves its conditions (CVE-2023-5077)',
+    name: 'preserves role restrictions when one field is patched (CVE-2023-5077)',
     outcome: async (place) => {
       const mount = await authority(place, { allowed_ip_sans_cidr: '10.0.0.0/8', require_cn: false });
       const patched = await place.status('PATCH', `${mount}/roles/web`, {

@@ -5,23 +5,23 @@ import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
 
 type Body = { readonly [name: string]: unknown };
 type Asked = Pick<AdminCall, 'body' | 'headers' | 'localAddress' | 'withinMs'> & {
-  /** Root's unless given; '' is none. */
+  /** Client token. Defaults to the root token; an empty string sends no token. */
   readonly token?: string;
 };
 
-/** One node, to which everything of a trial is said. */
+/** Client for the node that an advisory test runs against. */
 export interface Place {
   readonly ask: (method: string, path: string, asked?: Asked) => Promise<AdminAnswer>;
   readonly status: (method: string, path: string, asked?: Asked) => Promise<number>;
-  /** The answer's `data`, or its `auth`; rejects where it was refused. */
+  /** Sends a request and returns the response's `auth`, or else its `data`. Rejects on an error status. */
   readonly must: (method: string, path: string, body?: Body, token?: string) => Promise<Body>;
-  /** For a name that no trial before has used. */
+  /** Appends a random suffix so that names do not collide between tests. */
   readonly fresh: (name: string) => string;
-  /** Ends the node that leads as a power cut would. What it resolves to starts it again. */
+  /** Kills the leader with SIGKILL and returns a function that restarts it. */
   readonly killLeader: () => Promise<() => Promise<void>>;
 }
 
-/** What goes wrong elsewhere: what must come of it here, in order. */
+/** A regression test for a security advisory. `run` must return `expected`. */
 export interface Advisory {
   readonly name: string;
   readonly outcome: (place: Place) => Promise<readonly unknown[]>;

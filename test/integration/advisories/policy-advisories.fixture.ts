@@ -1,7 +1,7 @@
 import { text } from './text.fixture.ts';
 import type { Advisory, Place } from './place.fixture.ts';
 
-/** A person who logs in; the token of that, and whose it is. */
+/** Creates a user with the policy and logs in. Returns the token and entity ID. */
 async function person(place: Place, policy: string): Promise<{ readonly token: string; readonly entity: string }> {
   const name = place.fresh('person');
   await place.must('POST', `sys/policies/acl/${name}`, { policy });
@@ -12,10 +12,10 @@ async function person(place: Place, policy: string): Promise<{ readonly token: s
 
 const rootSpellings = ['root', 'Root', ' root', 'root\u0000', 'ROOT '];
 
-/** What may be done, and by whom. */
+/** Advisories for ACL policies. */
 export const policyAdvisories: readonly Advisory[] = [
   {
-    name: 'a deny holds for every spelling of its path (CVE-2026-89322, CVE-2026-93335)',
+    name: 'applies a deny rule to every case variant of its path (CVE-2026-89322, CVE-2026-93335)',
     outcome: async (place) => {
       const policy = `path "auth/userpass/users/*" { capabilities = ["create", "update", "read"] }
         path "auth/userpass/users/root-op" { capabilities = ["deny"] }
@@ -34,7 +34,7 @@ export const policyAdvisories: readonly Advisory[] = [
     expected: [403, 403, 403, 403, 403, 404],
   },
   {
-    name: 'nobody is made root, however it is spelled (CVE-2024-9180, CVE-2025-5999)',
+    name: 'rejects variants of the root policy name on entities and groups (CVE-2024-9180, CVE-2025-5999)',
     outcome: async (place) => {
       const name = place.fresh('climber');
       const { token, entity } = await person(place, 'path "secret/data/mine" { capabilities = ["read"] }');
@@ -55,7 +55,7 @@ export const policyAdvisories: readonly Advisory[] = [
     expected: [true, 403, 200],
   },
   {
-    name: 'what is said of somebody widens no template (CVE-2026-71543, B76)',
+    name: 'prevents entity metadata from widening a templated path (CVE-2026-71543, B76)',
     outcome: async (place) => {
       const policy = 'path "secret/data/{{identity.entity.metadata.team}}" { capabilities = ["read"] }';
       const { token, entity } = await person(place, policy);
@@ -69,7 +69,7 @@ export const policyAdvisories: readonly Advisory[] = [
     expected: [404, 403, 403, 403, 403],
   },
   {
-    name: 'a template asks for nothing that no identity has (B76)',
+    name: 'rejects templates with unknown identity fields (B76)',
     outcome: async (place) =>
       await Promise.all(
         ['identity.entity.__proto__', 'identity.entity.password', 'identity.entity.name'].map((asked, at) => {
@@ -80,7 +80,7 @@ export const policyAdvisories: readonly Advisory[] = [
     expected: [400, 400, 204],
   },
   {
-    name: 'parameters are a request\u2019s own, whatever they are called (B77)',
+    name: 'ignores inherited object properties when checking allowed parameters (B77)',
     outcome: async (place) => {
       const policy = `path "cubbyhole/+" { capabilities = ["create", "update"]
         allowed_parameters = { "colour" = ["red"] } }`;

@@ -27,10 +27,10 @@ async function mountWith(place: Place, role: object): Promise<(jwt: string) => P
   return async (jwt) => await place.status('POST', `auth/${mount}/login`, { token: '', body: { role: 'web', jwt } });
 }
 
-/** Tokens that others have signed, or that only look so. */
+/** Advisories for JWT login. */
 export const signedTokenAdvisories: readonly Advisory[] = [
   {
-    name: 'a token proves nothing by what it says of itself (CVE-2020-16250, B67)',
+    name: 'rejects forged and malformed JWTs (CVE-2020-16250, B67)',
     outcome: async (place) => {
       const logIn = await mountWith(place, { bound_audiences: 'lockstep' });
       const tokens = [
@@ -50,7 +50,7 @@ export const signedTokenAdvisories: readonly Advisory[] = [
     expected: [[], 200],
   },
   {
-    name: 'one claim is one claim, in one spelling (CVE-2026-19194)',
+    name: 'rejects duplicate claims and claim names in the wrong case (CVE-2026-19194)',
     outcome: async (place) => {
       const logIn = await mountWith(place, { bound_audiences: 'lockstep' });
       const twice = `{"sub":"bob",${JSON.stringify(claims).slice(1)}`;
@@ -60,7 +60,7 @@ export const signedTokenAdvisories: readonly Advisory[] = [
     expected: [400, 400],
   },
   {
-    name: 'an audience is one of those that the role names (CVE-2024-5798)',
+    name: 'requires an audience that is bound to the role (CVE-2024-5798)',
     outcome: async (place) => {
       const [bound, unbound] = [await mountWith(place, { bound_audiences: 'lockstep' }), await mountWith(place, {})];
       const audiences = ['lockstep', ['lockstep'], ['other', 'lockstep'], ['other'], [], { lockstep: 1 }, 'lock'];

@@ -1,8 +1,8 @@
 import { isObject } from '@lockstep/contract/fields';
 
-/** A text that an answer must have. */
+/** Returns a string field of a response. Throws if it is missing. */
 export function text(answer: unknown, field: string): string {
   const value = isObject(answer) ? answer[field] : undefined;
-  if (typeof value !== 'string') throw new Error(`an answer has no ${field}`);
+  if (typeof value !== 'string') throw new Error(`response has no string field ${field}`);
   return value;
 }

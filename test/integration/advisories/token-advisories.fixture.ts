@@ -19,10 +19,10 @@ async function wrapped(place: Place, ttl: string): Promise<string> {
   return text(body['wrap_info'] ?? {}, 'token');
 }
 
-/** Tokens, what they lease, and what waits under them. */
+/** Advisories for tokens, leases and response wrapping. */
 export const tokenAdvisories: readonly Advisory[] = [
   {
-    name: 'a child is good only where its parent is (Vault 1.0.2)',
+    name: 'restricts a child token to the bound CIDRs of its parent (Vault 1.0.2)',
     outcome: async (place) => {
       const role = place.fresh('bound');
       const bound = { token_bound_cidrs: '127.0.0.1/32', bind_secret_id: false, secret_id_bound_cidrs: '127.0.0.0/8' };
@@ -38,7 +38,7 @@ export const tokenAdvisories: readonly Advisory[] = [
     expected: [200, 403],
   },
   {
-    name: 'what a batch token leases ends with it (CVE-2020-25816)',
+    name: 'caps a lease at the TTL of its batch token (CVE-2020-25816)',
     outcome: async (place) => {
       await place.must('POST', 'ssh/roles/otp', otp);
       const policy = 'path "ssh/creds/otp" { capabilities = ["update"] }';
@@ -49,7 +49,7 @@ export const tokenAdvisories: readonly Advisory[] = [
     expected: [200, true],
   },
   {
-    name: 'a lease is ended by who may end it, by none of the old paths either (CVE-2026-45808)',
+    name: 'enforces policy on lease revocation, including legacy paths (CVE-2026-45808)',
     outcome: async (place) => {
       await place.must('POST', 'ssh/roles/otp', otp);
       const { body } = await place.ask('POST', 'ssh/creds/otp', { body: { ip: '127.0.0.1' } });
@@ -69,7 +69,7 @@ export const tokenAdvisories: readonly Advisory[] = [
     expected: [true, 200],
   },
   {
-    name: 'an accessor, a wrapping token and what is no token open nothing (B11, B64)',
+    name: 'rejects accessors, wrapping tokens and malformed tokens as credentials (B11, B64)',
     outcome: async (place) => {
       const accessor = text(await place.must('POST', 'auth/token/create', { ttl: '1m' }), 'accessor');
       const tokens = [accessor, await wrapped(place, '60s'), 'hvs.a b', 'hvs.a,b', 'x'.repeat(tokenBytesMax + 1)];
@@ -78,7 +78,7 @@ export const tokenAdvisories: readonly Advisory[] = [
     expected: [403, 403, 400, 400, 400],
   },
   {
-    name: 'an answer is unwrapped once, by exactly its token (CVE-2025-6014, B65)',
+    name: 'unwraps a response once, and only with the exact token (CVE-2025-6014, B65)',
     outcome: async (place) => {
       const token = await wrapped(place, '60s');
       const unwrap = async (given: string): Promise<number> =>
@@ -91,7 +91,7 @@ export const tokenAdvisories: readonly Advisory[] = [
     expected: [400, 400, 400, 400, 400, 200, 400],
   },
   {
-    name: 'a wrapping token that is over, or never was, is called that by whoever shows it (B65, W7)',
+    name: 'reports a used or unknown wrapping token as invalid (B65, W7)',
     outcome: async (place) => {
       const over = await wrapped(place, '60s');
       const unwrap = async (token: string, body: object = {}): Promise<readonly unknown[]> => {
@@ -110,7 +110,7 @@ export const tokenAdvisories: readonly Advisory[] = [
     ],
   },
   {
-    name: 'nothing waits for no time, or for ever (B65)',
+    name: 'rejects invalid wrapping TTLs (B65)',
     outcome: async (place) =>
       await Promise.all(
         ['0', '-5', '10y', 'soon'].map(async (ttl) => {

@@ -16,22 +16,22 @@ const review =
   (response) =>
     sendJson(response, httpStatus, { kind: 'TokenReview', status });
 
-/** What an API server may say of a token, and what the login by it is answered. */
+/** Test cases: the API server's TokenReview response and the expected login status. */
 const reviews: { readonly [what: string]: readonly [Answer, number] } = {
   good: [review(201, good), 200],
-  'good, with the status of a read': [review(200, good), 200],
+  'valid, with status 200': [review(200, good), 200],
   'not authenticated': [review(200, { ...good, authenticated: false }), 403],
-  'authenticated by a text': [review(201, { ...good, authenticated: 'true' }), 403],
-  'of nobody': [review(201, { authenticated: true, audiences: ['lockstep'] }), 403],
-  'for somebody else': [review(201, { ...good, audiences: ['other'] }), 403],
-  'for no audience': [review(201, { ...good, audiences: [] }), 403],
+  'authenticated is a string': [review(201, { ...good, authenticated: 'true' }), 403],
+  'missing user': [review(201, { authenticated: true, audiences: ['lockstep'] }), 403],
+  'wrong audience': [review(201, { ...good, audiences: ['other'] }), 403],
+  'no audience': [review(201, { ...good, audiences: [] }), 403],
   'without a status': [(response) => sendJson(response, 201, { kind: 'TokenReview' }), 503],
   empty: [(response) => void response.writeHead(200).end(), 503],
-  'of 5 MB': [review(201, { ...good, more: 'x'.repeat(5_000_000) }), 503],
+  '5 MB response': [review(201, { ...good, more: 'x'.repeat(5_000_000) }), 503],
   never: [() => undefined, 503],
 };
 
-/** A token that only the API server can judge: it says which of the reviews it gets. */
+/** Builds a fake JWT whose subject selects the mock API server's response. */
 function tokenFor(what: string): string {
   const parts = [{ alg: 'RS256' }, { sub: what }].map((part) =>
     Buffer.from(JSON.stringify(part)).toString('base64url'),
@@ -44,14 +44,14 @@ function answerTo(asked: unknown): Answer {
   const token = isObject(spec) ? spec['token'] : undefined;
   const what = Object.keys(reviews).find((one) => tokenFor(one) === token);
   const answer = reviews[what ?? '']?.[0];
-  if (answer === undefined) throw new Error('no such token was made');
+  if (answer === undefined) throw new Error('unknown test token');
   return answer;
 }
 
-/** Kubernetes' word on a service account. */
+/** Advisories for Kubernetes login through the TokenReview API. */
 export const tokenReviewAdvisories: readonly Advisory[] = [
   {
-    name: 'a service account is let in by a review that says so in full, and by nothing else (B70)',
+    name: 'accepts a service account only after a complete, successful TokenReview (B70)',
     outcome: async (place) => {
       const server = await listenTls(async (request, response) =>
         answerTo(JSON.parse(await bodyOf(request)))(response),

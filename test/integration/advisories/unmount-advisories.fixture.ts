@@ -3,16 +3,16 @@ import { type RealPostgresql, startPostgresql } from '@lockstep/engine-database/
 import type { Advisory, Place } from './place.fixture.ts';
 
 const leases = 100;
-/** No more than a pool of connections serves without long waits. */
+/** Concurrent requests, kept low enough to avoid long waits for the connection pool. */
 const atOnce = 10;
-/** An election, and as many accounts dropped one after the other, on a busy machine. */
+/** Time allowed for an election and for dropping all database users serially on a loaded machine. */
 const goneWithinMs = 120_000;
 
 async function manyTimes(ask: () => Promise<unknown>): Promise<void> {
   for (let done = 0; done < leases; done += atOnce) await Promise.all(Array.from({ length: atOnce }, ask));
 }
 
-/** Reads until it is so, or for as long as that may take. */
+/** Polls until the predicate holds or the timeout expires. Returns the last value. */
 async function readUntil<T>(read: () => Promise<T>, isSo: (value: T) => boolean): Promise<T> {
   const deadline = performance.now() + goneWithinMs;
   let value = await read();
@@ -23,7 +23,7 @@ async function readUntil<T>(read: () => Promise<T>, isSo: (value: T) => boolean)
   return value;
 }
 
-/** How many there are below a path; undefined while nobody can tell. */
+/** Returns the number of leases under a path, or undefined if the request fails. */
 async function leasesBelow(place: Place, path: string): Promise<number | undefined> {
   const answer = await place.ask('LIST', `sys/leases/lookup/${path}`).catch(() => undefined);
   if (answer?.status === 404) return 0;
@@ -31,7 +31,7 @@ async function leasesBelow(place: Place, path: string): Promise<number | undefin
   return keys?.length;
 }
 
-/** An engine and a method, each with as many leases; their names. */
+/** Mounts a database engine and an auth method with `leaseCount` leases each. Returns the mount names. */
 async function mountBoth(place: Place, database: RealPostgresql): Promise<readonly [string, string]> {
   const [engine, method] = [place.fresh('database'), place.fresh('people')];
   await place.must('POST', `sys/mounts/${engine}`, { type: 'database' });
@@ -44,7 +44,7 @@ async function mountBoth(place: Place, database: RealPostgresql): Promise<readon
   await place.must('POST', `${engine}/roles/app`, {
     db_name: 'main',
     creation_statements: [`CREATE ROLE "{{name}}" LOGIN PASSWORD '{{password}}'`],
-    // Slow enough for a node to be killed between the first and the last.
+    // Slow down revocation so that the leader can be killed partway through.
     revocation_statements: ['SELECT pg_sleep(0.2)', 'DROP ROLE IF EXISTS "{{name}}"'],
   });
   await place.must('POST', `sys/auth/${method}`, { type: 'approle' });
@@ -55,7 +55,7 @@ async function mountBoth(place: Place, database: RealPostgresql): Promise<readon
   return [engine, method];
 }
 
-/** What `sys/mounts` says of it; undefined while nobody can tell. */
+/** Returns a mount's status from `sys/mounts`, or undefined if the request fails. */
 async function standing(place: Place, engine: string): Promise<'open' | 'closing' | 'gone' | undefined> {
   const answer = await place.ask('GET', 'sys/mounts').catch(() => undefined);
   if (answer?.status !== 200) return undefined;
@@ -63,10 +63,10 @@ async function standing(place: Place, engine: string): Promise<'open' | 'closing
   return mount === undefined ? 'gone' : mount.closing === true ? 'closing' : 'open';
 }
 
-/** What is unmounted takes with it all that it gave out. */
+/** Advisories for revoking a mount's credentials on unmount. */
 export const unmountAdvisories: readonly Advisory[] = [
   {
-    name: 'what an unmounted engine and method gave out goes before they do, though a node is killed meanwhile (CVE-2020-7220, CVE-2026-42186)',
+    name: 'revokes all leases before removing a mount, even if the leader is killed (CVE-2020-7220, CVE-2026-42186)',
     outcome: async (place) => {
       const database = await startPostgresql();
       try {
@@ -80,7 +80,7 @@ export const unmountAdvisories: readonly Advisory[] = [
         ];
         const before = await left();
         await place.must('DELETE', `sys/auth/${method}`);
-        // Its answer may be lost with the node.
+        // The response may be lost when the leader is killed.
         const unmounted = place.ask('DELETE', `sys/mounts/${engine}`).catch(() => undefined);
         await readUntil(accounts, (count) => count < leases);
         const meanwhile = [

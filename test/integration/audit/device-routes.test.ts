@@ -7,7 +7,7 @@ beforeAll(async () => {
 });
 afterAll(() => node.close());
 
-test('the devices of the configuration are listed, at the top and in data, as Vault does', async () => {
+test('lists configured devices at the top level and in data, as Vault does', async () => {
   const { status, body } = await node.call('GET', 'sys/audit');
   const device = {
     type: 'file',
@@ -24,17 +24,17 @@ test.each([
   ['DELETE', 'sys/audit/file', undefined, /cannot disable configuration-managed audit device/],
   ['POST', 'sys/audit-hash/none', { input: 'x' }, /unknown audit backend "none\/"/],
   ['POST', 'sys/audit-hash/file', {}, /the "input" parameter is empty/],
-])('%s %s is refused as OpenBao refuses it', async (method, path, given, message) => {
+])('rejects %s %s with OpenBao\'s error', async (method, path, given, message) => {
   const { status, body } = await node.call(method, path, given === undefined ? {} : { body: given });
   expect([status, String(body['errors'])]).toEqual([400, expect.stringMatching(message)]);
 });
 
-test('a device that is not there is disabled already', async () => {
+test('disabling an unknown device succeeds', async () => {
   expect((await node.call('DELETE', 'sys/audit/none')).status).toBe(204);
 });
 
 describe('sys/audit-hash', () => {
-  test('gives what the audit says of a token, and of an accessor', async () => {
+  test('returns the hash that the audit log uses for a token or accessor', async () => {
     const made = await node.call('POST', 'auth/token/create', { body: { ttl: '1h' } });
     const { client_token: token, accessor } = made.body['auth'] as { client_token: string; accessor: string };
     await node.call('GET', 'auth/token/lookup-self', { token });
@@ -56,7 +56,7 @@ describe('sys/audit-query', () => {
   const query = async (asked: string, token?: string): Promise<{ readonly status: number; readonly body: object }> =>
     await node.call('GET', `sys/audit-query?${asked}`, token === undefined ? {} : { token });
 
-  test('tells who did what, newest first, page by page', async () => {
+  test('returns matching requests in pages, newest first', async () => {
     const made = await node.call('POST', 'auth/token/create', {
       body: { policies: ['default'], display_name: 'clerk' },
     });
@@ -71,7 +71,7 @@ describe('sys/audit-query', () => {
     const { next } = (first.body as { data: { next: string } }).data;
     const second = await query(`accessor=${accessor}&operation=read&since=1h&after=${next}`);
     expect(second).toMatchObject({ body: { data: { requests: [{ path: 'sys/policies/acl/a' }], next: '' } } });
-    // Not even its own, which has no answer yet.
+    // The results exclude the query's own request, which has no response yet.
     expect(await query('path=sys/audit-query&display_name=nobody')).toMatchObject({ body: { data: { requests: [] } } });
     expect((await query('', token)).status).toBe(403);
   });
@@ -81,7 +81,7 @@ describe('sys/audit-query', () => {
     ['after=x', /after must be the value of next from an earlier page/],
     ['limit=201', /limit must be from 1 to 200/],
     ['device=none', /device must be an audit device that is a file/],
-  ])('%s is refused', async (asked, message) => {
+  ])('rejects %s', async (asked, message) => {
     const { status, body } = await query(asked);
     expect([status, JSON.stringify(body)]).toEqual([400, expect.stringMatching(message)]);
   });

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import type { NodeConfig } from '@lockstep/server/node/config';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
 
-// Devices that are enabled over the API, on a node whose configuration allows some.
+// Tests audit devices enabled through the API, on a node whose configuration allows them.
 let node: RealNode;
 let directory: string;
 let collector: Server;
@@ -38,7 +38,7 @@ const enable = async (name: string, type: string, options: { readonly [name: str
   return status === 204 ? 'enabled' : `${status} ${String(body['errors'])}`;
 };
 
-test('a device that the configuration does not allow, or that takes no line, is refused and leaves nothing', async () => {
+test('rejects a disallowed or unwritable device without storing it', async () => {
   const outside = join(dirname(directory), 'x.log');
   symlinkSync(outside, join(directory, 'link'));
   writeFileSync(join(directory, 'script'), '#!/bin/sh\n', { mode: 0o600 });
@@ -52,7 +52,7 @@ test('a device that the configuration does not allow, or that takes no line, is 
     ['file', { file_path: `${directory}/script` }, /must name a new file, or one that an audit device has written/],
     ['file', { file_path: `${directory}/a`, mode: '0755' }, /not executable/],
     ['file', { file_path: `${directory}/a`, prefix: '#!/bin/sh ' }, /prefix is not allowed by audit_by_api/],
-    ['file', { file_path: `${directory}/a`, log_raw: 'true' }, /log_raw is not offered/],
+    ['file', { file_path: `${directory}/a`, log_raw: 'true' }, /log_raw is not supported/],
     ['socket', { address: '10.0.0.1:514' }, /addresses in this node's configuration does not name 10\.0\.0\.1:514/],
     ['http', { uri: 'http://169.254.169.254/latest' }, /does not name 169\.254\.169\.254:80/],
     ['socket', { address: '127.0.0.1:1' }, /audit backend failed test message: .*ECONNREFUSED/],
@@ -62,7 +62,7 @@ test('a device that the configuration does not allow, or that takes no line, is 
   expect(Object.keys((await node.call('GET', 'sys/audit')).body['data'] as object)).toEqual(['file/']);
 });
 
-test('an enabled device has every line from then on, also after a restart, until it is disabled', async () => {
+test('an enabled device receives every line until it is disabled, across restarts', async () => {
   const file = join(directory, 'second.log');
   expect(await enable('second', 'file', { file_path: file, hmac_accessor: 'false' })).toBe('enabled');
   expect(await enable('siem', 'socket', { address })).toBe('enabled');
@@ -70,7 +70,7 @@ test('an enabled device has every line from then on, also after a restart, until
   const accessor = String(
     ((await node.call('GET', 'auth/token/lookup-self')).body['data'] as { accessor: string }).accessor,
   );
-  // An answer needs one device that took its line: the others may have it a little later.
+  // A response waits for only one device, so the others may receive the line slightly later.
   await vi.waitFor(() => expect(readFileSync(file, 'utf8')).toContain(`"accessor":"${accessor}"`));
   expect(node.audited).not.toContain(accessor);
   await vi.waitFor(() => expect(heard).toMatch(/"path":"auth\/token\/lookup-self"[^\n]*"response"/));
@@ -85,19 +85,19 @@ test('an enabled device has every line from then on, also after a restart, until
   expect(await verifyTrail([file])).toMatchObject({ problemCount: 0, runs: [{}, {}] });
 });
 
-test('a device that hangs holds up nobody', async () => {
+test('a hung device does not block requests', async () => {
   for (const socket of sockets) socket.pause();
-  // Names are shown as they are, so that the lines are long.
+  // Field names are not hashed, so long names produce long lines.
   const body = Object.fromEntries(Array.from({ length: 900 }, (_, n) => [`${'x'.repeat(200)}${n}`, n]));
   await node.call('POST', 'sys/mounts/kv', { body: { type: 'kv' } });
   const began = performance.now();
-  // More than the connection's buffers hold.
+  // Write enough to fill the socket buffers.
   for (let n = 0; n < 40; n++) expect((await node.call('POST', `kv/${n}`, { body })).status).toBe(204);
   expect(performance.now() - began).toBeLessThan(60_000);
   for (const socket of sockets) socket.resume();
 }, 120_000);
 
-test('headers are shown where operators want it, and credentials never in plain', async () => {
+test('logs the configured headers and always hashes credentials', async () => {
   await node.call('POST', 'sys/config/auditing/request-headers/X-Ticket', { body: {} });
   await node.call('POST', 'sys/config/auditing/request-headers/X-Secret', { body: { hmac: true } });
   await node.call('POST', 'sys/config/auditing/request-headers/X-Vault-Token', { body: {} });

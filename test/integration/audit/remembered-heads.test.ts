@@ -3,7 +3,7 @@ import { type KnownHead, verifyTrail } from '@lockstep/audit/verify-trail';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
 
-// A real node's files, held against what its cluster remembers of them.
+// Verifies a node's audit files against the chain heads recorded in the cluster.
 let node: RealNode;
 beforeAll(async () => {
   node = await openRealNode();
@@ -31,7 +31,7 @@ async function wholeFile(): Promise<{ readonly lines: readonly string[]; readonl
   return { lines: linesNow(), known };
 }
 
-test('one flipped bit, one removed line, one reordered pair and one cut tail are each found', async () => {
+test('detects a flipped bit, a removed line, reordered lines and truncation', async () => {
   const { lines, known } = await wholeFile();
   const file = `${node.auditFile}.copy`;
   const problems = async (content: readonly string[] | Buffer): Promise<string> => {
@@ -41,21 +41,21 @@ test('one flipped bit, one removed line, one reordered pair and one cut tail are
   };
   expect(await problems(lines)).toBe('');
   const last = known.at(-1)?.sequence ?? 0;
-  // Of the last line that is remembered: no line after it would tell.
+  // Corrupt the last recorded line. No line follows it, so only the recorded head can reveal the change.
   const upToLast = lines.slice(0, last);
   const bytes = Buffer.from(upToLast.join(''));
   const at = bytes.lastIndexOf('"path":"') + 9;
   bytes.writeUInt8(bytes.readUInt8(at) ^ 1, at);
-  expect(await problems(bytes)).toMatch(new RegExp(`^${last}: is not the line that the cluster remembers`));
-  expect(await problems(upToLast.toSpliced(5, 1))).toMatch(/^6: comes after 1 missing: 6 to 6$/);
+  expect(await problems(bytes)).toMatch(new RegExp(`^${last}: does not match the hash recorded by the cluster`));
+  expect(await problems(upToLast.toSpliced(5, 1))).toMatch(/^6: follows a gap of 1: lines 6 to 6$/);
   const [sixth = '', seventh = ''] = upToLast.slice(5, 7);
   expect(await problems(upToLast.toSpliced(5, 2, seventh, sixth))).toMatch(/^7: has sequence 6 after 7/);
   expect(await problems(upToLast.slice(0, -3))).toMatch(
-    new RegExp(`^${last - 3}: is the end, but 3 more were written until .*: lines ${last - 2} to ${last} of run`),
+    new RegExp(`^${last - 3}: is the last line, but 3 more were written by .*: lines ${last - 2} to ${last} of run`),
   );
 });
 
-test('a clean stop leaves no line untold', async () => {
+test('a clean shutdown records the final chain head', async () => {
   await node.call('GET', 'sys/policies/acl/last');
   await node.stop();
   const [last = ''] = readFileSync(node.auditFile, 'utf8')

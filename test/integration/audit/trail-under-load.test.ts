@@ -9,7 +9,7 @@ import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
 import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
 
-// A real process under load, whose audit has a small disk of its own.
+// Tests a node process under load, with its audit log on a small dedicated file system.
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-trail-'));
 const disk = join(directory, 'audit');
 const withinMs = 240_000;
@@ -39,10 +39,10 @@ const files = (): readonly string[] =>
     .filter((name) => name.startsWith('audit.log'))
     .map((name) => join(disk, name));
 
-/** Names are shown as they are, so that these fill files sooner. */
+/** Field names are not hashed, so long names fill the audit files quickly. */
 const data = Object.fromEntries(Array.from({ length: 20 }, (_, n) => [`${'x'.repeat(200)}${n}`, 'y']));
 
-/** Writes secrets until it is told to stop, each under a name of its own. */
+/** Writes secrets to unique paths until stopped. */
 class Load {
   readonly answered: string[] = [];
   refused = 0;
@@ -70,12 +70,12 @@ class Load {
       );
       if (status === 200) this.answered.push(path);
       else this.refused++;
-      // A node that is down refuses at once.
+      // Connections to a stopped node fail immediately, so back off.
       if (status === 0) await new Promise((resolve) => setTimeout(resolve, 20));
     }
   }
 
-  /** Until so many more were answered. */
+  /** Waits until `more` further writes are acknowledged. */
   async answers(more: number): Promise<void> {
     const enough = this.answered.length + more;
     await vi.waitUntil(() => this.answered.length >= enough, { timeout: withinMs / 3 });
@@ -83,7 +83,7 @@ class Load {
 }
 
 test(
-  'through rotations, a full disk and a killed node each answered request is there twice, and the trail is whole',
+  'keeps the chain intact and both lines of every acknowledged request across rotations, a full disk and a crash',
   async (context) => {
     if (!isMounted) return context.skip('no file system can be mounted here');
     const [node = expect.unreachable()] = cluster.nodes;
@@ -112,7 +112,7 @@ test(
     for (const file of trail)
       for await (const { text } of linesOf(file)) {
         const { type, request, response } = JSON.parse(text);
-        // A refusal's second line, and that of an answer which was held back, count for nothing.
+        // Do not count the response line of a rejected request or a withheld response.
         if (type === 'request' || response !== undefined) lines.set(request.path, (lines.get(request.path) ?? 0) + 1);
       }
     expect(load.answered.length).toBeGreaterThan(400);

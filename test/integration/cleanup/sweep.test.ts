@@ -4,7 +4,7 @@ import { rememberedMs, sweepKeysMax } from '@lockstep/server/limits';
 import { plaintextOnDisk } from '../../support/plaintext-on-disk.fixture.ts';
 import { openRealNode, type RealNode, until } from '../../support/real-node.fixture.ts';
 
-// What is over leaves the state, by the leader\u2019s own facts, and nobody notices but who looks for room.
+// The leader deletes expired records in the background, with no effect visible to clients.
 let node: RealNode;
 
 beforeAll(async () => {
@@ -36,7 +36,7 @@ async function newToken(body: object, token?: string): Promise<MadeToken> {
   return answer.body['auth'] as MadeToken;
 }
 
-test('a remembered outcome: a repeat within ten minutes gets it, and one after is a request of its own', async () => {
+test('an idempotency record replays the response for ten minutes and is then swept', async () => {
   const headers = { 'Idempotency-Key': randomUUID() };
   const write = async (): Promise<unknown> =>
     (
@@ -54,7 +54,7 @@ test('a remembered outcome: a repeat within ten minutes gets it, and one after i
 });
 
 describe('tokens', () => {
-  test('that expired, with those that descend from them and have time left; others stay', async () => {
+  test('sweeps expired tokens and their unexpired descendants, and keeps other tokens', async () => {
     const parent = await newToken({ policies: ['root'], ttl: '1h' });
     const child = await newToken({ policies: ['root'], ttl: '10h' }, parent.client_token);
     const grandchild = await newToken({ policies: ['root'], ttl: '10h' }, child.client_token);
@@ -68,7 +68,7 @@ describe('tokens', () => {
     expect((await node.call('GET', 'auth/token/lookup-self', { token: other.client_token })).status).toBe(200);
   }, 60_000);
 
-  test('that live for ever but descend from one that was revoked', async () => {
+  test('sweeps non-expiring descendants of a revoked token', async () => {
     const parent = await newToken({ policies: ['root'] });
     const child = await newToken({ policies: ['root'] }, parent.client_token);
     await node.call('POST', 'auth/token/revoke', { body: { token: parent.client_token } });
@@ -76,9 +76,9 @@ describe('tokens', () => {
   }, 60_000);
 });
 
-test('the contents of a disabled mount, more than one transaction takes; then nothing of it is on the disk', async () => {
+test('purges a disabled mount from disk over several transactions', async () => {
   await node.call('POST', 'sys/mounts/brief', { body: { type: 'kv', options: { version: '2' } } });
-  // Each write of the same secret leaves a version behind it.
+  // Each write stores a version in addition to the secret's metadata.
   await node.call('POST', 'brief/config', { body: { max_versions: sweepKeysMax } });
   const writes = Array.from({ length: sweepKeysMax + 1 }, (_, n) => n);
   for (let at = 0; at < writes.length; at += 10)

@@ -4,7 +4,7 @@ import { loggedIn } from '@lockstep/client/logged-in';
 import { openRealNode, type RealNode, until } from '../../support/real-node.fixture.ts';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 
-// A service that logs in by itself goes on when its token ends, or is taken away.
+// Tests that a client with automatic login keeps working when its token nears expiry or is revoked.
 let node: RealNode;
 let client: Client;
 let logins = 0;
@@ -29,7 +29,7 @@ afterAll(async () => {
 const tokenOf = (outcome: Outcome): string =>
   outcome.kind === 'applied' ? (outcome.data['accessor'] as string) : `${outcome.kind}: ${outcome.message}`;
 
-test('one login for all who ask at once; another when the token was revoked; none for what is forbidden', async () => {
+test('shares one login between concurrent requests, and logs in again only after revocation', async () => {
   const service = loggedIn(client, login);
   const look = async (): Promise<string> => tokenOf(await service.request('read', 'auth/token/lookup-self'));
   const [first, second] = await Promise.all([look(), look()]);
@@ -42,7 +42,7 @@ test('one login for all who ask at once; another when the token was revoked; non
   service.close();
 });
 
-test('a token is renewed before it ends', async () => {
+test('renews the token before it expires', async () => {
   const service = loggedIn(client, login);
   const look = async (): Promise<Outcome> => await service.request('read', 'auth/token/lookup-self');
   const first = tokenOf(await look());
@@ -54,7 +54,7 @@ test('a token is renewed before it ends', async () => {
   service.close();
 });
 
-test('a login that is refused is told as it is, and tried again with the next request', async () => {
+test('returns a login error and retries the login on the next request', async () => {
   let password = 'wrong';
   const service = loggedIn(client, { path: login.path, data: () => ({ password }) });
   expect(await service.request('read', 'auth/token/lookup-self')).toMatchObject({ code: 'invalid-input' });

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type KeptNode, KeptNodes } from '../../support/kept-nodes.fixture.ts';
 
-// What autopilot does, and what is told of it, on nodes that are processes of their own. The dead are those of core's tests: here they
-// would have to be dead for a minute.
+// Tests autopilot and its status API against node processes. Dead server cleanup is tested in `core`, because it would
+// take a minute here.
 const cluster = new KeptNodes();
 const withinMs = 180_000;
 const configuration = 'sys/storage/raft/autopilot/configuration';
@@ -46,7 +46,7 @@ async function metric(node: KeptNode, name: string): Promise<string | undefined>
 }
 
 describe('settings', { timeout: withinMs }, () => {
-  test('are those of Vault until they are changed, and are the same over both doors', async () => {
+  test('default to Vault\'s values over HTTP and gRPC', async () => {
     const defaults = {
       cleanup_dead_servers: false,
       dead_server_last_contact_threshold: '24h0m0s',
@@ -58,18 +58,18 @@ describe('settings', { timeout: withinMs }, () => {
     expect(await first.grpc('AutopilotConfiguration', {})).toMatchObject(defaults);
   });
 
-  test('that can’t be are refused, naming the field', async () => {
+  test('reject invalid values and name the field', async () => {
     const refused = await first.call('POST', configuration, { cleanup_dead_servers: true });
     expect([refused.status, refused.text]).toEqual([
       400,
-      expect.stringContaining('min_quorum must be at least 3 where cleanup_dead_servers is set'),
+      expect.stringContaining('min_quorum must be at least 3 when cleanup_dead_servers is set'),
     ]);
     await expect(first.grpc('ConfigureAutopilot', { last_contact_threshold: '10ms' })).rejects.toThrow(
       'last_contact_threshold must be at least 1s',
     );
   });
 
-  test('are changed by what `operator raft autopilot set-config` sends, and over gRPC', async () => {
+  test('can be changed by `operator raft autopilot set-config` and over gRPC', async () => {
     await first.grpc('ConfigureAutopilot', { server_stabilization_time: '2s' });
     const sent = { last_contact_threshold: '20s', max_trailing_logs: 500, min_quorum: 1 };
     expect((await first.call('PUT', configuration, sent)).status).toBe(204);
@@ -78,7 +78,7 @@ describe('settings', { timeout: withinMs }, () => {
 });
 
 describe('a node that joined', { timeout: withinMs }, () => {
-  test('votes once it was healthy for the time that is asked, audited and counted, without a word of an operator', async () => {
+  test('is promoted automatically after the stabilization time, with audit lines and a metric', async () => {
     await second.joinBy(first);
     await first.until('node-2 votes', async (node) => (await node.membersSeen()).includes('node-2 voter'));
     await first.until('it is audited', async (node) => (await auditedBy(node)).length === 2);
@@ -90,15 +90,15 @@ describe('a node that joined', { timeout: withinMs }, () => {
     });
     expect(answered).toMatchObject({ type: 'response', request: { id: asked.request.id } });
     expect(answered.response.data.membership_index).toBeGreaterThan(asked.request.data.if_membership_index);
-    expect(first.logged).toMatch(/"autopilot-step".*node \d+ has been healthy for \d+ ms, and is meant to vote/);
+    expect(first.logged).toMatch(/"autopilot-step".*node \d+ has been healthy for \d+ ms and is eligible for promotion/);
     expect(await metric(first, 'lockstep_autopilot_promotions_total')).toBe('1');
   });
 
-  test('as one that does not vote stays so, however long it is healthy', async () => {
+  test('is never promoted if it was invited as a non-voter', async () => {
     const { token } = await first.data('POST', 'sys/cluster/invite', { non_voter: true });
     third.startWith(String(token));
     await third.untilServing();
-    await first.until('node-3 has been stable for longer than any voter must', async (node) => {
+    await first.until('node-3 is healthy for longer than the stabilization time', async (node) => {
       const since = (await serversSeenBy(node)).find(({ name }) => name === 'node-3')?.stable_since ?? '';
       return Date.parse(since) > 0 && Date.now() - Date.parse(since) > 5_000;
     });
@@ -106,8 +106,8 @@ describe('a node that joined', { timeout: withinMs }, () => {
   });
 });
 
-describe('the state', { timeout: withinMs }, () => {
-  test('is told by each node, as Vault’s clients read it', async () => {
+describe('autopilot state', { timeout: withinMs }, () => {
+  test('is returned by every node in Vault\'s format', async () => {
     const all = { voters: 2, non_voters: 1 };
     for (const node of [first, second, third]) {
       const { servers, voters, non_voters, leader, ...told } = await node.data('GET', state);
@@ -129,17 +129,17 @@ describe('the state', { timeout: withinMs }, () => {
     expect(await third.grpc('AutopilotState', {})).toMatchObject({ healthy: true, failure_tolerance: 0 });
   });
 
-  test('tells what ails a node, and the leader’s metrics do', async () => {
+  test('reports an unhealthy node, as do the leader\'s metrics', async () => {
     await first.data('POST', configuration, { last_contact_threshold: '1s' });
     await third.process.kill();
-    await first.until('node-3 is found silent', async (node) =>
+    await first.until('node-3 is reported unhealthy', async (node) =>
       (await serversSeenBy(node)).some(({ name, healthy }) => name === 'node-3' && !healthy),
     );
     const found = (await serversSeenBy(second)).find(({ name }) => name === 'node-3');
     expect(found).toMatchObject({ healthy: false, stable_since: '0001-01-01T00:00:00Z', status: 'non-voter' });
-    expect(found?.ailment).toMatch(/^it was heard last \d+ ms ago, at most 1000 ms are healthy$/);
+    expect(found?.ailment).toMatch(/^last contact was \d+ ms ago; the limit is 1000 ms$/);
     expect(await first.data('GET', state)).toMatchObject({ healthy: false, failure_tolerance: 0 });
-    await first.until('it is counted', async (node) => (await metric(node, 'vault_autopilot_healthy')) === '0');
+    await first.until('the metric is updated', async (node) => (await metric(node, 'vault_autopilot_healthy')) === '0');
     expect(await metric(second, 'vault_autopilot_healthy')).toBe('Nan');
   });
 });

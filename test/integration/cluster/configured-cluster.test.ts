@@ -11,7 +11,7 @@ import { rootMounts } from '@lockstep/storage/mounts';
 import { KeptNodes } from '../../support/kept-nodes.fixture.ts';
 import { Thief } from './thief.fixture.ts';
 
-// Three nodes whose configurations name each other take in a fourth by a token, and one of the three leaves.
+// A fourth node joins a statically configured three-node cluster with a token, then an original node leaves.
 const cluster = new KeptNodes();
 const withinMs = 240_000;
 const askEveryMs = 50;
@@ -41,7 +41,7 @@ async function until<T>(ask: () => Promise<T | undefined>): Promise<T> {
       if (performance.now() > deadline) throw error;
     });
     if (found !== undefined) return found;
-    if (performance.now() > deadline) throw new Error('it did not come true');
+    if (performance.now() > deadline) throw new Error('timed out waiting for the condition');
   }
 }
 
@@ -64,7 +64,7 @@ afterAll(async () => {
   await cluster.close();
 }, withinMs);
 
-test('who has the disk of a stopped node has nothing written', {
+test('an attacker with a stopped node\'s disk cannot write', {
   timeout: withinMs,
 }, async () => {
   const policy = 'path "*" { capabilities = ["read"] }';
@@ -87,7 +87,7 @@ test('who has the disk of a stopped node has nothing written', {
   await until(async () => (await call(2, 'POST', 'sys/policies/acl/after', { policy })) || undefined);
 });
 
-test('a node joins a configured cluster by a token, votes in it, and takes the place of one that leaves', {
+test('a node joins a statically configured cluster with a token, becomes a voter and replaces a member', {
   timeout: withinMs,
 }, async () => {
   const newcomer = await cluster.make('node-4');
@@ -103,7 +103,7 @@ test('a node joins a configured cluster by a token, votes in it, and takes the p
   await call(0, 'POST', 'sys/cluster/leave', {});
   await until(async () => (await newcomer.membersSeen()).length === 3 || undefined);
   await old[0]?.stop();
-  // It is one of the quorum that is left when another stops.
+  // With another node stopped, the quorum depends on the new node.
   await old[1]?.stop();
   await newcomer.until('it writes', async () => {
     const written = await newcomer.call('POST', 'sys/policies/acl/written', {

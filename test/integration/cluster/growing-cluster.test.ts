@@ -1,11 +1,11 @@
 import { afterAll, expect, test } from 'vitest';
 import { KeptNodes } from '../../support/kept-nodes.fixture.ts';
 
-// One node founds a cluster, others join it by invitation, and it goes on as those that were there at first go.
+// One node bootstraps a cluster, two more join by invitation, and the first node leaves.
 const cluster = new KeptNodes();
 afterAll(() => cluster.close());
 
-test('a cluster grows from one node to three, and goes on without the one that founded it', {
+test('a cluster grows from one node to three and keeps serving after the first node leaves', {
   timeout: 180_000,
 }, async () => {
   const first = await cluster.found('node-1');

@@ -5,7 +5,7 @@ import { decodeJoinToken, encodeJoinToken } from '@lockstep/server/features/clus
 import { failedJoinsMax, invitesMax } from '@lockstep/server/features/cluster/limits';
 import { type KeptNode, KeptNodes } from '../../support/kept-nodes.fixture.ts';
 
-// Who is let in, who is not, and what is told before anything is done. Each node is a process of its own.
+// Tests node admission, rejection and dry runs. Each node runs in its own process.
 const cluster = new KeptNodes();
 const withinMs = 180_000;
 let first: KeptNode;
@@ -13,7 +13,7 @@ let second: KeptNode;
 
 beforeAll(async () => {
   first = await cluster.found('node-1');
-  // Only the tests promote.
+  // Delay autopilot, so that only the tests promote nodes.
   await first.data('POST', 'sys/storage/raft/autopilot/configuration', { server_stabilization_time: '24h' });
   second = await cluster.make('node-2');
 }, withinMs);
@@ -28,23 +28,23 @@ async function invited(fields: { readonly [name: string]: unknown } = {}): Promi
   return { id: String(id), token: String(token), expiresMs: Date.parse(String(expires_at)) };
 }
 
-/** What a node without a token answers to one over gRPC, or why it does not take it. */
+/** Sends a join token to a waiting node over gRPC, and returns the response or the error text. */
 async function handed(node: KeptNode, token: string, isDryRun = false): Promise<unknown> {
   return await node.grpc('Join', { token, dry_run: isDryRun }, 'anybody').catch((error: unknown) => String(error));
 }
 
-describe('a node is not let in', { timeout: withinMs }, () => {
+describe('rejects a joining node', { timeout: withinMs }, () => {
   let stranger: KeptNode;
   beforeAll(async () => {
-    stranger = await cluster.make('stranger');
+    stranger = await cluster.make('candidate');
     stranger.process.start();
     await stranger.until('it waits', async () => String(await handed(stranger, 'none')).includes('join token'));
   }, withinMs);
 
-  test('with a token that is none, was cut, or has another secret or authority', async () => {
+  test('whose token is malformed, truncated, or has the wrong secret or CA', async () => {
     const { token } = await invited();
     expect(await handed(stranger, 'hvs.something')).toContain('join token must begin with lockstep-join-1.');
-    expect(await handed(stranger, token.slice(0, -9))).toContain('join token can not be read');
+    expect(await handed(stranger, token.slice(0, -9))).toContain('join token is malformed');
     const read = decodeJoinToken(token);
     const other = decodeJoinToken((await invited()).token);
     expect(await handed(stranger, encodeJoinToken({ ...read, secret: other.secret }))).toContain(
@@ -59,17 +59,17 @@ describe('a node is not let in', { timeout: withinMs }, () => {
     expect(await first.membersSeen()).toEqual(['node-1 voter']);
   });
 
-  test('once the invitation was revoked, or is over', async () => {
+  test('whose invitation is revoked or expired', async () => {
     const revoked = await invited();
     expect(await first.grpc('RevokeInvite', { id: revoked.id })).toEqual({});
     expect(await handed(stranger, revoked.token)).toContain('the invitation is not known');
     const short = await invited({ ttl: '1s' });
-    await first.until('it is over', () => Promise.resolve(Date.now() > short.expiresMs + 50));
+    await first.until('the invitation expires', () => Promise.resolve(Date.now() > short.expiresMs + 50));
     expect(await handed(stranger, short.token)).toContain('the invitation expired at');
     expect(await first.membersSeen()).toEqual(['node-1 voter']);
   });
 
-  test('with a token that another node has used; that one may repeat it until it is in', async () => {
+  test('whose token was used by another node', async () => {
     const { token, id } = await invited({ note: 'for node-2' });
     expect(await handed(stranger, token, true)).toMatchObject({ dry_run: true, allowed: true });
     second.startWith(token);
@@ -80,18 +80,18 @@ describe('a node is not let in', { timeout: withinMs }, () => {
     expect(await first.membersSeen()).toEqual(['node-1 voter', 'node-2 learner']);
   });
 
-  test('without an invitation; after ten tries in a minute it is told to wait', async () => {
+  test('without an invitation, and rate-limits it after ten attempts in a minute', async () => {
     const nobody = { invite: 'a', csr: 'a', proof: 'a', node: 1, incarnation: 1, name: 'a' };
     const claim = { ...nobody, peer_address: 'a:1', api_address: 'https://a:1', grpc_address: 'a:1' };
     const statuses = new Set<number>();
     for (let attempt = 0; attempt <= failedJoinsMax; attempt++)
       statuses.add((await second.call('POST', 'sys/cluster/admit', claim)).status);
     expect([...statuses]).toEqual([403, 429]);
-    // From the same address, with an invitation.
+    // A valid invitation from the same address is not rate-limited.
     expect(await handed(stranger, (await invited()).token, true)).toMatchObject({ dry_run: true, allowed: true });
   });
 
-  test('where it is a member already', async () => {
+  test('that is already a member', async () => {
     const { token } = await invited();
     await expect(second.grpc('Join', { token })).rejects.toThrow('this node is a member of its cluster already');
   });
@@ -101,12 +101,12 @@ test.each([
   [{ ttl: '0s' }, 'ttl must be from 1 to 604800 seconds'],
   [{ ttl: '604801s' }, 'ttl must be from 1 to 604800 seconds'],
   [{ note: 'x'.repeat(257) }, 'note'],
-])('an invitation is refused by what it says (%#)', async (fields, why) => {
+])('rejects an invitation with invalid fields (%#)', async (fields, why) => {
   const { status, text } = await first.call('POST', 'sys/cluster/invite', fields);
   expect([status, text]).toEqual([400, expect.stringContaining(why)]);
 });
 
-test('a join token is nowhere but in its reply: neither in the audit trail, nor in a log, nor told again', async () => {
+test('a join token never appears in the audit log, node logs or invitation list', async () => {
   const { token, id } = await invited({ ttl: '604800s', note: 'x'.repeat(256) });
   const { secret } = decodeJoinToken(token);
   const audited = readFileSync(join(first.folder, 'audit.log'), 'utf8');
@@ -121,7 +121,7 @@ test('a join token is nowhere but in its reply: neither in the audit trail, nor 
   }
 });
 
-test('as many invitations may be open as there are allowed, and no more', { timeout: withinMs }, async () => {
+test('limits the number of unused invitations', { timeout: withinMs }, async () => {
   const listed = async (): Promise<readonly unknown[]> => {
     const { keys } = await first.data('LIST', 'sys/cluster/invites');
     return Array.isArray(keys) ? keys : [];
@@ -131,13 +131,13 @@ test('as many invitations may be open as there are allowed, and no more', { time
     const { status, text } = await first.call('POST', 'sys/cluster/invite', {});
     if (status !== 200) refusals.push(text);
   }
-  expect(refusals).toEqual([expect.stringContaining(`there are ${invitesMax} invitations that nobody has used`)]);
+  expect(refusals).toEqual([expect.stringContaining(`there are already ${invitesMax} unused invitations`)]);
   for (const id of await listed()) await first.data('DELETE', `sys/cluster/invites/${String(id)}`);
   expect((await first.call('POST', 'sys/cluster/invite', {})).status).toBe(200);
 });
 
-describe('what would be done is told before', { timeout: withinMs }, () => {
-  test('over both doors alike, and nothing is done', async () => {
+describe('membership change planning', { timeout: withinMs }, () => {
+  test('a dry run returns the same plan over HTTP and gRPC and changes nothing', async () => {
     const before = await first.membersSeen();
     const asked: readonly (readonly [string, string, { readonly node?: string }])[] = [
       ['Promote', 'promote', { node: 'node-2' }],
@@ -160,20 +160,20 @@ describe('what would be done is told before', { timeout: withinMs }, () => {
     expect(await first.membersSeen()).toEqual(before);
   });
 
-  test('and what would lose the quorum is refused', async () => {
+  test('rejects a change that would lose the quorum', async () => {
     const last = await first.call('POST', 'sys/cluster/leave', {});
     expect([last.status, last.text]).toEqual([400, expect.stringContaining('"reason":"last-voter"')]);
     const third = await cluster.make('node-3');
     await third.joinBy(first);
     for (const node of [second, third]) await node.untilVoter(first);
     await third.process.kill();
-    await first.until('it is missed', async () => {
+    await first.until('the killed node is reported unreachable', async () => {
       const { quorum } = await first.data('GET', 'sys/cluster/members');
       return Object(quorum).failures_left === 0;
     });
     for (const verb of ['Remove', 'Demote'])
       await expect(first.grpc(verb, { node: 'node-2' })).rejects.toThrow(
-        'of 2 voters 1 would be there, and the quorum is 2',
+        'only 1 of 2 voters would be reachable, and the quorum is 2',
       );
     expect(await first.membersSeen()).toEqual(['node-1 voter', 'node-2 voter', 'node-3 voter']);
     expect(await first.grpc('Remove', { node: 'node-3' })).toMatchObject({ allowed: true });
@@ -182,7 +182,7 @@ describe('what would be done is told before', { timeout: withinMs }, () => {
 });
 
 test(
-  'a demoted voter is known to be meant as a learner, and a promoted one to vote',
+  'demotion and promotion update a member\'s intended role',
   async () => {
     const meant = async (): Promise<unknown> => {
       const members: unknown = (await first.data('GET', 'sys/cluster/members'))['members'];
@@ -199,7 +199,7 @@ test(
 );
 
 describe('a node whose disk was wiped', { timeout: withinMs }, () => {
-  test('does not start where its key is left and its log is not', async () => {
+  test('does not start if it has its key but no log', async () => {
     const lost = await cluster.make('node-4');
     await lost.joinBy(first);
     await lost.process.stop();
@@ -210,7 +210,7 @@ describe('a node whose disk was wiped', { timeout: withinMs }, () => {
     expect(existsSync(join(lost.folder, 'data', 'log', 'CURRENT'))).toBe(false);
   });
 
-  test('is in no cluster where all is gone, can not use its token again, and joins anew under another id', async () => {
+  test('cannot reuse its token, and rejoins under a new id', async () => {
     const lost = await cluster.make('node-5');
     await lost.joinBy(first);
     const idOf = (): unknown =>

@@ -6,10 +6,10 @@ import type { PeerMessage } from '@lockstep/core/peers/peers';
 import { readConfig } from '@lockstep/server/node/config';
 import { DataDirectory } from '@lockstep/server/disk/data-directory';
 
-/** Somebody who has the files of a stopped, sealed node, and speaks in its name. */
+/** Simulates an attacker who has the files of a stopped, sealed node and sends peer messages as that node. */
 export class Thief {
   readonly heard: PeerMessage[] = [];
-  /** Who has answered that nothing was appended. */
+  /** Nodes that rejected a proposal. */
   readonly refusedBy: Set<NodeId> = new Set();
   readonly id: NodeId;
   readonly others: readonly NodeId[];
@@ -49,7 +49,7 @@ export class Thief {
     this.#peers = peers;
   }
 
-  /** To all others, after what each wants to hear first. */
+  /** Sends a message to all other nodes, preceded by the status report that they require. */
   say(message: PeerMessage): void {
     this.#sequence++;
     const build = { speaks: newestFactVersion, program: '' };

@@ -24,30 +24,30 @@ function read(audit: unknown): NodeConfig['audit'] {
 const rotated = (rotate: unknown): unknown => [{ type: 'file', path: 'a.log', rotate }];
 
 test.each([
-  ['no file', [], /audit must name at least one sink/],
-  ['a file twice', [1, 2].map(() => ({ type: 'file', path: 'a.log' })), /audit must name each file once/],
-  ['a name twice', ['a', 'b'].map((path) => ({ type: 'file', path, name: 'x' })), /audit must have different names/],
-  ['a path for a name', [{ type: 'file', path: 'a', name: 'a/b' }], /audit\[0\]\.name must be at most 128 letters/],
-  ['another kind', [{ type: 'fax' }], /audit\[0\]\.type must be file, http, socket, syslog/],
+  ['an empty device list', [], /audit must name at least one sink/],
+  ['a duplicate file', [1, 2].map(() => ({ type: 'file', path: 'a.log' })), /audit must name each file once/],
+  ['a duplicate name', ['a', 'b'].map((path) => ({ type: 'file', path, name: 'x' })), /audit must have different names/],
+  ['a name that contains a slash', [{ type: 'file', path: 'a', name: 'a/b' }], /audit\[0\]\.name must be at most 128 letters/],
+  ['an unknown type', [{ type: 'fax' }], /audit\[0\]\.type must be file, http, socket, syslog/],
   ['a socket without an address', [{ type: 'socket' }], /audit\[0\]\.options can't be used: address is required/],
   [
-    'a path of a socket',
+    'a path on a socket device',
     [{ type: 'socket', path: 'a' }],
-    /audit\[0\] must have path and rotate only where its type is/,
+    /audit\[0\] may have path and rotate only if its type is/,
   ],
-  ['raw lines', [{ type: 'file', path: 'a', options: { log_raw: true } }], /log_raw is not offered/],
-  ['what nobody knows', [{ type: 'file', path: 'a', options: { color: 'red' } }], /has no option "color"/],
+  ['the log_raw option', [{ type: 'file', path: 'a', options: { log_raw: true } }], /log_raw is not supported/],
+  ['an unknown option', [{ type: 'file', path: 'a', options: { color: 'red' } }], /has no option "color"/],
   ['an unknown key', rotated({ size: 1 }), /audit\[0\]\.rotate has unknown keys: size/],
-  ['a small size', rotated({ max_bytes: 1000 }), /rotate\.max_bytes must be a whole number, at least 1048576/],
-  ['an age that is none', rotated({ max_age: 'daily' }), /rotate\.max_age must be a duration of an hour at least/],
-  ['a short age', rotated({ keep_for: '59m' }), /rotate\.keep_for must be a duration of an hour at least/],
-  ['no file to keep', rotated({ keep_files: 0 }), /rotate\.keep_files must be a whole number, at least 1/],
-  ['text for a choice', rotated({ compress: 'no' }), /rotate\.compress must be true or false/],
-])('%s is refused', (_name, audit, message) => {
+  ['a max_bytes below the minimum', rotated({ max_bytes: 1000 }), /rotate\.max_bytes must be a whole number, at least 1048576/],
+  ['an invalid max_age', rotated({ max_age: 'daily' }), /rotate\.max_age must be a duration of at least one hour/],
+  ['a keep_for below the minimum', rotated({ keep_for: '59m' }), /rotate\.keep_for must be a duration of at least one hour/],
+  ['a keep_files of zero', rotated({ keep_files: 0 }), /rotate\.keep_files must be a whole number, at least 1/],
+  ['a non-boolean compress', rotated({ compress: 'no' }), /rotate\.compress must be true or false/],
+])('rejects %s', (_name, audit, message) => {
   expect(() => read(audit)).toThrow(message);
 });
 
-test('the example in docs/operations/audit.md is taken, and what it leaves out has defaults', () => {
+test('accepts the example in docs/operations/audit.md and applies defaults', () => {
   const page = readFileSync(join(import.meta.dirname, '../../../docs/operations/audit.md'), 'utf8');
   const example = /```json\n([^]*?)```/.exec(page)?.[1] ?? '';
   const [first, socket] = read(JSON.parse(`{${example}}`).audit);
@@ -76,7 +76,7 @@ test('the example in docs/operations/audit.md is taken, and what it leaves out h
   ]);
 });
 
-test.each([1, 2, 3])('the container of node %i rotates each day', (node) => {
+test.each([1, 2, 3])('the container configuration of node %i rotates daily', (node) => {
   const example = join(import.meta.dirname, `../../../deploy/container/node-${node}.json`);
   expect(read(JSON.parse(readFileSync(example, 'utf8')).audit)[0]?.rotation).toMatchObject({ maxAgeMs: 86_400_000 });
 });

@@ -29,26 +29,26 @@ function read(change: { readonly [name: string]: unknown }): NodeConfig['disk'] 
 }
 
 test.each([
-  ['not an object', 5, /disk must be an object/],
+  ['a non-object', 5, /disk must be an object/],
   [
     'an unknown key',
     { free: 1 },
     /disk has unknown keys: free \(known: warn_free_bytes, stop_free_bytes, ballast_bytes\)/,
   ],
   ['text', { stop_free_bytes: '1' }, /disk\.stop_free_bytes must be a whole number of bytes from 67108864 to/],
-  ['one below the least stop mark', { stop_free_bytes: stopFreeBytesMin - 1 }, /disk\.stop_free_bytes must be/],
+  ['a stop threshold below the minimum', { stop_free_bytes: stopFreeBytesMin - 1 }, /disk\.stop_free_bytes must be/],
   [
-    'a warning below the stop mark',
+    'a warning threshold below the stop threshold',
     { stop_free_bytes: 2 ** 30, warn_free_bytes: 2 ** 30 - 1 },
     /disk\.warn_free_bytes must be a whole number of bytes from 1073741824/,
   ],
-  ['one past the largest ballast', { ballast_bytes: ballastBytesMax + 1 }, /disk\.ballast_bytes must be/],
+  ['a ballast above the maximum', { ballast_bytes: ballastBytesMax + 1 }, /disk\.ballast_bytes must be/],
   ['a negative ballast', { ballast_bytes: -1 }, /disk\.ballast_bytes must be a whole number of bytes from 0/],
-])('%s is refused', (_name, disk, message) => {
+])('rejects %s', (_name, disk, message) => {
   expect(() => read({ disk })).toThrow(message);
 });
 
-test('the bounds are taken', () => {
+test('accepts the boundary values', () => {
   const disk = { stop_free_bytes: stopFreeBytesMin, warn_free_bytes: stopFreeBytesMin, ballast_bytes: ballastBytesMax };
   expect(read({ disk })).toEqual({
     stopFreeBytes: stopFreeBytesMin,
@@ -57,7 +57,7 @@ test('the bounds are taken', () => {
   });
 });
 
-test('without it the defaults hold; a development node has no ballast', () => {
+test('applies defaults, with no ballast in dev mode', () => {
   expect(read({})).toEqual({ warnFreeBytes, stopFreeBytes, ballastBytes: 0 });
   const seal = { type: 'shamir' };
   const [http, grpc] = ['http', 'grpc'].map((door) => ({

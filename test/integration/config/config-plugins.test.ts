@@ -24,16 +24,16 @@ function read(plugins: unknown): NodeConfig['databasePlugins'] {
 const ledger = { name: 'ledger', path: '/etc/lockstep/ledger.ts', sha256: 'a'.repeat(64) };
 
 test.each([
-  ['no list', {}, /database_plugins must be a list/],
-  ['without its hash', [{ ...ledger, sha256: undefined }], /database_plugins\[0\]\.sha256 must be a string/],
-  ['with another hash', [{ ...ledger, sha256: 'abc' }], /database_plugins\[0\]\.sha256 must be 64 hexadecimal digits/],
-  ['with a name for a path', [{ ...ledger, name: 'a/b' }], /database_plugins\[0\]\.name must be at most 128 letters/],
-  ['twice the same name', [ledger, ledger], /database_plugins must have different names/],
-])('%s: refused', (_name, plugins, why) => {
+  ['a value that is not a list', {}, /database_plugins must be a list/],
+  ['a missing hash', [{ ...ledger, sha256: undefined }], /database_plugins\[0\]\.sha256 must be a string/],
+  ['a malformed hash', [{ ...ledger, sha256: 'abc' }], /database_plugins\[0\]\.sha256 must be 64 hexadecimal digits/],
+  ['a name that contains a slash', [{ ...ledger, name: 'a/b' }], /database_plugins\[0\]\.name must be at most 128 letters/],
+  ['a duplicate name', [ledger, ledger], /database_plugins must have different names/],
+])('rejects %s', (_name, plugins, why) => {
   expect(() => read(plugins)).toThrow(why);
 });
 
-test('plugins are taken; without any there are none', () => {
+test('parses plugins and defaults to none', () => {
   expect(read([ledger])).toEqual([ledger]);
   expect(read(undefined)).toEqual([]);
 });

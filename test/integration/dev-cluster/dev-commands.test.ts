@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { root } from '../../../scripts/source-tree.ts';
 
-// What a newcomer does: `npm start` with the data in a folder of any name, then the printed commands as they are.
-const home = mkdtempSync(join(tmpdir(), "a newcomer's $HOME "));
+// Runs `npm start` with special characters in the data path, then runs the printed commands unchanged.
+const home = mkdtempSync(join(tmpdir(), 'a new user\'s $HOME '));
 const directory = join(home, 'my data');
 const startWithinMs = 90_000;
 
@@ -46,7 +46,7 @@ async function end({ child }: Started): Promise<number | null> {
   return child.exitCode;
 }
 
-/** As the shell of whoever copies it. */
+/** Runs a command in `sh`, as if a user had pasted it. */
 async function sh(command: string): Promise<{ readonly status: number | null; readonly output: string }> {
   const child = spawn('sh', ['-c', command], { cwd: root, stdio: ['ignore', 'pipe', 'pipe'] });
   let output = '';
@@ -72,14 +72,14 @@ const printed = (): readonly string[] =>
     .map((line) => line.trim());
 
 describe('npm start', { timeout: startWithinMs }, () => {
-  test('refuses a folder that another cluster runs in', async () => {
+  test('rejects a directory that another cluster is using', async () => {
     const second = startDev();
     await once(second.child, 'exit');
     expect(second.output()).toContain(`${directory} is in use by process`);
     expect(second.child.exitCode).toBe(1);
   });
 
-  test('prints commands that work as they are: curl, lockstep, gRPC, and one for a login to a database', async (context) => {
+  test('prints working curl, CLI, gRPC and database commands', async (context) => {
     const [curl, lockstep, grpc, database, ...others] = printed();
     expect([curl?.split(' ')[0], others]).toEqual(['curl', []]);
     if ((await sh('command -v curl')).status !== 0) context.skip('curl is not installed');
@@ -88,7 +88,7 @@ describe('npm start', { timeout: startWithinMs }, () => {
     expect(await sh(lockstep ?? '')).toEqual({ status: 0, output: expect.stringContaining('hello    world') });
     const read = await sh(grpc ?? '');
     expect(JSON.parse(read.output)).toMatchObject({ data: { hello: 'world' } });
-    // Where no PostgreSQL can run a line says why, and there is no command.
+    // If PostgreSQL is unavailable, the reason is printed instead of the database command.
     if (database === undefined) expect(started.output()).toContain('no PostgreSQL to try database/ with');
     else expect(await sh(database)).toEqual({ status: 0, output: expect.stringMatching(/username +v-root-app-/) });
   });

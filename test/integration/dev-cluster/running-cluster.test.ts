@@ -13,9 +13,9 @@ import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import { createAuthority } from '@lockstep/dev-cluster/node-certificates';
 import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
 
-// Three real processes for the whole file. What is refused comes first; the last test kills the leader.
+// All tests share one three-node cluster. Order matters, because the last test kills the leader.
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-running-'));
-/** Three nodes that have done nothing but this file's requests. A bomb that is let in takes more. */
+/** Maximum resident memory per node. A node that parsed a JSON bomb would exceed it. */
 const residentBytesMax = 600 * 2 ** 20;
 let cluster: DevCluster;
 let pids: ReadonlyMap<string, number | undefined>;
@@ -34,7 +34,7 @@ afterAll(async () => {
   rmSync(directory, { recursive: true, force: true });
 });
 
-// Whatever a test did, no node is harmed: the same processes serve, and none has grown.
+// After each test, check that no node has restarted, stopped serving or exceeded its memory limit.
 afterEach(async () => {
   for (const node of cluster.nodes) {
     if (isLeaderKilled) return;
@@ -51,7 +51,7 @@ function anyNode(): DevNode {
   return cluster.nodes[0] ?? expect.unreachable();
 }
 
-/** Zero where the system doesn't tell. */
+/** Returns the resident set size of a process, or 0 on platforms other than Linux. */
 function residentBytes(pid: number): number {
   if (process.platform !== 'linux') return 0;
   return Number(/^VmRSS:\s+(\d+) kB$/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]) * 1024;
@@ -65,13 +65,13 @@ function hasCommand(name: string, versionFlag: string): boolean {
   return spawnSync(name, [versionFlag]).status === 0;
 }
 
-/** The reasons of the refusals that a node has logged, from `after` on. */
+/** Returns the reasons for rejected peer connections in a node's log, starting at offset `after`. */
 function refusalsIn(node: DevNode, after: number): readonly string[] {
   const lines = readFileSync(node.logFile, 'utf8').slice(after).split('\n');
   return lines.flatMap((line) => (line.includes('peer-refused') ? [/"reason":"([^"]*)"/.exec(line)?.[1] ?? line] : []));
 }
 
-/** Resolves when a connection is over: with what was read, or with the error that broke it. */
+/** Writes to a socket and waits for it to close. Returns the received text and any error message. */
 function overWith(socket: ReturnType<typeof connectPlain>, bytes: Buffer | string): Promise<string> {
   return new Promise((resolve) => {
     let text = '';
@@ -82,7 +82,7 @@ function overWith(socket: ReturnType<typeof connectPlain>, bytes: Buffer | strin
   });
 }
 
-/** As a member with another's certificate, or with none. */
+/** Builds TLS options for connecting to a node's peer port. */
 function peerTls(options: ConnectionOptions): ConnectionOptions {
   return {
     host: '127.0.0.1',
@@ -100,30 +100,30 @@ function memberKeys(node: DevNode): { readonly cert: Buffer; readonly key: Buffe
   return { cert: readFileSync(join(folder, 'peer.pem')), key: readFileSync(join(folder, 'peer.key')) };
 }
 
-describe('on the peer port', () => {
+describe('peer port', () => {
   const garbage = Buffer.from('\u0000\u0016garbage, and not a frame\r\n\r\n'.repeat(200), 'latin1');
   const logLength = (): number => readFileSync(anyNode().logFile, 'utf8').length;
 
-  test('garbage instead of TLS is refused, and logged with its reason', async () => {
+  test('rejects non-TLS data and logs the reason', async () => {
     const before = logLength();
     await overWith(connectPlain(port(anyNode().peer), '127.0.0.1'), garbage);
     await expect.poll(() => refusalsIn(anyNode(), before)).toEqual([expect.stringMatching(/^TLS: /)]);
   });
 
-  test('a peer without a certificate is refused', async () => {
+  test('rejects a peer without a certificate', async () => {
     const before = logLength();
     await overWith(connectTls(peerTls({})), garbage);
-    await expect.poll(() => refusalsIn(anyNode(), before)).toEqual(['no certificate was shown']);
+    await expect.poll(() => refusalsIn(anyNode(), before)).toEqual(['no certificate was presented']);
   });
 
-  test('a peer with a certificate of another authority is refused, whatever name it bears', async () => {
+  test('rejects a certificate from another CA, even with a member name', async () => {
     const foreign = await (await createAuthority({ nowMs: Date.now() })).issue({ name: 'node-2', host: '127.0.0.1' });
     const before = logLength();
     await overWith(connectTls(peerTls({ cert: foreign.certificatePem, key: foreign.privateKeyPem })), garbage);
     await expect.poll(() => refusalsIn(anyNode(), before)).toEqual(['the certificate holds the key of no known node']);
   });
 
-  test('a certificate of the right authority whose key is no member’s is refused', async () => {
+  test('rejects a certificate from the cluster CA whose key belongs to no member', async () => {
     const folder = dirname(anyNode().configFile);
     const door = { cert: readFileSync(join(folder, 'door.pem')), key: readFileSync(join(folder, 'door.key')) };
     const before = logLength();
@@ -131,12 +131,12 @@ describe('on the peer port', () => {
     await expect.poll(() => refusalsIn(anyNode(), before)).toEqual(['the certificate holds the key of no known node']);
   });
 
-  test('garbage instead of HTTP/2, from a member, ends that connection alone', async () => {
+  test('closes only the affected connection when a member sends invalid HTTP/2', async () => {
     const member = memberKeys(cluster.nodes[1] ?? expect.unreachable());
     await overWith(connectTls(peerTls(member)), garbage);
   });
 
-  test('a garbage frame from a member is refused with an error that says what it is', async () => {
+  test('rejects a malformed frame from a member with a descriptive error', async () => {
     const before = logLength();
     const { cert, key } = memberKeys(cluster.nodes[1] ?? expect.unreachable());
     const channel = credentials.createSsl(readFileSync(cluster.files.caFile), key, cert, {
@@ -155,8 +155,8 @@ describe('on the peer port', () => {
   });
 });
 
-describe('at the HTTP door', () => {
-  /** One request on a connection of its own, as bytes. */
+describe('HTTP listener', () => {
+  /** Sends a raw HTTP request on a new connection. */
   const raw = async (head: string, body = ''): Promise<string> => {
     const socket = connectTls({
       host: '127.0.0.1',
@@ -173,13 +173,13 @@ describe('at the HTTP door', () => {
     ['deep', inData('['.repeat(bodyBytesMax - 9)), 400, 'request body nests deeper than 64 levels'],
     ['wide', inData(`[${'{},'.repeat(349_000)}{}]`), 400, 'request body holds more than 32768 values'],
     ['one byte too long', ' '.repeat(bodyBytesMax + 1), 413, `request body is larger than ${bodyBytesMax} bytes`],
-  ])('a JSON bomb as large as a body may be, %s, is refused', async (_name, body, status, message) => {
+  ])('rejects a maximum-size JSON bomb: %s', async (_name, body, status, message) => {
     const answer = await raw('POST /v1/secret/data/bomb', body);
     expect(answer.split('\r\n')[0]).toContain(` ${status} `);
     expect(answer).toContain(message);
   });
 
-  test('a secret of 1 MiB is written at one node and read at the others', async () => {
+  test('replicates a 1 MiB secret to all nodes', async () => {
     const data = { value: 'x'.repeat(2 ** 20 - JSON.stringify({ value: '' }).length) };
     expect((await cluster.call(anyNode(), 'POST', 'secret/data/large', { data })).status).toBe(200);
     for (const node of cluster.nodes) {
@@ -194,14 +194,14 @@ describe('at the HTTP door', () => {
     '/v1/secret/../sys/mounts',
     '/v1/secret/data/%252e%252e/x',
     '/v1/secret/data/..%2f..%2fsys/mounts',
-  ])('a dot segment, however it is written, is refused: %s', async (target) => {
+  ])('rejects dot segments in any encoding: %s', async (target) => {
     const answer = await raw(`GET ${target}`);
     expect(answer.split('\r\n')[0]).toBe('HTTP/1.1 400 Bad Request');
     expect(answer).toContain('{"errors":["path contains relative segments"]}');
   });
 
   test.each(['{"__proto__":{"polluted":true}}', '{"data":{"a":{"\\u005f_proto__":{"polluted":true}}}}'])(
-    '__proto__ as a key is refused: %s',
+    'rejects __proto__ as a key: %s',
     async (body) => {
       const answer = await raw('POST /v1/secret/data/proto', body);
       expect(answer.split('\r\n')[0]).toBe('HTTP/1.1 400 Bad Request');
@@ -234,7 +234,7 @@ describe('curl', () => {
   test('posts without a content type, and lists with the LIST verb, on each node', (context) => {
     if (!hasCommand('curl', '--version')) context.skip('there is no curl command');
     for (const { http, name } of cluster.nodes) {
-      // curl -d says application/x-www-form-urlencoded; with an empty header it says nothing.
+      // `curl -d` sends application/x-www-form-urlencoded. An empty header value omits Content-Type.
       const url = `${http}/v1/secret/data/curl/${name}`;
       expect(curl('-d', '{"data":{"from":"curl"}}', url)).toMatchObject({
         status: 200,
@@ -252,7 +252,7 @@ describe('curl', () => {
   });
 });
 
-test('every node lists the members as `bao operator members` reads them', async () => {
+test('lists members on every node in the format that `bao operator members` expects', async () => {
   for (const node of cluster.nodes) {
     const { status, body } = await cluster.call(node, 'GET', 'sys/ha-status');
     const nodes = Array.isArray(body['nodes']) ? body['nodes'] : [];
@@ -288,7 +288,7 @@ test('node-vault writes through one node and reads through the others, over TLS'
   await expect(stranger.read('secret/data/node-vault/0')).rejects.toThrow('permission denied');
 });
 
-test('a secret id that is good for five logins gives five, whichever nodes are asked at once', async () => {
+test('enforces the use limit of a secret ID under concurrent logins on all nodes', async () => {
   const ask = async (path: string, body: { readonly [name: string]: unknown }) =>
     (await cluster.call(anyNode(), 'POST', path, body)).body['data'] as { readonly [name: string]: unknown };
   await ask('sys/auth/race', { type: 'approle' });

@@ -8,7 +8,7 @@ import { afterAll, expect, test } from 'vitest';
 import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
 
-// `lockstep dev` in the foreground, and Ctrl-C.
+// Tests how `lockstep dev` shuts down on Ctrl-C and on startup failure.
 const checkout = fileURLToPath(new URL('../../../', import.meta.url));
 const program = join(checkout, 'packages', 'cli', 'src', 'main.ts');
 const home = mkdtempSync(join(tmpdir(), 'lockstep-stopped-'));
@@ -39,7 +39,7 @@ async function running(name: string, basePort: number): Promise<Running> {
 async function until(isSo: () => boolean): Promise<void> {
   const deadline = performance.now() + readyWithinMs;
   while (!isSo()) {
-    if (performance.now() > deadline) throw new Error(`not within ${readyWithinMs} ms`);
+    if (performance.now() > deadline) throw new Error(`timed out after ${readyWithinMs} ms`);
     await new Promise((resolve) => setTimeout(resolve, askEveryMs));
   }
 }
@@ -55,7 +55,7 @@ function isAlive(pid: number): boolean {
 const dataFolders = (): readonly string[] => readdirSync(home).filter((name) => name.startsWith('lockstep-dev-'));
 
 test(
-  'once: the nodes end, the temporary folder goes, and that is success',
+  'stops the nodes, removes the temporary directory and exits with 0 on SIGINT',
   async () => {
     const { child, nodePid, ended } = await running('once', 23_100);
     expect(dataFolders()).toHaveLength(1);
@@ -67,16 +67,17 @@ test(
 );
 
 test(
-  'again and again, by one who does not want to wait for a node that hangs: the folder goes all the same',
+  'removes the temporary directory without waiting for a hung node on repeated SIGINT',
   async () => {
     const { child, nodePid, ended } = await running('twice', 23_120);
     process.kill(nodePid, 'SIGSTOP');
-    // The first ones are one press, as a terminal and a shell pass it on; then it is another.
+    // Signals in quick succession count as one Ctrl-C, because both the terminal and the shell forward it. A later
+    // signal forces the exit.
     const pressing = setInterval(() => child.kill('SIGINT'), askEveryMs);
     expect(await ended).toEqual([130, null]);
     clearInterval(pressing);
     expect(dataFolders()).toEqual([]);
-    // The node finds its starter gone as soon as it moves, and ends too.
+    // Once resumed, the node detects that its parent has exited and exits too.
     process.kill(nodePid, 'SIGCONT');
     await until(() => !isAlive(nodePid));
   },
@@ -84,7 +85,7 @@ test(
 );
 
 test(
-  "before it has started, by a node that can't: what that one said is told, since its log may be gone by then",
+  'includes the node\'s log in the error when startup fails',
   async () => {
     const choice = { directory: join(home, 'fails'), nodes: 1, basePort: anyBasePort(), plainHttp: true };
     const nodeArguments = ['--import', 'data:text/javascript,throw new Error("no such package")'];

@@ -9,9 +9,9 @@ import { adminCall } from '@lockstep/dev-cluster/admin-call';
 import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
 
-// What depends on how the parts of a node play together, on three real processes for the whole file.
+// Tests client-visible behavior that spans several components, on one shared three-node cluster.
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-callers-'));
-/** The sweeper's pace, twice, and an election. */
+/** Time for two sweep intervals and one election. */
 const sweptWithinMs = 20_000;
 let cluster: DevCluster;
 
@@ -45,7 +45,7 @@ async function must(method: string, path: string, body?: Body): Promise<Body> {
   return answer.body;
 }
 
-/** With an idempotency key. */
+/** Sends a POST request with an idempotency key. */
 function once(key: string, path: string, body: Body): Promise<{ status: number; body: string }> {
   return new Promise((resolve, reject) => {
     const headers = { 'X-Vault-Token': cluster.rootToken, 'Idempotency-Key': key };
@@ -67,7 +67,7 @@ async function tokenWith(name: string, policy: string, more: Body = {}): Promise
 }
 
 describe('a token', () => {
-  test('is shown to who presents it, as a login must store it', async () => {
+  test('is returned by lookup-self and renew-self, so that a login can store it', async () => {
     const token = await tokenWith('looker', 'path "x" { capabilities = ["read"] }');
     const found = await as(token, 'GET', 'auth/token/lookup-self');
     expect(found.body['data']).toMatchObject({ id: token });
@@ -75,7 +75,7 @@ describe('a token', () => {
     expect(renewed.body['auth']).toMatchObject({ client_token: token });
   });
 
-  test('is told which mount a path lies in where its policies grant anything there, and nothing of others', async () => {
+  test('sees only the mounts on which its policies grant access', async () => {
     const token = await tokenWith('reader', 'path "secret/data/web/*" { capabilities = ["read"] }');
     const mount = await as(token, 'GET', 'sys/internal/ui/mounts/secret/web/config');
     expect([mount.status, mount.body['data']]).toMatchObject([
@@ -90,23 +90,23 @@ describe('a token', () => {
   });
 });
 
-describe('a repeat with the same idempotency key', () => {
-  test('is refused where the first reply told a private key: it was kept nowhere', async () => {
+describe('a retry with the same idempotency key', () => {
+  test('is rejected if the first response contained a private key, which is never stored', async () => {
     const first = await once('ca-1', 'pki/root/generate/exported', { common_name: 'once', key_type: 'ec', ttl: '1h' });
     expect(first.status).toBe(200);
     expect(first.body).toContain('PRIVATE KEY');
     const second = await once('ca-1', 'pki/root/generate/exported', { common_name: 'once', key_type: 'ec', ttl: '1h' });
-    expect([second.status, second.body]).toEqual([400, expect.stringContaining('held a secret that is not kept')]);
+    expect([second.status, second.body]).toEqual([400, expect.stringContaining('contained a secret that is not stored')]);
   });
 
-  test('is no option where nothing is stored: the first certificate could not be taken back', async () => {
+  test('is unsupported for no_store roles, because the first certificate could not be revoked', async () => {
     await must('POST', 'pki/roles/fleeting', { allow_any_name: true, key_type: 'ec', no_store: true, ttl: '5m' });
     const refused = await once('leaf-1', 'pki/issue/fleeting', { common_name: 'a.example.com' });
     expect([refused.status, refused.body]).toEqual([400, expect.stringContaining('leave the key out')]);
   });
 });
 
-test('what is over is removed from the state: expired tokens, and the contents of disabled mounts', async () => {
+test('sweeps expired tokens and the data of disabled mounts', async () => {
   await must('POST', 'sys/mounts/brief', { type: 'kv', options: { version: '2' } });
   for (const name of ['a', 'b', 'c']) await must('POST', `brief/data/${name}`, { data: { name } });
   await must('DELETE', 'sys/mounts/brief');
@@ -120,7 +120,7 @@ test('what is over is removed from the state: expired tokens, and the contents o
     return isGone && Math.max(...swept) >= 4;
   };
   await expect.poll(isSwept, { timeout: sweptWithinMs, interval: 250 }).toBe(true);
-  // A mount of the same name begins empty.
+  // A new mount at the same path starts empty.
   await must('POST', 'sys/mounts/brief', { type: 'kv', options: { version: '2' } });
   expect((await as(cluster.rootToken, 'GET', 'brief/data/a')).status).toBe(404);
 }, 40_000);

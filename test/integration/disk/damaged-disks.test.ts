@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { until } from '../../support/real-node.fixture.ts';
 import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
 
-// Three real processes whose disks hang, and lose what was written: the cluster goes on, and each node mends itself.
+// Tests that a three-node cluster stays available, and that nodes repair themselves, when disks stall or lose data.
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-disks-'));
 const hook = join(import.meta.dirname, 'hanging-disk.fixture.ts');
 const timeoutMs = 60_000;
@@ -48,17 +48,17 @@ async function metric(node: DevNode, name: string): Promise<number> {
   return Number(new RegExp(`^${name} (\\S+)$`, 'm').exec(text)?.[1]);
 }
 
-/** The longest that an election timeout is drawn. */
+/** Upper bound of the randomized election timeout. */
 const electionMs = 2 * defaultTimings.tickMs * defaultTimings.electionTicks;
 
 test(
-  'a leader whose disk hangs loses its leadership within three election timeouts, and is back by itself',
+  'replaces a leader with a stalled disk within three election timeouts, and the node recovers',
   async () => {
     const leader = await cluster.waitForLeader();
     await write(leader);
     const since = performance.now();
     writeFileSync(join(home(leader), 'HANG'), '');
-    // A disk that nobody writes to does not show that it hangs.
+    // A stall is detected only during a write.
     const written = cluster
       .call(leader, 'POST', 'secret/data/hung', { data: { value: 'hung' } })
       .catch(() => undefined);
@@ -72,7 +72,7 @@ test(
     rmSync(join(home(leader), 'HANG'));
     await until(async () => (await read(leader)) === value);
     await until(() => Promise.resolve(logged(leader).includes('"event":"disk-recovered"')));
-    // What was written while it hung was either told to be so, and is there, or was not.
+    // A write sent during the stall must be readable if it was acknowledged.
     const outcome = await written;
     const found = await cluster.call(other(leader), 'GET', 'secret/data/hung');
     if (outcome?.status === 200) expect(found.status).toBe(200);
@@ -81,7 +81,10 @@ test(
   timeoutMs,
 );
 
-/** Stops a node, changes what lies on its disk, starts it, and resolves when it serves again. */
+/**
+ * Stops a node, modifies its data directory and restarts it. Returns the new log output once the node has refetched its
+ * state.
+ */
 async function change(node: DevNode, disk: (data: string) => Promise<void>): Promise<string> {
   const before = logged(node).length;
   await node.process.stop();
@@ -97,7 +100,7 @@ function currentState(data: string): string {
 }
 
 test(
-  'a value that changed on the disk is recognised when it is read, and the state is fetched anew from another node',
+  'detects a corrupt value on read and refetches the state from a peer',
   async () => {
     const node = other(await cluster.waitForLeader());
     const value = await write(node);
@@ -124,9 +127,9 @@ test(
     });
     const lines = await change(node, flip);
     await watching;
-    expect(lines).toMatch(/"event":"state-damaged","reason":"a value on its disk is not what was written there"/);
+    expect(lines).toMatch(/"event":"state-damaged","reason":"a stored value failed its integrity check"/);
     expect(lines).toContain('"event":"state-refetched"');
-    // Refused, or the truth: never another value.
+    // A read may fail, but must never return a wrong value.
     for (const answer of answers) expect(['none', 500, 501, 503, value]).toContain(answer);
     const next = await write(node);
     for (const any of cluster.nodes) expect(await read(any)).toBe(next);
@@ -135,19 +138,19 @@ test(
 );
 
 test(
-  'a state that is gone is fetched anew, while its log goes on',
+  'refetches a missing state if the log is intact',
   async () => {
     const node = other(await cluster.waitForLeader());
     const value = await write(node);
     const lines = await change(node, async (data) => rmSync(join(data, 'state'), { recursive: true }));
-    expect(lines).toMatch(/"event":"state-damaged","reason":"it was gone/);
+    expect(lines).toMatch(/"event":"state-damaged","reason":"the state is missing/);
     expect(await read(node)).toBe(value);
   },
   timeoutMs,
 );
 
 test(
-  'a state that ends before its log begins is fetched anew',
+  'refetches a state that is older than the first log entry',
   async () => {
     const node = other(await cluster.waitForLeader());
     await write(node);

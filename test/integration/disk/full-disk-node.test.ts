@@ -24,7 +24,7 @@ afterAll(() => node?.close());
 
 const write = (): ReturnType<RealNode['call']> => node.call('POST', 'secret/data/a', { body: { data: { x: '1' } } });
 
-/** Resolves once the node has measured it and goes by it. */
+/** Sets the free space and waits until the node reports and enforces the given disk level. */
 async function diskLevelIs(freeBytes: number, level: string): Promise<void> {
   node.freeBytes = freeBytes;
   await until(async () => (await node.call('GET', 'sys/health')).body['disk'] === level);
@@ -49,7 +49,7 @@ function writeOverGrpc(): Promise<ServiceError | null> {
   }).finally(() => client.close());
 }
 
-test('a full disk refuses writes through both doors, and says what is free, what is needed and what to do', async () => {
+test('a full disk rejects HTTP and gRPC writes, reporting free space, required space and the remedy', async () => {
   await diskLevelIs(180 * MiB, 'full');
   const refused = await write();
   expect(refused.status).toBe(507);
@@ -63,7 +63,7 @@ test('a full disk refuses writes through both doors, and says what is free, what
   expect(node.logged).toMatch(/"event":"disk-space","disk":"full","freeBytes":188743680/);
 });
 
-test('meanwhile reads, deletes, revocations and compaction are answered, and the node counts as ready', async () => {
+test('a node with a full disk stays ready and serves reads, deletes, revocations and compaction', async () => {
   await diskLevelIs(warnFreeBytes * 2, 'ok');
   const made = await node.call('POST', 'auth/token/create', { body: { policies: ['default'] } });
   const { accessor, client_token: token } = made.body['auth'] as { accessor: string; client_token: string };
@@ -79,33 +79,33 @@ test('meanwhile reads, deletes, revocations and compaction are answered, and the
   expect(await metric('lockstep_disk_level')).toBe(2);
 });
 
-test('a low disk is a warning, and writes go on by themselves when space returns', async () => {
+test('low disk space only warns, and writes resume when space is freed', async () => {
   await diskLevelIs(180 * MiB, 'full');
   await diskLevelIs(600 * MiB, 'low');
   expect(await metric('lockstep_disk_level')).toBe(1);
 });
 
-test('on an exhausted disk even what frees space is refused', async () => {
+test('an exhausted disk rejects even deletes', async () => {
   await diskLevelIs(stopFreeBytes / 4 - 1, 'exhausted');
   expect((await node.call('DELETE', 'secret/data/a')).status).toBe(507);
   await diskLevelIs(warnFreeBytes * 2, 'ok');
 });
 
-test('a ballast lies in the data directory where there is much room, and is made again only then', async () => {
+test('creates and recreates the ballast file only when plenty of space is free', async () => {
   const file = join(node.config.dataDirectory, ballastName);
   await diskLevelIs(2 ** 40, 'ok');
   await until(async () => existsSync(file));
   expect(statSync(file)).toMatchObject({ size: ballastBytes });
   await diskLevelIs(180 * MiB, 'full');
   rmSync(file);
-  // What was made room for is not taken again.
+  // The node must not reclaim the space that the operator just freed.
   await diskLevelIs(600 * MiB, 'low');
   expect(existsSync(file)).toBe(false);
   await diskLevelIs(2 ** 40, 'ok');
   await until(async () => existsSync(file));
 });
 
-test('a node that was put into quarantine stays in it: it answers nothing but how it is, and says why', async () => {
+test('a node stays quarantined after a restart, reports its health and rejects requests with the reason', async () => {
   await node.stop();
   expect(existsSync(join(node.config.dataDirectory, footprintsName))).toBe(false);
   writeFileSync(join(node.config.dataDirectory, quarantineName), 'its log ends at entry 3\n');

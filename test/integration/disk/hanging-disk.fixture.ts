@@ -1,5 +1,5 @@
-// Loaded into a node by `node --import`, for a test only: while the file HANG lies beside the node's configuration, no write of the log's
-// marker file returns, as on a disk that hangs. Every vote and every later write of the log waits behind it.
+// Simulates a stalled disk when loaded with `node --import`. While a file named HANG exists next to the node's
+// configuration, writes to the Raft log's marker file block, and so do all votes and later log writes.
 import { existsSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -7,7 +7,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 
 const config = process.argv[process.argv.indexOf('--config') + 1] ?? '';
 const flag = join(dirname(config), 'HANG');
-/** One slot of the marker file. */
+/** Size of one slot in the log's marker file, used to recognize writes to it. */
 const slotBytes = 40;
 
 const handle = await open('/dev/null');

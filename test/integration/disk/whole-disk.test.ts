@@ -5,10 +5,10 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } fr
 import { DataDirectory } from '@lockstep/server/disk/data-directory';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
 
-// A node whose disk has lost a part must not begin anew under its old id, and says what is to be done.
+// A node with an incomplete data directory must not start afresh under its old id, and must explain how to recover.
 let node: RealNode;
 
-/** As the node left it, once initialised. */
+/** A copy of the data directory, taken after initialization. */
 let whole: string;
 
 beforeAll(async () => {
@@ -33,7 +33,7 @@ const refusal = (what: string): object => ({
 });
 
 describe('a node refuses to start', () => {
-  test('where its log is gone, again and again, and starts once it is back', async () => {
+  test('while its log is missing, and starts once it is restored', async () => {
     renameSync(folder('log'), folder('..', 'log-elsewhere'));
     for (let attempt = 0; attempt < 2; attempt++)
       await expect(node.start()).rejects.toMatchObject(refusal('its log is gone'));
@@ -42,26 +42,26 @@ describe('a node refuses to start', () => {
     await node.start();
   });
 
-  test('where its log was emptied', async () => {
+  test('if its log directory is empty', async () => {
     rmSync(folder('log'), { recursive: true });
     mkdirSync(folder('log'));
     await expect(node.start()).rejects.toMatchObject(refusal('its log is gone'));
   });
 
-  test('where its state is gone', async () => {
+  test('if its state is missing', async () => {
     rmSync(folder('state'), { recursive: true });
     for (let attempt = 0; attempt < 2; attempt++)
       await expect(node.start()).rejects.toMatchObject(refusal('its state is gone'));
   });
 
-  test('where the log and the stamp of its disk are gone, and the state is not of the first moment', async () => {
+  test('if its log and NODE file are missing and its state is not empty', async () => {
     rmSync(folder('log'), { recursive: true });
     rmSync(folder('NODE'));
     for (let attempt = 0; attempt < 2; attempt++)
       await expect(node.start()).rejects.toMatchObject(refusal('its log is gone'));
   });
 
-  test('where the log is another disk\u2019s, whose node had the same id', async () => {
+  test('if its log comes from another disk with the same node id', async () => {
     const stamp = JSON.parse(readFileSync(folder('NODE'), 'utf8'));
     writeFileSync(folder('NODE'), `${JSON.stringify({ ...stamp, incarnation: stamp.incarnation + 1 })}\n`);
     for (let attempt = 0; attempt < 2; attempt++)
@@ -69,7 +69,7 @@ describe('a node refuses to start', () => {
   });
 });
 
-test('a first start that was cut short is begun again: with nothing, with an empty state, and without a stamp', async () => {
+test('resumes an interrupted first start with an empty directory, an empty state or no NODE file', async () => {
   rmSync(node.config.dataDirectory, { recursive: true });
   const directory = await DataDirectory.open(node.config.dataDirectory);
   expect(directory.mayBegin({ appliedIndex: 0, controlIndex: 0 })).toBe(true);
@@ -84,7 +84,7 @@ test('a first start that was cut short is begun again: with nothing, with an emp
   expect(existsSync(folder('NODE'))).toBe(true);
 });
 
-test('what could be opened is closed again where the rest can\u2019t be: another try finds the log free', async () => {
+test('releases all resources after a failed start, so that a retry can open the log', async () => {
   for (const port of [node.config.peer.port, node.config.http.port, node.config.grpc.port]) {
     const taken = createServer();
     await new Promise<void>((resolve) => taken.listen(port, '127.0.0.1', resolve));

@@ -21,7 +21,7 @@ async function write(path: string, body = {}): Promise<{ readonly [name: string]
 
 const summary = ({ data }: Heard): string => `${data.event_type} ${data.event.metadata['data_path']}`;
 
-test('rotations of database credentials are events', async () => {
+test('rotating database credentials emits events', async () => {
   await write('database/static-roles/app', { db_name: 'shop', username: 'app', rotation_period: '1h' });
   const listener = await listen(node, 'database/*');
   await write('database/rotate-role/app');

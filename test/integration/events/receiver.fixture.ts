@@ -12,7 +12,7 @@ export interface Receiver extends AsyncDisposable {
   readonly names: () => readonly string[];
 }
 
-/** An HTTPS server on loopback. `respond` gets the number of the request, from 1. */
+/** Starts an HTTPS server on loopback. `respond` receives each request's number, starting at 1. */
 export async function openReceiver(
   respond: (response: ServerResponse, number: number) => unknown = (response) => response.end(),
 ): Promise<Receiver> {

@@ -34,7 +34,7 @@ async function tokenWith(policy: string): Promise<string> {
 
 const said = ({ data }: Heard): string => `${data.event_type} ${data.event.metadata['path']}`;
 
-test('what happens to secrets is told as Vault tells it, and never what they hold', async () => {
+test('sends KV events in Vault\'s format, without secret values', async () => {
   const listener = await listen(node, 'kv*');
   await put('app/a');
   const event = await listener.next();
@@ -76,7 +76,7 @@ test('what happens to secrets is told as Vault tells it, and never what they hol
   listener.close();
 });
 
-test('who comes back hears what he missed, also after the node was restarted', async () => {
+test('replays missed events on reconnect, even after a restart', async () => {
   const first = await listen(node, 'kv*');
   await put('gap/1');
   const { id } = await first.next();
@@ -92,7 +92,7 @@ test('who comes back hears what he missed, also after the node was restarted', a
   again.close();
 });
 
-test('nobody hears of what his policies keep from him, and a policy that changes holds at once', async () => {
+test('filters events by policy and applies policy changes immediately', async () => {
   const name = 'narrow';
   await node.call('PUT', `sys/policies/acl/${name}`, { body: { policy: allowed } });
   const made = await node.call('POST', 'auth/token/create', { body: { policies: [name] } });
@@ -113,7 +113,7 @@ test('nobody hears of what his policies keep from him, and a policy that changes
   expect(await listener.ended()).toMatch(/^1008 permission denied.*; after=\d+-\d+$/);
 });
 
-test('a token that is revoked hears nothing more, and is sent away', async () => {
+test('disconnects a revoked token without sending further events', async () => {
   const token = await tokenWith(allowed);
   const listener = await listen(node, 'kv*', token);
   await node.call('POST', 'auth/token/revoke', { body: { token } });
@@ -122,7 +122,7 @@ test('a token that is revoked hears nothing more, and is sent away', async () =>
   await expect(listener.next()).rejects.toThrow('ended');
 });
 
-test('strangers, and who may not, open nothing', async () => {
+test('rejects unauthenticated and unauthorized clients', async () => {
   await expect(listen(node, 'kv*', '')).rejects.toThrow('403');
   await expect(listen(node, 'kv*', 'hvs.none')).rejects.toThrow('403');
   await expect(listen(node, 'database*', await tokenWith(allowed))).rejects.toThrow('403');
@@ -132,17 +132,17 @@ test('strangers, and who may not, open nothing', async () => {
 
 test.each([
   ['&after=yesterday', 'after must be the id of an event'],
-  ['&after=999999999-1', 'still to come'],
-  ['&filter=a', 'filter is no option of a subscription'],
-  ['&namespaces=team', 'there is no other'],
-])('%s is refused with its rule', async (more, message) => {
+  ['&after=999999999-1', 'ahead of the current index'],
+  ['&filter=a', 'filter is not a subscription option'],
+  ['&namespaces=team', 'only the root namespace'],
+])('rejects %s', async (more, message) => {
   await expect(listen(node, 'kv*', undefined, more)).rejects.toThrow(message);
 });
 
-test('a client that talks is sent away', async () => {
+test('disconnects a client that sends a message', async () => {
   const listener = await listen(node, 'kv*');
   listener.socket.send('hello');
-  expect(await listener.ended()).toBe('1003 this node only tells');
+  expect(await listener.ended()).toBe('1003 client messages are not supported');
 });
 
 test.each(['GET', 'LIST'])(

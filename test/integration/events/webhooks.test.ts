@@ -57,7 +57,7 @@ test.each([
   [{ timeout: 61 }, 'from 1s to 60s'],
   [{ event_types: 'kv*,pki*' }, 'one pattern'],
   [{ path: 'secret/*' }, 'must not start'],
-])('%j is refused', async (change, message) => {
+])('rejects %j', async (change, message) => {
   await expect(write(`${hooks}/a`, { ...unused, ...change })).rejects.toThrow(message);
 });
 
@@ -160,7 +160,7 @@ test('a webhook that falls behind the stored history counts a gap and continues'
   await write(`${hooks}/a`, { ...unused, path: 'secret' });
   await put('lost');
   await expectStatus('a', { state: 'failing' });
-  // The event lists these, so few requests fill the history.
+  // Each delete event lists these versions, so few requests are needed to fill the history.
   const versions = Array.from({ length: 1000 }, (_, at) => 10 ** 14 + at).with(0, 1);
   for (let bytes = 0; bytes < keptBytesMax; bytes += 50 * JSON.stringify(versions).length)
     await Promise.all(Array.from({ length: 50 }, () => write('noisy/delete/a', { versions })));

@@ -146,7 +146,7 @@ test('an old token creates no webhook, which would escape its templated rules', 
   expect([status, text]).toEqual([400, expect.stringContaining('log in to this cluster')]);
 });
 
-test.each([429, 503])('a lookup that the old Vault answers with %i is no denial', async (status) => {
+test.each([429, 503])('a token lookup that fails with %i is not treated as a denial', async (status) => {
   answer = (response) => response.writeHead(status).end();
   expect((await node.call('GET', 'sys/mounts', { token: 'hvs.other' })).status).toBe(503);
 });
@@ -156,7 +156,7 @@ const dataOf = async (method: string, path: string) =>
   (await node.call(method, path)).body['data'] as { cursor: string; paths: string[] };
 const switchAt = (cursor: string) => node.call('DELETE', `sys/forwarding/mounts/secret?cursor=${cursor}`);
 
-test('the journal has each write that may have been applied, across a restart, and an old cursor switches nothing', async () => {
+test('the journal lists every possibly applied write across a restart, and a stale cursor cannot switch the mount', async () => {
   const { cursor } = await dataOf('PUT', journal);
   for (const status of [200, 403, 500]) {
     answer = (response) => response.writeHead(status).end();

@@ -5,7 +5,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-// Who holds a certificate of an authority that is trusted logs in by the TLS handshake alone.
+// A client with a certificate from a trusted CA logs in through the TLS handshake alone.
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-cert-login-'));
 let cluster: DevCluster;
 let node: DevNode;
@@ -56,7 +56,7 @@ async function logIn(
   });
 }
 
-test('a login by certificate: the right authority and name, and nobody else', async () => {
+test('certificate login requires a trusted CA and an allowed name', async () => {
   const post = async (path: string, body: { readonly [name: string]: unknown }): Promise<void> => {
     const { status, text } = await cluster.call(node, 'POST', path, body);
     expect([path, status, text]).toEqual([path, expect.any(Number), expect.not.stringContaining('"errors":["')]);

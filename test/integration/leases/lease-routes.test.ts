@@ -20,7 +20,7 @@ afterAll(async () => {
 const leaseCount = async (): Promise<unknown> =>
   ((await node.call('GET', 'sys/leases/count')).body['data'] as { readonly lease_count: unknown }).lease_count;
 
-test('an account that is made only after its lease was revoked is dropped at once by who sees it', async () => {
+test('immediately drops an account that is created after its lease was revoked', async () => {
   outside.hold({ pid: process.pid, operation: 'create', role: 'seen' }, 'asked');
   const asked = node.call('GET', 'database/creds/seen');
   await outside.allArrived();
@@ -31,7 +31,7 @@ test('an account that is made only after its lease was revoked is dropped at onc
   await until(async () => outside.accounts.size === 0 && (await leaseCount()) === 0);
 }, 60_000);
 
-test('where nobody sees it any more, it is dropped once no request could still be at it', async () => {
+test('drops an account created after the client disconnected, once the request deadline has passed', async () => {
   outside.hold({ pid: process.pid, operation: 'create', role: 'unseen' }, 'asked');
   const leaves = new AbortController();
   const url = `${node.files.http}/v1/database/creds/unseen`;
@@ -47,21 +47,21 @@ test('where nobody sees it any more, it is dropped once no request could still b
 }, 60_000);
 
 test.each(['leases/renew', 'leases/revoke', 'renew', 'revoke'])(
-  'who may %s the leases below one path reaches no others by the body',
+  '%s rejects a lease id in the body that differs from the path',
   async (verb) => {
     const path = `sys/${verb}/database/creds/mine/a`;
     const other = await node.call('POST', path, { body: { lease_id: 'database/creds/theirs/b' } });
     expect([other.status, other.text]).toEqual([
       400,
-      expect.stringContaining('another lease than the one in the path'),
+      expect.stringContaining('differs from the lease id in the path'),
     ]);
-    // The same in both is what some clients send.
+    // Some clients send the same id in both the path and the body.
     const same = await node.call('POST', path, { body: { lease_id: 'database/creds/mine/a' } });
-    expect(same.text).not.toContain('another lease');
+    expect(same.text).not.toContain('differs from');
   },
 );
 
-test('scripts that tidy leases, as they do with Vault, go on: there is nothing to do', async () => {
+test('accepts lease tidy requests as a no-op', async () => {
   const tidied = await node.call('POST', 'sys/leases/tidy', { body: {} });
   expect([tidied.status, tidied.body['warnings']]).toEqual([202, [expect.stringContaining('nothing to tidy')]]);
 });

@@ -3,7 +3,7 @@ import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { openRealNode, type RealCall, type RealNode, until } from '../../support/real-node.fixture.ts';
 
-// A program logs in, is renewed by the method that it logged in by, and ends with it.
+// Tests that an auth method issues and renews login tokens, and that disabling it revokes them.
 let node: RealNode;
 beforeAll(async () => {
   node = await openRealNode();
@@ -34,7 +34,7 @@ async function logIn(call: Pick<RealCall, 'token'> = { token: '' }): Promise<Aut
   return answer.body['auth'] as Auth;
 }
 
-test('a login gives a token with the policies and the time of its role', async () => {
+test('a login returns a token with the policies and TTL of its role', async () => {
   const auth = await logIn();
   expect(auth).toMatchObject({ lease_duration: 3600, policies: ['default', 'web'], renewable: true });
   expect(await dataOf('GET', 'auth/token/lookup-self', { token: auth.client_token })).toMatchObject({
@@ -44,11 +44,11 @@ test('a login gives a token with the policies and the time of its role', async (
   });
 });
 
-test('a login with a dead token in its header works', async () => {
+test('a login succeeds with an invalid token in its header', async () => {
   expect((await logIn({ token: 'hvs.gone' })).policies).toContain('web');
 });
 
-test('services that log in by one role at once, each with what its secret id says of it, all come in', async () => {
+test('concurrent logins to one role with different secret id metadata all succeed', async () => {
   await node.call('POST', 'auth/approle/role/fleet', { body: { role_id: 'fleet', token_policies: 'default' } });
   const comeIn = async (service: number): Promise<readonly unknown[]> => {
     const metadata = JSON.stringify({ service: `${service}` });
@@ -65,7 +65,7 @@ test('services that log in by one role at once, each with what its secret id say
   expect(answers.filter(([login, write]) => login !== 200 || write !== 204)).toEqual([]);
 });
 
-test('a renewal asks the role, which may have changed, or be gone', async () => {
+test('a renewal uses the current role and fails if the role was deleted', async () => {
   const { client_token: token } = await logIn();
   await node.call('POST', 'auth/approle/role/web', { body: { token_ttl: '30m' } });
   const renewed = await node.call('POST', 'auth/token/renew-self', { token, body: {} });
@@ -76,7 +76,7 @@ test('a renewal asks the role, which may have changed, or be gone', async () => 
   await node.call('POST', 'auth/approle/role/web', { body: { token_ttl: '1h', token_policies: 'web' } });
 });
 
-test('a method that is disabled ends all that logged in by it at once, with what they issued', async () => {
+test('disabling an auth method immediately invalidates its tokens and their children', async () => {
   await node.call('POST', 'sys/auth/gone', { body: { type: 'approle' } });
   await node.call('POST', 'auth/gone/role/web', { body: { token_policies: 'issuer' } });
   const policy = 'path "auth/token/create" { capabilities = ["update"] }';
@@ -102,7 +102,7 @@ test('a method that is disabled ends all that logged in by it at once, with what
 test.each([
   ['POST', 'sys/leases/revoke-prefix/auth/own'],
   ['DELETE', 'sys/auth/own'],
-])('who ends his own login with all others, by %s %s, is told that it is done', async (method, path) => {
+])('%s %s succeeds even if it revokes the calling token', async (method, path) => {
   await node.call('POST', 'sys/auth/own', { body: { type: 'approle' } });
   const ids = { role_id: 'own', bind_secret_id: false, secret_id_bound_cidrs: '127.0.0.0/8' };
   await node.call('POST', 'auth/own/role/web', { body: { ...ids, token_policies: 'ender' } });
@@ -114,7 +114,7 @@ test.each([
   expect((await node.call('GET', 'auth/token/lookup-self', { token })).status).toBe(403);
 });
 
-test('an API server that hangs holds up the logins that wait for it, and nothing else', async () => {
+test('a hung Kubernetes API server blocks only Kubernetes logins', async () => {
   const api = await startApiServer(() => Date.now());
   const jwt = await api.accounts.token('shop/web');
   await node.call('POST', 'sys/auth/kubernetes', { body: { type: 'kubernetes' } });

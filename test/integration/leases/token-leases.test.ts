@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { openRealNode, type RealCall, type RealNode, until } from '../../support/real-node.fixture.ts';
 
-// What logins and tokens gave out is found, ended and moved by its path, as leases are.
+// Tokens can be listed and revoked by their issuing path, like other leases.
 let node: RealNode;
 beforeAll(async () => {
   node = await openRealNode();
@@ -26,7 +26,7 @@ async function logIn(name: string, at = 'people', password = name): Promise<stri
 const isAlive = async (token: string): Promise<boolean> =>
   (await node.call('GET', 'auth/token/lookup-self', { token })).status === 200;
 
-test('a login is a lease of the path that gave it: listed, shown, ended by it, and renewed as a token only', async () => {
+test('the lease API lists, looks up and revokes login tokens, but does not renew them', async () => {
   const [ann, bob] = [await logIn('ann'), await logIn('bob')];
   const below = async (path: string): Promise<unknown> => (await dataOf('LIST', `sys/leases/lookup/${path}`))['keys'];
   expect([await below(''), await below('auth'), await below('auth/people/login')]).toEqual([
@@ -47,7 +47,7 @@ test('a login is a lease of the path that gave it: listed, shown, ended by it, a
   expect([await isAlive(ann), await isAlive(bob)]).toEqual([false, true]);
 });
 
-test('all that logged in below a path are logged out at once, and nobody else', async () => {
+test('revoking a prefix revokes only the tokens issued under it', async () => {
   const [ann, bob] = [await logIn('ann'), await logIn('bob')];
   await node.call('POST', 'sys/leases/revoke-prefix/auth/people/login/ann');
   expect([await isAlive(ann), await isAlive(bob)]).toEqual([false, true]);
@@ -57,7 +57,7 @@ test('all that logged in below a path are logged out at once, and nobody else', 
   expect(await isAlive(bob)).toBe(false);
 });
 
-test('who is locked out is listed, and let in again by an operator; the mount says after how many mistakes', async () => {
+test('lists and unlocks a user who reached the mount’s lockout threshold', async () => {
   const tuned = { user_lockout_config: { lockout_threshold: '2', lockout_duration: '1h' } };
   await node.call('POST', 'sys/auth/people/tune', { body: tuned });
   for (let mistake = 0; mistake < 2; mistake++) expect(await logIn('ann', 'people', 'wrong')).toBe('');
@@ -79,7 +79,7 @@ test('who is locked out is listed, and let in again by an operator; the mount sa
   expect(await isAlive(await logIn('ann'))).toBe(true);
 });
 
-test('a mount that is moved keeps what it holds, and ends what it gave out before', async () => {
+test('a moved mount keeps its data and revokes tokens issued under its old path', async () => {
   const before = await logIn('bob');
   await node.call('POST', 'sys/quotas/rate-limit/people', { body: { path: 'auth/people/', rate: 1_000 } });
   const body = { from: 'auth/people', to: 'auth/staff' };
@@ -94,13 +94,13 @@ test('a mount that is moved keeps what it holds, and ends what it gave out befor
   expect((await dataOf('GET', 'sys/quotas/rate-limit/people'))['path']).toBe('auth/staff/');
 });
 
-test('a token that is bound to where it was asked for says so, and works there', async () => {
+test('token_strictly_bind_ip binds a token to the login address', async () => {
   await node.call('POST', 'auth/staff/users/ann', { body: { token_strictly_bind_ip: true } });
   const token = await logIn('ann', 'staff');
   expect((await dataOf('GET', 'auth/token/lookup-self', { token }))['bound_cidrs']).toEqual(['127.0.0.1/32']);
 });
 
-test('a mount decides what kind of token its logins give', async () => {
+test('the mount’s token_type sets the type of login tokens', async () => {
   const kindOf = async (token_type: string): Promise<unknown> => {
     await node.call('POST', 'sys/auth/staff/tune', { body: { token_type } });
     return (await dataOf('GET', 'auth/token/lookup-self', { token: await logIn('bob', 'staff') }))['type'];

@@ -29,7 +29,7 @@ async function appToken(): Promise<string> {
   return (body['auth'] as { readonly client_token: string }).client_token;
 }
 
-/** Resolves with the first message. */
+/** Opens a subscription and waits for its first message. */
 async function subscribe(request: object, token = node.rootToken) {
   const metadata = new Metadata();
   metadata.set('x-vault-token', token);
@@ -47,11 +47,11 @@ test.each([
   [{ event_types: 'pki/*' }, status.PERMISSION_DENIED],
   [{ after: 'yesterday' }, status.INVALID_ARGUMENT],
   [{ after: '99999-1' }, status.FAILED_PRECONDITION],
-])('%j is refused', async (request, code) => {
+])('rejects %j', async (request, code) => {
   await expect(subscribe(request, await appToken())).rejects.toMatchObject({ code });
 });
 
-test('a stream has the allowed events, ends with its token, and can be replayed', async () => {
+test('a stream delivers only allowed events, ends when its token is revoked, and can be replayed', async () => {
   const token = await appToken();
   const { next, start } = await subscribe({}, token);
   await put('other');

@@ -16,12 +16,12 @@ async function ask(method: string, index?: string, body?: string): Promise<Respo
   });
 }
 
-test('a write tells its place, which the next read is given; a place that was never there is 412', async () => {
+test('a write returns an index that reads accept, and a future index returns 412', async () => {
   await node.call('POST', 'sys/mounts/secret', { body: { type: 'kv-v2' } });
   const written = await ask('POST', undefined, '{"data":{"a":"b"}}');
   const index = written.headers.get('x-vault-index') ?? '';
   const pieces = Buffer.from(index, 'base64').toString().split(':');
-  // What HashiCorp's ParseReplicationState takes: four pieces, and a MAC in hexadecimal, which may be empty.
+  // HashiCorp's ParseReplicationState expects four fields and a hexadecimal MAC, which may be empty.
   expect(pieces).toEqual(['v1', expect.stringMatching(/^[0-9a-f]{32}$/), expect.stringMatching(/^[1-9]\d*$/), '0', '']);
   expect((await ask('GET', index)).status).toBe(200);
 
@@ -34,7 +34,7 @@ test('a write tells its place, which the next read is given; a place that was ne
   for (const odd of [elsewhere, 'AAAA', '%%']) expect((await ask('GET', odd)).status).toBe(200);
 });
 
-test('a sealed node says how it is, and is unsealed, whatever index a client knows of', async () => {
+test('a sealed node reports its status regardless of the client\'s index', async () => {
   const { body } = await node.call('GET', 'sys/seal-status');
   const later = Buffer.from(`v1:${String(body['cluster_id'])}:999999999:0:`).toString('base64');
   await node.call('PUT', 'sys/seal');

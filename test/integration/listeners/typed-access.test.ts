@@ -9,7 +9,7 @@ import { type DevPostgresql, startDevPostgresql } from '@lockstep/dev-cluster/de
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
 import { loadProtos, serviceOf } from '@lockstep/server/listeners/grpc/protos';
 
-// Logins, tokens, leases and accounts of databases by typed messages, on a real connection: the same handlers as over HTTP.
+// Tests the typed login, token, lease and database RPCs against a running node.
 const protos = loadProtos();
 const login = 'lockstep.auth.v1.LoginService';
 const tokens = 'lockstep.auth.v1.TokenService';
@@ -64,7 +64,7 @@ async function write(path: string, body: Message): Promise<Message> {
   return answer.body['data'] as Message;
 }
 
-/** By the root token unless told otherwise; '' is none. */
+/** Calls an RPC with the root token by default. An empty `token` sends none. */
 async function call(
   name: string,
   message: Message,
@@ -90,7 +90,7 @@ async function call(
 
 async function refusal(...asked: Parameters<typeof call>): Promise<Pick<ServiceError, 'code' | 'details'>> {
   return await call(...asked).then(
-    (got) => expect.fail(`was not refused: ${JSON.stringify(got)}`),
+    (got) => expect.fail(`expected the call to fail: ${JSON.stringify(got)}`),
     ({ code, details }: ServiceError) => ({ code, details }),
   );
 }
@@ -104,7 +104,7 @@ const lookUp = (token: string): Promise<Message> => call(`${tokens}/LookupSelf`,
 const denied = { code: status.PERMISSION_DENIED, details: expect.any(String) };
 
 describe('logins', () => {
-  test('AppRole: in the usual mount and in another; a repeat with the same key takes the first token back', async () => {
+  test('AppRole login works on default and custom mounts, and an idempotent retry revokes the first token', async () => {
     for (const mount of ['approle', 'ci/builds']) {
       await write(`sys/auth/${mount}`, { type: 'approle' });
       await write(`auth/${mount}/role/web`, { role_id: 'web', token_policies: 'web', token_ttl: '1h' });
@@ -129,7 +129,7 @@ describe('logins', () => {
     expect(await refusal(`${login}/AppRoleLogin`, { mount: 'nowhere' }, { token: '' })).toEqual(denied);
   });
 
-  test('Kubernetes: by the token of a service account', async () => {
+  test('Kubernetes login accepts a service account token', async () => {
     const api = await startApiServer(() => Date.now());
     try {
       await write('sys/auth/kubernetes', { type: 'kubernetes' });
@@ -147,7 +147,7 @@ describe('logins', () => {
     }
   });
 
-  test('JWT: by what an issuer has signed', async () => {
+  test('JWT login accepts a token signed by the issuer', async () => {
     const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
     const pem = publicKey.export({ type: 'spki', format: 'pem' }).toString();
     await write('sys/auth/jwt', { type: 'jwt' });
@@ -164,7 +164,7 @@ describe('logins', () => {
     expect((await refusal(`${login}/JwtLogin`, forged, { token: '' })).code).toBe(status.INVALID_ARGUMENT);
   });
 
-  test('a name and a password; an unknown name and a wrong password are refused alike', async () => {
+  test('userpass login returns the same error for an unknown user and a wrong password', async () => {
     await write('sys/auth/userpass', { type: 'userpass' });
     await write('auth/userpass/users/ada', { password: 'right', token_policies: 'web' });
     expect(await logIn('UserpassLogin', { username: 'ada', password: 'right' })).toMatchObject({
@@ -175,7 +175,7 @@ describe('logins', () => {
     expect([wrong, wrong.code]).toEqual([unknown, status.INVALID_ARGUMENT]);
   });
 
-  test('the certificate of the connection', async () => {
+  test('certificate login uses the connection\'s client certificate', async () => {
     await write('sys/mounts/pki', { type: 'pki' });
     await write('pki/root/generate/internal', { common_name: 'clients', key_type: 'ec', ttl: '24h' });
     await write('pki/roles/client', { allow_any_name: true, key_type: 'ec', client_flag: true });
@@ -196,7 +196,7 @@ describe('tokens', () => {
   const create = async (message: Message, options?: Parameters<typeof call>[2]): Promise<Auth> =>
     (await call(`${tokens}/Create`, message, options))['auth'] as Auth;
 
-  test('are renewed and revoked by themselves, by whoever knows them, and by their accessors', async () => {
+  test('can be renewed by self, token or accessor, and revoked by accessor', async () => {
     const parent = await create({ policies: ['default'], ttl: '1h', meta: { team: 'a' } });
     expect(await lookUp(parent.client_token)).toMatchObject({ token: { meta: { team: 'a' }, creation_ttl: 3600 } });
     const renewed = { auth: { lease_duration: 7200 } };
@@ -211,7 +211,7 @@ describe('tokens', () => {
     expect((await refusal(`${tokens}/LookupAccessor`, { accessor: parent.accessor })).code).not.toBe(status.OK);
   });
 
-  test('end with the one that issued them, unless that was revoked alone', async () => {
+  test('are revoked with their parent, except by RevokeOrphan', async () => {
     const policy = 'path "auth/token/create" { capabilities = ["update"] }';
     await write('sys/policies/acl/issuer', { policy });
     for (const method of ['Revoke', 'RevokeOrphan']) {
@@ -225,7 +225,7 @@ describe('tokens', () => {
     }
   });
 
-  test('are made by roles', async () => {
+  test('can be created from a role', async () => {
     const role = { role_name: 'ci', allowed_policies: ['web'], orphan: true, token_period: '1h' };
     await call(`${tokens}/PutTokenRole`, role);
     expect(await call(`${tokens}/GetTokenRole`, { role_name: 'ci' })).toMatchObject({
@@ -243,7 +243,7 @@ describe('tokens', () => {
   });
 });
 
-test('accounts of a database, and their leases', { timeout: startedWithinMs }, async (context) => {
+test('issues database credentials and manages their leases', { timeout: startedWithinMs }, async (context) => {
   if (!('port' in postgresql)) return context.skip(postgresql.missing);
   await write('sys/mounts/database', { type: 'database' });
   await write('database/config/shop', {
@@ -283,7 +283,7 @@ test('accounts of a database, and their leases', { timeout: startedWithinMs }, a
   await call(`${leases}/ForgetLeases`, below);
   expect(await refusal(`${leases}/LookupLease`, { lease_id: last['lease_id'] })).toEqual(gone);
 
-  // What a batch token leases ends with it, however it is renewed.
+  // A lease cannot outlive its batch token, even if renewed.
   const batch = (await call(`${tokens}/Create`, { policies: ['web'], type: 'batch', ttl: '60s' }))['auth'] as Auth;
   const brief = await call(`${databases}/GetCredentials`, { role: 'reader' }, { token: batch.client_token });
   const renewed = await call(`${leases}/RenewLease`, { lease_id: brief['lease_id'], increment: '2h' });

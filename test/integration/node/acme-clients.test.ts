@@ -7,7 +7,8 @@ import { TrialDns } from '@lockstep/engine-pki/acme/acme-client.fixture';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
 
-// A client that is no work of ours, against a whole node. Its challenges answer at ports below 1024, on an address of this test's own.
+// Tests the lego ACME client against a running node. Its challenge servers use privileged ports on a dedicated loopback
+// address.
 const host = '127.0.88.1';
 let node: RealNode;
 let dns: TrialDns;
@@ -53,11 +54,11 @@ async function lego(kind: string, domain: string, ...command: readonly string[])
 }
 
 test.for(['http', 'tls'])(
-  'lego obtains, renews and revokes a certificate by %s',
+  'lego obtains, renews and revokes a certificate with the %s challenge',
   { timeout: 90_000 },
   async (kind, { skip }) => {
     if ((await lego(kind, 'x.example.test', '--version')).includes('exit 127')) skip('lego is not installed');
-    if (process.getuid?.() !== 0) skip('ports below 1024 are for root');
+    if (process.getuid?.() !== 0) skip('ports below 1024 require root');
     const domain = `${kind}.example.test`;
     dns.addresses.set(domain, host);
     expect(await lego(kind, domain, 'run')).toContain('Server responded with a certificate');

@@ -5,13 +5,13 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
 
-// A process of its own, which is told to write Node's report of itself, and then meets an error that nobody caught.
+// Runs a node process that writes a Node.js diagnostic report and then crashes with an uncaught error.
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-crash-'));
 const reports = join(directory, 'reports');
 const withinMs = 180_000;
-/** As an operator may have them there. */
+/** An environment variable in which operators commonly put a secret. */
 const variable = 'AWS_SECRET_ACCESS_KEY';
-/** As a parser or a driver may throw it. */
+/** Script that throws an error containing the secret, as a parser or driver might. */
 const crash = `process.once('SIGUSR2', () => {
   process.report.writeReport();
   const secret = process.env.${variable};
@@ -58,7 +58,7 @@ test(
 );
 
 test(
-  'a node that crashes leaves no secret: not in its last line, not in a report of Node, nor in any other file',
+  'a crash leaks no secret to the log, the diagnostic report or any other file',
   async () => {
     const [node] = cluster.nodes;
     if (node === undefined) return expect.unreachable();

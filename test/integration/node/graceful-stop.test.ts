@@ -23,7 +23,7 @@ async function beginWrite(node: KeptNode, key: string): Promise<() => Promise<un
   };
 }
 
-test('on SIGTERM a loaded leader hands over first, then finishes its requests', { timeout: 180_000 }, async () => {
+test('on SIGTERM a leader under load transfers leadership, then finishes its requests', { timeout: 180_000 }, async () => {
   const leader = await cluster.found('node-1');
   const followers = [await cluster.make('node-2'), await cluster.make('node-3')] as const;
   await Promise.all(followers.map((node) => node.joinBy(leader)));

@@ -34,8 +34,8 @@ async function found(): Promise<FoundedCluster> {
   });
 }
 
-// Each of two nodes, asked at the same time, has begun to initialize the cluster before it learns of the other.
-test('of two initializations the first in the log holds, for good; the other is nothing', async () => {
+// Simulates two nodes that handle `sys/init` concurrently.
+test('only the first of two initializations takes effect, even after a restart', async () => {
   const [first, second] = [await found(), await found()];
   const voters = { voters: [recordedNodeId], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
   const before = await open(emptyMemoryLogImage(voters));

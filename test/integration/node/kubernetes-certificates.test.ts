@@ -3,8 +3,8 @@ import { csrPem, type TrialKey, trialKey } from '@lockstep/x509/trial-csr.fixtur
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
 
-// What cert-manager's Vault issuer sends, request for request: its set-up, a health check, and for every certificate a login and a
-// signature, with every field as text.
+// Replays the requests of cert-manager's Vault issuer: setup, a health check, then a login and a signing request per
+// certificate. Every field is sent as a string.
 let node: RealNode;
 let key: TrialKey;
 let login: { readonly role_id: string; readonly secret_id: string };
@@ -78,11 +78,11 @@ async function signed(at: number): Promise<Answer> {
   );
 }
 
-test('a thousand certificate requests of cert-manager are all served', { timeout: 120_000 }, async () => {
+test('serves a thousand cert-manager certificate requests', { timeout: 120_000 }, async () => {
   expect((await node.call('GET', 'sys/health', { token: '' })).status).toBe(200);
   const serials = new Set<string>();
   let next = 0;
-  // As many at once as cert-manager's workers.
+  // The concurrency matches cert-manager's worker count.
   const worker = async (): Promise<void> => {
     for (let at = next++; at < 1000; at = next++) {
       const answer = await signed(at);

@@ -22,7 +22,7 @@ async function handshake(to: RealNode, options: ConnectionOptions): Promise<TLSS
   return socket;
 }
 
-// vault-java-driver offers nothing newer once it is given a CA certificate.
+// vault-java-driver supports at most TLS 1.2 when it is given a CA certificate.
 test('the HTTP listener accepts TLS 1.2 and prefers 1.3', async () => {
   expect((await handshake(node, { maxVersion: 'TLSv1.2' })).getProtocol()).toBe('TLSv1.2');
   expect((await handshake(node, {})).getProtocol()).toBe('TLSv1.3');
@@ -31,11 +31,11 @@ test('the HTTP listener accepts TLS 1.2 and prefers 1.3', async () => {
 test.each<[string, ConnectionOptions]>([
   ['TLS 1.1', { minVersion: 'TLSv1', maxVersion: 'TLSv1.1', ciphers: 'ALL:@SECLEVEL=0' }],
   ['every cipher without authenticated encryption', { maxVersion: 'TLSv1.2', ciphers: 'ALL:!AESGCM:!CHACHA20' }],
-])('it refuses %s', async (_, options) => {
+])('rejects %s', async (_, options) => {
   await expect(handshake(node, options)).rejects.toThrow(/alert (protocol version|handshake failure)/);
 });
 
-test('it refuses renegotiation', async () => {
+test('rejects renegotiation', async () => {
   const socket = await handshake(node, { maxVersion: 'TLSv1.2' });
   const outcome = await new Promise((resolve) => {
     socket.on('error', resolve).resume().renegotiate({}, resolve);

@@ -17,48 +17,48 @@ const levelDb = (words: string): Error =>
     }),
   });
 
-describe('a node that does not start', () => {
+describe('startup failures', () => {
   test.each([
     ['a full disk', system('ENOSPC')],
-    ['a quota that is used up', system('EDQUOT')],
-    ['a file that may not grow', system('EFBIG')],
-    ['a disk that fails', system('EIO')],
-    ['a file system that became read-only', system('EROFS')],
-    ['a full disk, in LevelDB\u2019s words', levelDb('No space left on device')],
-    ['a quota, in LevelDB\u2019s words', levelDb('Disk quota exceeded')],
-    ['a limit, in LevelDB\u2019s words', levelDb('File too large')],
-    ['a failing disk, in LevelDB\u2019s words', levelDb('Input/output error')],
-    ['a failing disk, in LevelDB\u2019s words with musl', levelDb('I/O error')],
-    ['a read-only file system, in LevelDB\u2019s words', levelDb('Read-only file system')],
-    ['a table that was cut, in LevelDB\u2019s words', levelDb('Invalid argument')],
-  ])('because of %s ends with 74, as docs/operations/disk.md promises, and says what to do', (_what, error) => {
+    ['an exceeded quota', system('EDQUOT')],
+    ['a file size limit', system('EFBIG')],
+    ['an I/O error', system('EIO')],
+    ['a read-only file system', system('EROFS')],
+    ['a full disk reported by LevelDB', levelDb('No space left on device')],
+    ['an exceeded quota reported by LevelDB', levelDb('Disk quota exceeded')],
+    ['a file size limit reported by LevelDB', levelDb('File too large')],
+    ['an I/O error reported by LevelDB', levelDb('Input/output error')],
+    ['an I/O error reported by LevelDB on musl', levelDb('I/O error')],
+    ['a read-only file system reported by LevelDB', levelDb('Read-only file system')],
+    ['a truncated table reported by LevelDB', levelDb('Invalid argument')],
+  ])('%s exits with 74 and suggests a fix', (_what, error) => {
     const { exitCode, message } = startFailure(error);
     expect(exitCode).toBe(74);
     expect(message).toContain(error.message);
-    expect(message).toMatch(/the disk is full or fails: .*start the node again/);
+    expect(message).toMatch(/the disk is full or failing: .*start the node again/);
     expect(message).not.toMatch(/\n\s+at /);
   });
 
   test.each([
-    ['a port that is taken', system('EADDRINUSE')],
-    ['a folder that it may not write', system('EACCES')],
-    ['a log that another process has open', levelDb('Resource temporarily unavailable')],
-    ['a wrong configuration', new LockstepError('invalid-input', 'node.id must be a number')],
-    ['a fault of the program', new TypeError('x is not a function')],
-  ])('because of %s ends with 1, and no word of the disk', (_what, error) => {
+    ['a port in use', system('EADDRINUSE')],
+    ['an unwritable directory', system('EACCES')],
+    ['a log locked by another process', levelDb('Resource temporarily unavailable')],
+    ['an invalid configuration', new LockstepError('invalid-input', 'node.id must be a number')],
+    ['a bug', new TypeError('x is not a function')],
+  ])('%s exits with 1 and does not mention the disk', (_what, error) => {
     const { exitCode, message } = startFailure(error);
     expect(exitCode).toBe(1);
     expect(message).not.toContain('the disk is full');
   });
 
-  test('because its data are damaged ends with 65', () => {
+  test('corrupt data exits with 65', () => {
     expect(startFailure(new LockstepError('damaged', 'the log is damaged')).exitCode).toBe(65);
   });
 });
 
 const hasPrlimit = spawnSync('prlimit', ['--version']).status === 0;
 
-describe('a node that is started on a full disk', () => {
+describe('startup on a full disk', () => {
   let directory: string;
   beforeEach(() => {
     directory = mkdtempSync(join(tmpdir(), 'lockstep-start-'));
@@ -66,8 +66,8 @@ describe('a node that is started on a full disk', () => {
   afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
   // LevelDB's first files are larger than 30 bytes; our own pointer to them is not.
-  test.for([0, 30])('with room for %i bytes a file, ends with 74 and names the file', async (bytes, context) => {
-    if (!hasPrlimit) context.skip('there is no prlimit command to fill a disk with');
+  test.for([0, 30])('exits with 74 if files are limited to %i bytes', async (bytes, context) => {
+    if (!hasPrlimit) context.skip('prlimit is not installed');
     const files = await openClusterFiles({ directory, nodes: 1, basePort: anyBasePort(), plainHttp: true });
     const configFile = files.nodes[0]?.configFile ?? '';
     // Without a handler SIGXFSZ ends the process before the write can fail.
@@ -75,7 +75,7 @@ describe('a node that is started on a full disk', () => {
     const main = join(import.meta.dirname, '../../../packages/server/src/main.ts');
     const node = [process.execPath, '--import', deaf, main, '--config', configFile];
     const run = spawnSync('prlimit', [`--fsize=${bytes}`, ...node], { encoding: 'utf8', timeout: 20_000 });
-    expect(run.stderr).toMatch(/^lockstep: .*the disk is full or fails: /m);
+    expect(run.stderr).toMatch(/^lockstep: .*the disk is full or failing: /m);
     expect(run.status).toBe(74);
   });
 });

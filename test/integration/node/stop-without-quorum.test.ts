@@ -10,18 +10,18 @@ import { openReceiver } from '../events/receiver.fixture.ts';
 import { requestDeadlineMs, stoppingWaitMs, stopMsMax } from '@lockstep/server/limits';
 import { RealNode, until } from '../../support/real-node.fixture.ts';
 
-// A node that is sealed during a background write is in the same position: it never applies that write.
+// This also covers a node that is sealed during a background write, since it never applies that write either.
 test('a node stops without waiting out a background write that is never applied', { timeout: 120_000 }, async () => {
   const { leader, token, stopFollowers } = await openCluster();
   await stopFollowers();
-  // This refusal needs no quorum. The node then tries to record its audit line in the log.
+  // This rejection needs no quorum. The node then tries to record its audit chain head in the log.
   expect((await leader.call('OPTIONS', 'sys/mounts', { token })).status).toBe(405);
   const started = performance.now();
   await leader.stop();
   expect(performance.now() - started).toBeLessThan(requestDeadlineMs / 2);
 });
 
-test('a stopping node answers a write that cannot reach a quorum', { timeout: 120_000 }, async () => {
+test('a stopping node responds to a write that cannot reach a quorum', { timeout: 120_000 }, async () => {
   const { leader, token, stopFollowers } = await openCluster();
   // The handler fetches these keys after its read and before its write. The quorum is lost in between.
   const fetched = Promise.withResolvers<ServerResponse>();

@@ -40,12 +40,12 @@ describe('the OpenAPI document', () => {
     });
   });
 
-  it('has the paths of the version that a kv mount has', async () => {
+  it('lists only the paths of a KV mount’s version', async () => {
     const paths = Object.keys(await pathsFor()).filter((path) => path.startsWith('/plain/'));
     expect(paths).toEqual(['/plain/{path}']);
   });
 
-  it('tells of a path that is read, listed and scanned as one GET', async () => {
+  it('merges read, list and scan into one GET operation', async () => {
     const { get } = (await pathsFor())['/plain/{path}'] as { readonly get: { readonly parameters: readonly object[] } };
     expect(get).toMatchObject({ summary: 'Read a secret' });
     expect(get).not.toHaveProperty('x-vault-list');
@@ -54,7 +54,7 @@ describe('the OpenAPI document', () => {
     );
   });
 
-  it('names each operation once', async () => {
+  it('has unique operation ids', async () => {
     const ids = Object.values(await pathsFor())
       .filter(isObject)
       .flatMap((path) => Object.values(path).filter(isObject))
@@ -64,7 +64,7 @@ describe('the OpenAPI document', () => {
     expect(ids.filter((id, at) => ids.indexOf(id) !== at)).toEqual([]);
   });
 
-  it('shows the mounts that the caller may use, and a stranger none', async () => {
+  it('lists only accessible mounts, and none without a token', async () => {
     const seen = Object.keys(await pathsFor(token));
     expect(seen.length).toBeGreaterThan(50);
     expect(seen.filter((path) => !path.startsWith('/team/pki/'))).toEqual([]);
@@ -73,12 +73,12 @@ describe('the OpenAPI document', () => {
 });
 
 it.each(nodePaths.engine.routes.map(({ operation, path }) => [operation, `sys/${path}`] as const))(
-  'a node answers %s %s itself',
+  '%s %s is a node-local route',
   (operation, path) => expect(nodeRoute({ operation, path: path.replace(':', '') })).toBeDefined(),
 );
 
 describe('help', () => {
-  it('on a path tells what it does and what it takes', async () => {
+  it('describes a path and its parameters', async () => {
     const { body } = await node.call('GET', 'team/pki/roles/web?help=1', { token });
     expect(body['help']).toContain('team/pki/roles/{name}');
     expect(body['help']).toMatch(/allowed_domains \(list\)/);
@@ -97,7 +97,7 @@ describe('help', () => {
     ['team/pki/roles/web?help=1', '', 403],
     ['secret/x?help=1', undefined, 404],
     ['sys/mounts?help=maybe', undefined, 400],
-  ])('%s, asked by "%s", is refused with %i', async (path, asker, status) => {
+  ])('rejects %s with token "%s" with status %i', async (path, asker, status) => {
     expect((await node.call('GET', path, asker === undefined ? {} : { token: asker })).status).toBe(status);
   });
 });

@@ -68,7 +68,7 @@ it('every absent path is one that OpenBao has', () => {
   expect(absent.filter((pattern) => !endpoints.some((one) => matches(pattern, one)))).toEqual([]);
 });
 
-it('an absent path answers like a Vault without the feature', async () => {
+it('an absent path returns the same error as a Vault without the feature', async () => {
   for (const pattern of absent) {
     const endpoint = endpoints.filter(isBuiltIn).find((one) => matches(pattern, one));
     if (endpoint === undefined) continue;

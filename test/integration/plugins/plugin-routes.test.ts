@@ -31,25 +31,25 @@ test.each([
   [{ sha256, command: 'odd --quiet', args: ['--loud'] }, 'must not specify args in command and args field'],
   [{ sha256, command: 'odd', version: 'new' }, 'version "new" is not a valid semantic version'],
   [{ sha256, command: 'odd', env: ['nothing'] }, 'env must have settings such as NAME=value'],
-  [{ sha256, command: 'odd', oci: true }, 'oci is not offered: plugins are files'],
+  [{ sha256, command: 'odd', oci: true }, 'oci is not supported: plugins must be local files'],
   [{ sha256, command: 'missing' }, 'the plugin "odd" can\'t be read on this node'],
   [{ sha256, command: 'link' }, 'the plugin "odd" is a symbolic link on this node'],
   [
     { sha256: '0'.repeat(64), command: 'odd' },
     `has the SHA-256 ${sha256} on this node, and ${'0'.repeat(64)} is pinned`,
   ],
-])('%o is not registered', async (body, why) => {
+])('rejects the registration %o', async (body, why) => {
   const refused = await node.call('POST', path, { body });
   expect(refused).toMatchObject({ status: 400, body: { errors: [expect.stringContaining(why)] } });
   expect((await node.call('GET', path)).status).toBe(404);
 });
 
-test('only plugins of databases are taken', async () => {
+test('accepts only database plugins', async () => {
   const refused = await node.call('POST', 'sys/plugins/catalog/secret/odd', { body: { sha256, command: 'odd' } });
   expect(refused).toMatchObject({ status: 400, body: { errors: [expect.stringContaining('are built in')] } });
 });
 
-test('what is registered is listed, used by connections, reloaded, and gone when it is taken out', async () => {
+test('lists, starts, reloads and deregisters a registered plugin', async () => {
   const body = { sha256, command: 'odd --quiet', env: ['TOKEN=the-token'] };
   expect((await node.call('POST', path, { body })).status).toBe(204);
   expect((await node.call('POST', path, { body: { ...body, version: '1.2.3' } })).status).toBe(204);

@@ -19,7 +19,7 @@ interface Told {
   readonly certificate: string;
 }
 
-/** Every kind of fact about people, what they are allowed, and what was given out to them. */
+/** Produces every fact type for users, identity, quotas, audit, forwarding, webhooks and leases. */
 export async function tellAccess(told: Told): Promise<void> {
   const write = async (path: string, data: { readonly [name: string]: unknown }): Promise<JsonObject> =>
     (await told.ask({ operation: 'write', path, data })).data ?? {};
@@ -77,7 +77,7 @@ async function forwarded({ record }: Told): Promise<void> {
     { type: 'mountForwarded', path: 'second/', isHeld: true, heldUntilMs: 0 },
     { type: 'mountForwarded', path: 'third/', isHeld: false, heldUntilMs: 0 },
     { type: 'mountMoved', path: 'third/' },
-    // Far from now: nothing of the story falls due by itself.
+    // Use a deadline in the far future so that it never expires during the scenario.
     { type: 'mountForwarded', path: 'fourth/', isHeld: true, heldUntilMs: 9_000_000_000_000 },
     { type: 'journalStarted', mount: 'fourth/', id: 'first' },
     { type: 'writeJournaled', mount: 'fourth/', path: 'data/a' },
@@ -105,7 +105,7 @@ async function audited(
   const head = { device: 'file', run: 'a-run', sequence: 7, hash: 'a-hash', timeMs: 1_770_000_000_000 };
   await record(rootMounts.audit, [auditFacts.encode({ type: 'chainHeadsReported', node: 1, heads: [head] })]);
 }
-/** By an authority that nobody has; it names one certificate. */
+/** A CRL with one entry, signed by a discarded test CA. */
 const crl = `-----BEGIN X509 CRL-----
 MIG6MGICAQEwCgYIKoZIzj0EAwIwDTELMAkGA1UEAwwCY2EXDTI2MTIxOTAyMTUy
 MloXDTM1MDMwNzAyMTUyMlowFDASAgEBFw0yNjEyMTkwMjE1MjJaoA4wDDAKBgNV
@@ -125,7 +125,7 @@ async function people(
     () => false,
     () => true,
   );
-  if (!refused) throw new Error('a wrong password was taken');
+  if (!refused) throw new Error('a wrong password was accepted');
   await write('auth/people/login/ada', { password: 'recorded' });
   await write('sys/auth/cert', { type: 'cert' });
   for (const name of ['web', 'gone']) await write(`auth/cert/certs/${name}`, { certificate, allowed_names: 'web' });
@@ -135,7 +135,10 @@ async function people(
   await ask({ operation: 'delete', path: 'auth/cert/crls/gone' });
 }
 
-/** Facts alone: a recorded cluster has no engine that gives something out, and nobody whom it could fall due for. */
+/**
+ * Records lease and mount lifecycle facts directly, because the recording has no external system to issue or revoke
+ * credentials.
+ */
 async function givenOut({ ask, record, mountId }: Told): Promise<void> {
   const tokenId = 'ab'.repeat(32);
   const token: readonly TokenFact[] = [
@@ -202,7 +205,7 @@ const plugins: readonly SystemFact[] = [
   { type: 'pluginDeregistered', name: 'recorded', version: 'v1.2.3' },
 ];
 
-/** What later versions must answer as this one does. */
+/** Reads whose responses later versions must reproduce. */
 export const accessQuestions: readonly Asked[] = [
   'sys/plugins/catalog/database/recorded',
   'auth/people/users/ada',

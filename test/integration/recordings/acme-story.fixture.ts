@@ -1,6 +1,9 @@
 import type { PkiFact } from '@lockstep/engine-pki/facts.generated';
 
-/** A client that orders a certificate by ACME, told in facts: a recorded cluster has no doors for its requests. */
+/**
+ * ACME directory of the scenario. Its facts are recorded directly, because the recording node has no listener for an
+ * ACME client.
+ */
 const directory = 'acme';
 const config = {
   isEnabled: true,

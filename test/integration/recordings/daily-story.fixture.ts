@@ -3,7 +3,7 @@ import type { Asked } from '../../support/recorded-node.fixture.ts';
 
 type Ask = (asked: Asked) => Promise<{ readonly data?: JsonObject }>;
 
-/** Every kind of fact of the engines that programs use daily, beside versioned secrets and certificates. */
+/** Produces every fact type of the transit, SSH, TOTP and KV version 1 engines. */
 export async function tellDailyUse(ask: Ask): Promise<void> {
   const write = async (path: string, data: { readonly [name: string]: unknown } = {}): Promise<JsonObject> =>
     (await ask({ operation: 'write', path, data })).data ?? {};
@@ -49,7 +49,7 @@ export async function tellDailyUse(ask: Ask): Promise<void> {
   await write('totp/code/ada', { code: 'wrong!' });
 }
 
-/** What later versions must answer as this one does. */
+/** Reads whose responses later versions must reproduce. */
 export const dailyQuestions: readonly Asked[] = [
   'plain/app/db',
   'transit/keys/app',

@@ -3,7 +3,7 @@ import type { Asked } from '../../support/recorded-node.fixture.ts';
 
 const credential = { rotation: 1, username: 'billing', secret: Buffer.from('static-password'), sinceMs: 1 };
 
-/** What only a database brings about, which a recording has none of. */
+/** Facts that are recorded directly because producing them would require a real database. */
 const facts: readonly DatabaseFact[] = [
   { type: 'connectionReset', name: 'shop' },
   { type: 'rootPasswordGenerated', connection: 'shop', password: Buffer.from('next-password') },

@@ -2,7 +2,10 @@ import { type LdapFact, ldapFacts } from '@lockstep/auth/ldap/facts.generated';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Asked } from '../../support/recorded-node.fixture.ts';
 
-/** Every kind of fact about people whom a directory knows, and about what tells others of them. `record` is for what needs a directory. */
+/**
+ * Produces every fact type for LDAP login and OIDC identity tokens. Uses `record` for facts that would require an LDAP
+ * server.
+ */
 export async function tellDirectory(
   ask: (asked: Asked) => Promise<{ readonly data?: JsonObject }>,
   record: (mount: string, facts: readonly Uint8Array[]) => Promise<void>,
@@ -41,7 +44,7 @@ export async function tellDirectory(
   );
 }
 
-/** What later versions must answer as this one does. */
+/** Reads whose responses later versions must reproduce. */
 export const directoryQuestions: readonly Asked[] = [
   'auth/ldap/config',
   'auth/ldap/users/ada',

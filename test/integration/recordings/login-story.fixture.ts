@@ -24,7 +24,10 @@ RIirvCCNdgi7Mtk=
 -----END CERTIFICATE-----
 `;
 
-/** Every kind of fact of the login methods. `record` is for those that need a provider. */
+/**
+ * Produces every fact type for AppRole, Kubernetes, JWT and OIDC login. Uses `record` for facts that would require an
+ * identity provider.
+ */
 export async function tellLogins(
   ask: Ask,
   record: (mount: string, facts: readonly Uint8Array[]) => Promise<void>,
@@ -78,7 +81,7 @@ export async function tellLogins(
   }
 }
 
-/** What later versions must answer as this one does. */
+/** Reads whose responses later versions must reproduce. */
 export const loginQuestions: readonly Asked[] = [
   'auth/approle/role/web',
   'auth/approle/role/web/role-id',

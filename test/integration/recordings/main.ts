@@ -1,4 +1,4 @@
-// What `npm run generate -- recording [NAME]` does: records a log and a snapshot as this version writes them, for later versions to replay.
+// `npm run generate -- recording [NAME]` records a log and a snapshot for later versions to replay.
 import { existsSync, mkdirSync, readdirSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { record } from './record.fixture.ts';
@@ -11,9 +11,9 @@ async function main(given: string | undefined): Promise<number> {
   mkdirSync(recordingsFolder, { recursive: true });
   const name = given ?? `v${readdirSync(recordingsFolder).length + 1}`;
   const folder = join(recordingsFolder, name);
-  if (!/^v\d{1,4}$/.test(name)) return refuse(`a recording is called v and a number, not ${name}`);
+  if (!/^v\d{1,4}$/.test(name)) return refuse(`invalid recording name "${name}"; use v followed by a number`);
   if (existsSync(folder))
-    return refuse(`${relative(root, folder)} is there already: what was recorded is never changed`);
+    return refuse(`${relative(root, folder)} already exists; recordings are immutable`);
   await record(folder, name);
   console.log(`recorded ${relative(root, folder)}: commit it`);
   return 0;

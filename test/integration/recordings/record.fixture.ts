@@ -24,7 +24,7 @@ const membership: Membership = {
   autoLeave: false,
 };
 
-/** Records the story as this version tells it, into a folder that must not be there yet. */
+/** Runs the scenario with the current build and writes the recording to `folder`, which must not exist. */
 export async function record(folder: string, name: string): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), 'lockstep-record-'));
   try {
@@ -36,7 +36,7 @@ export async function record(folder: string, name: string): Promise<void> {
 
 async function recordIn(directory: string, to: { readonly folder: string; readonly name: string }): Promise<void> {
   const clusterId = `recorded-${to.name}`;
-  // Made from the name, so that nobody takes it for a secret.
+  // Derive the key from the name to make clear that it is not a secret.
   const staticKey = createHash('sha256').update(`lockstep ${clusterId}`).digest();
   const founded = await foundCluster({
     clusterId,
@@ -58,10 +58,10 @@ async function recordIn(directory: string, to: { readonly folder: string; readon
   const endedMs = first.clock.wallMs();
   const image = first.image();
   const saved = story.savedFile;
-  if (saved === undefined) throw new Error('the story restores its state');
+  if (saved === undefined) throw new Error('the scenario must restore a snapshot');
   await first.close();
 
-  // A later run: another term, with a learner that came and went.
+  // Restart in a new term, after adding and removing a learner.
   const second = await openRecordedNode({ ...place, image: withMembers(image), startMs: endedMs });
   await second.ask({ operation: 'write', path: 'secret/data/last', data: { data: { n: 2 } }, token: rootToken });
   const answers = await answersOf(second, rootToken);
@@ -92,7 +92,7 @@ export function takeSnapshot(state: StateDb): Promise<{ readonly id: string; rea
 
 function metaOf(taken: { readonly id: string; readonly index: LogIndex }, image: MemoryLogImage): SnapshotMeta {
   const entry = image.entries.find(({ index }) => index === taken.index);
-  if (entry === undefined) throw new Error('the snapshot is of no entry of the log');
+  if (entry === undefined) throw new Error('the snapshot index is not in the log');
   return { ...taken, term: entry.term, membership };
 }
 

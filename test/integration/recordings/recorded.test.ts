@@ -68,7 +68,7 @@ async function digestOf(state: StateDb, folder: string, directory: string): Prom
   return digestOfSnapshot(join(snapshotsDirectory(join(directory, 'state')), `${id}.snap`), id, keyOf(folder));
 }
 
-/** Lists of certificate roles and token roles that Vault returns as null when they are empty. */
+/** Replaces empty lists in the matching fields with null, as Vault does for certificate and token roles. */
 function withNulls(data: unknown, fields: RegExp): object {
   const isNull = (name: string, value: unknown): boolean =>
     fields.test(name) && Array.isArray(value) && value.length === 0;
@@ -77,7 +77,10 @@ function withNulls(data: unknown, fields: RegExp): object {
   );
 }
 
-/** What changed on purpose: durations and roles of tokens are written as Vault writes them, and every issuer answers OCSP. */
+/**
+ * Updates a recorded response for intentional API changes: Vault's format for durations and roles, and OCSP signing on
+ * every issuer.
+ */
 function asWordedNow(path: string, data: unknown): unknown {
   if (path === 'pki/config/crl') return { ...(data as object), expiry: '48h' };
   if (path === 'auth/token/roles/nomad')
@@ -92,12 +95,12 @@ async function expectAnswers(node: RecordedNode, folder: string): Promise<void> 
   const { answers, rootToken } = readRecording(folder);
   for (const { asked, data } of answers) {
     const reply = await node.ask({ ...asked, token: rootToken });
-    // Later versions may answer more.
+    // Later versions may return additional fields.
     expect({ asked, data: reply.data }).toMatchObject({ asked, data: asWordedNow(asked.path, data) });
   }
 }
 
-/** A state that was replaced by the recorded snapshot, closed again. */
+/** Installs the recorded snapshot into a new state directory and closes the state. */
 async function installRecorded(folder: string, directory: string): Promise<void> {
   const { clusterId, snapshot } = readRecording(folder);
   const fails = (error: unknown): never => {
@@ -120,14 +123,14 @@ async function installRecorded(folder: string, directory: string): Promise<void>
 describe.each(names)('recording %s', (name) => {
   const folder = join(recordingsFolder, name);
 
-  it('comes to the same state and answers, from its first entry', async () => {
+  it('reproduces the state and responses when replayed from the first entry', async () => {
     const directory = newFolder();
     const node = await play(folder, directory, 'the first entry');
     expect(await digestOf(node.state, folder, directory)).toBe(readRecording(folder).digest);
     await expectAnswers(node, folder);
   });
 
-  it('comes to the same state and answers, from its snapshot on', async () => {
+  it('reproduces the state and responses when replayed from the snapshot', async () => {
     const directory = newFolder();
     await installRecorded(folder, directory);
     const node = await play(folder, directory, 'the snapshot');
@@ -135,18 +138,18 @@ describe.each(names)('recording %s', (name) => {
     await expectAnswers(node, folder);
   });
 
-  it('has a snapshot that opens to what it held', async () => {
+  it('has a snapshot that matches the recorded digest', async () => {
     const { snapshot, snapshotDigest } = readRecording(folder);
     expect(await digestOfSnapshot(snapshotPath(folder), snapshot.id, keyOf(folder))).toBe(snapshotDigest);
   });
 
-  it('is small', () => {
+  it('is smaller than 256 KiB', () => {
     const bytes = readdirSync(folder).reduce((sum, name) => sum + readFileSync(join(folder, name)).length, 0);
     expect(bytes).toBeLessThan(256 * 1024);
   });
 });
 
-describe('some recording', () => {
+describe('the set of recordings', () => {
   const codecs: { readonly [kind: string]: Pick<Codec<unknown>, 'decode'> } = {
     sys: systemFacts,
     policy: policyFacts,
@@ -178,7 +181,7 @@ describe('some recording', () => {
     });
     return (await Promise.all(each)).flat();
   };
-  /** Numbers of facts that are far from used up. */
+  /** Highest fact number to probe, well above any number in use. */
   const factNumberMax = 200;
   const isKnown = (codec: Pick<Codec<unknown>, 'decode'>, number: number): boolean => {
     try {
@@ -191,8 +194,8 @@ describe('some recording', () => {
   };
   const varint = (value: number): number[] => (value < 128 ? [value] : [(value % 128) + 128, value >> 7]);
 
-  it('knows the facts of every engine', () => {
-    // Version 1 of kv is mounted as kv, with its facts.
+  it('has a fact codec for every engine', () => {
+    // KV version 1 shares the mount type and facts of `kv`.
     const kinds = Object.values(engines).map(({ kind }) => (kind === 'kv-v1' ? 'kv' : kind));
     expect(kinds.filter((kind) => !(kind in codecs))).toEqual([]);
   });
@@ -207,13 +210,13 @@ describe('some recording', () => {
     expect(missing).toEqual([]);
   });
 
-  it('restores the state in the middle, and goes on from there', async () => {
+  it('covers a restore followed by more transactions', async () => {
     const controls = recordings.flatMap((folder) => readEntries(folder).filter((entry) => entry.type === 'control'));
     expect(controls.some((entry) => decodeControlEntry(entry.data).restore !== undefined)).toBe(true);
     expect((await transactions()).some((transaction) => transaction.restoredIndex > 0)).toBe(true);
   });
 
-  it('has every kind of entry, of expectation and of remembered outcome', async () => {
+  it('covers every type of entry, expectation and idempotency record', async () => {
     const types = new Set(recordings.flatMap((folder) => readEntries(folder).map((entry) => entry.type)));
     expect([...types].toSorted()).toEqual(['control', 'membership', 'noop', 'transactions']);
     const all = await transactions();

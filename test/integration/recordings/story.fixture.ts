@@ -34,7 +34,6 @@ export class Story {
     this.#rootToken = rootToken;
   }
 
-  /** Up to the snapshot. */
   async begin(): Promise<void> {
     await this.#write('sys/mounts/secret', { type: 'kv', options: { version: '2' } });
     await this.#write('sys/mounts/secret/tune', { description: 'tuned', max_lease_ttl: '24h' });
@@ -49,7 +48,7 @@ export class Story {
     await this.#authority();
   }
 
-  /** From the snapshot on: restored once, with another key, and with what only time brings. */
+  /** Runs the steps after the snapshot, including a restore, a key rotation and the expiry of records. */
   async goOn(): Promise<void> {
     await this.#restore();
     await this.#rotateKeyring();
@@ -77,7 +76,7 @@ export class Story {
     await sweep(this.#node.host, performance.now() + recordedDeadlineMs);
   }
 
-  /** What later versions must answer as this one does. */
+  /** Returns the requests whose responses later versions must reproduce. */
   async questions(): Promise<readonly Asked[]> {
     const { data: certificates } = await this.#ask({ operation: 'list', path: 'pki/certs' });
     const { data: accessors } = await this.#ask({ operation: 'list', path: 'auth/token/accessors' });
@@ -121,7 +120,7 @@ export class Story {
     ];
   }
 
-  /** None comes: a recorded cluster has no doors to come to. */
+  /** Records invitation and membership facts directly, because the recording node has no listener for joining nodes. */
   async #newcomers(): Promise<void> {
     const id = '00'.repeat(8);
     const made = { key: Buffer.alloc(32), note: 'for b', isVoter: true, createdMs: 0, expiresMs: 86_400_000 };
@@ -249,7 +248,7 @@ export class Story {
     });
   }
 
-  /** A transaction of which nothing happens. */
+  /** Records transactions whose expectations fail, so that they have no effect. */
   async #conflict(): Promise<void> {
     const mount = this.#mountId('secret/data');
     const fact: FactRecord = { mount: rootMounts.system, factVersion: 1, fact: raiseFactVersion(1) };
@@ -257,7 +256,7 @@ export class Story {
     await this.#recordFacts({ facts: [fact], expects: [{ kind: 'unchanged', mount, key: 'config', version: 1 }] });
   }
 
-  /** What the node restored its state from: a file that a replay must have at hand. */
+  /** The saved snapshot that the scenario restored. A replay needs this file. */
   get savedFile(): Buffer | undefined {
     return this.#savedFile;
   }

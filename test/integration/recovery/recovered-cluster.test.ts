@@ -14,9 +14,9 @@ import { type Credentials, enableEngines, issueCredentials, useCredentials } fro
 import { commandBytesMax } from '@lockstep/server/node/recovery/limits';
 import { type RecoveredNode, recoverNode, type RecoverOptions } from '@lockstep/server/node/recovery/recover-node';
 
-// At three in the morning two of three nodes are gone for good. The tests go on from each other.
+// Tests forced recovery after two of three nodes are permanently lost. The tests share state and run in order.
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-recover-'));
-/** Cold starts and elections on a machine that does ten other things. */
+/** Generous timeout for cold starts and elections on a busy machine. */
 const readyWithinMs = 120_000;
 const askEveryMs = 50;
 /** The recovering machine's clock is far behind the log's. */
@@ -80,13 +80,13 @@ async function call(
   return await adminCall({ address: http, caFile: cluster.caFile, method, path, ...more });
 }
 
-/** A node may not listen yet. */
+/** Polls until `probe` returns a value. Ignores errors, because the node may not be listening yet. */
 async function untilFound<T>(ask: () => Promise<T | undefined>): Promise<T> {
   const deadline = performance.now() + readyWithinMs / 2;
   for (;;) {
     const found = await ask().catch(() => undefined);
     if (found !== undefined) return found;
-    if (performance.now() > deadline) throw new Error('it did not come true');
+    if (performance.now() > deadline) throw new Error('timed out waiting for the condition');
     await new Promise((resolve) => setTimeout(resolve, askEveryMs));
   }
 }
@@ -142,14 +142,14 @@ test('an unsealed node that missed a key rotation catches up', { timeout: readyW
   expect((await call(at(2), 'POST', 'secret/data/rotated', { data: { word: 'plugh' } })).status).toBe(200);
 });
 
-test('nothing is recovered while the node runs', async () => {
+test('rejects recovery while the node is running', async () => {
   await expect(recover()).rejects.toMatchObject({
     code: 'failed-precondition',
     message: expect.stringMatching(/can't be opened/),
   });
 });
 
-test('of the last node of three, what would be is told, and changes nothing', { timeout: readyWithinMs }, async () => {
+test('a dry run on the last surviving node returns the plan and changes nothing', { timeout: readyWithinMs }, async () => {
   await leaseDatabaseUser();
   await Promise.all(nodes.map((node) => node.process.kill()));
   rmSync(at(1).data, { recursive: true });
@@ -162,14 +162,14 @@ test('of the last node of three, what would be is told, and changes nothing', { 
   expect(await recover({ isConfirmed: false })).toEqual(told);
 });
 
-test('nothing is recovered by a user whom the node does not run as, or by a command too long to be kept', async () => {
+test('rejects recovery by the wrong user or with an oversized command line', async () => {
   await expect(recover({ uid: 4_294_967_294 })).rejects.toThrow(/run this as that user, not as 4294967294/);
   const length = (bytes: number): Partial<RecoverOptions> => ({ command: 'x'.repeat(bytes), isConfirmed: false });
   expect(await recover(length(commandBytesMax))).toMatchObject({ refusals: [] });
   await expect(recover(length(commandBytesMax + 1))).rejects.toMatchObject({ code: 'invalid-input' });
 });
 
-test('a quorum that survives is not left behind', async () => {
+test('rejects recovery if a quorum survives', async () => {
   await expect(recover({ surviving: ['node-3'] })).rejects.toMatchObject({
     code: 'failed-precondition',
     message: expect.stringMatching(/are a quorum of the voters: start them/),
@@ -177,7 +177,7 @@ test('a quorum that survives is not left behind', async () => {
   expect((await recover({ isConfirmed: false, surviving: ['node-3'] })).refusals).toHaveLength(1);
 });
 
-test('a disk that went back is not recovered, nor one that no node ever used', async () => {
+test('rejects recovery of a quarantined or unused data directory', async () => {
   writeQuarantine(survivor().data, 'it forgot entry 7');
   await expect(recover()).rejects.toThrow(/is quarantined \(it forgot entry 7\)/);
   rmSync(join(survivor().data, 'QUARANTINED'));
@@ -185,7 +185,7 @@ test('a disk that went back is not recovered, nor one that no node ever used', a
   await expect(nowhere).rejects.toMatchObject({ code: 'not-initialized' });
 });
 
-test('a recovered node starts alone, is unsealed as ever, has all that it had, and says what happened', {
+test('a recovered node starts alone, unseals, keeps its data and reports the recovery', {
   timeout: readyWithinMs,
 }, async () => {
   const done = await recover();
@@ -230,7 +230,7 @@ test('a recovered cluster changes no external system until an operator resumes i
   await until(async () => (await users()).length === 0);
 });
 
-test('a recovered node has nobody to fetch a state from: it refuses to start without one, and keeps what is left', {
+test('a recovered node without its state refuses to start and leaves its files intact', {
   timeout: readyWithinMs,
 }, async () => {
   await survivor().process.kill();
@@ -260,7 +260,7 @@ test('a node that was left behind is fenced only by an unsealed node, even after
   await until(() => unsealed(survivor()));
   await until(async () => (await call(at(2), 'GET', 'sys/health')).body['standing'] === 'left-behind');
   expect((await call(at(2), 'GET', 'sys/health')).status).toBe(530);
-  expect((await call(at(2), 'GET', 'secret/data/kept')).text).toContain('went on without it, by force');
+  expect((await call(at(2), 'GET', 'secret/data/kept')).text).toContain('forcibly recovered without this node');
   expect(readFileSync(at(2).logFile, 'utf8')).toContain('"event":"left-behind"');
   await at(2).process.kill();
   const again = recover({ at: { configFile: at(2).configFile } });

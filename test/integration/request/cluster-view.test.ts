@@ -7,7 +7,7 @@ beforeAll(async () => {
 }, 60_000);
 afterAll(async () => await node.close());
 
-test('an alias is of a login mount that is there, the tokens’ own among them', async () => {
+test('an alias must refer to an existing auth mount, including the token mount', async () => {
   const { body } = await node.call('GET', 'sys/auth/token');
   const alias = { name: 'ann', mount_accessor: body['accessor'] };
   const made = await node.call('POST', 'identity/entity-alias', { body: alias });
@@ -19,7 +19,7 @@ test('an alias is of a login mount that is there, the tokens’ own among them',
   expect([unknown.status, unknown.body['errors']]).toEqual([400, ['invalid mount accessor "kv_1"']]);
 });
 
-test('signed tokens are issued by the cluster’s own address unless somebody says otherwise', async () => {
+test('the OIDC issuer defaults to the cluster’s address', async () => {
   const { body } = await node.call('GET', 'identity/oidc/.well-known/openid-configuration', { token: '' });
   expect(body['issuer']).toBe(`${node.files.http}/v1/identity/oidc`);
 });

@@ -8,13 +8,13 @@ beforeAll(async () => {
 });
 afterAll(() => node.close());
 
-test('an upgrade to versions loses no write that was acknowledged, and replaces none that has versions', async () => {
+test('upgrading a KV mount to version 2 loses no acknowledged write', async () => {
   await node.call('POST', 'sys/mounts/kv', { body: { type: 'kv' } });
   const paths = Array.from({ length: 40 }, (_, i) => `app/${i}`);
   const write = async (path: string, value: number): Promise<boolean> =>
     (await node.call('POST', `kv/${path}`, { body: { value } })).status === 204;
   await Promise.all(paths.map((path) => write(path, 0)));
-  // Writers of both forms go on while the mount is upgraded.
+  // Writes continue while the mount is upgraded.
   const unversioned = Promise.all(paths.map((path) => write(path, 1)));
   const upgraded = node.call('POST', 'sys/mounts/kv/tune', { body: { options: { version: '2' } } });
   const taken = await unversioned;
@@ -28,7 +28,7 @@ test('an upgrade to versions loses no write that was acknowledged, and replaces 
   expect((await node.call('POST', 'sys/mounts/kv/tune', { body: { options: { version: '1' } } })).status).toBe(400);
 });
 
-test('transit signs with slow keys in threads of their own, and tells by the status that a part of a batch failed', async () => {
+test('transit signs with slow keys in worker threads and reports partial batch failures in the status', async () => {
   await node.call('POST', 'sys/mounts/transit', { body: { type: 'transit' } });
   await node.call('POST', 'transit/keys/slow', { body: { type: 'ecdsa-p521' } });
   for (const scheme of [{}, { prehashed: true }]) {
@@ -47,7 +47,7 @@ test('transit signs with slow keys in threads of their own, and tells by the sta
   expect((await node.call('POST', 'transit/encrypt/app', { body: tolerant })).status).toBe(207);
 });
 
-test('transit writes nothing on its way', async () => {
+test('transit encryption does not write to the log', async () => {
   await node.call('POST', 'transit/keys/quick', { body: {} });
   const lastIndex = async (): Promise<number> =>
     Number((await node.call('GET', 'sys/leader')).body['raft_committed_index']);
@@ -55,11 +55,11 @@ test('transit writes nothing on its way', async () => {
   const requests = 30;
   for (let at = 0; at < requests; at++)
     expect((await node.call('POST', 'transit/encrypt/quick', { body: { plaintext: 'YQ==' } })).status).toBe(200);
-  // Some entries there are: the cluster remembers the audit's newest lines, twice a second.
+  // A few entries are expected, because audit chain heads are replicated twice a second.
   expect((await lastIndex()) - before).toBeLessThan(requests);
 });
 
-test('hashes and random bytes are to be had without any mount', async () => {
+test('sys/tools provides hashes and random bytes without a mount', async () => {
   const hashed = await node.call('POST', 'sys/tools/hash/sha2-256', { body: { input: 'aGVsbG8=' } });
   expect(hashed.body['data']).toEqual({ sum: '2cf24dba5fb0a30e26e83b2ac5b9e29e1b161e5c1fa7425e73043362938b9824' });
   const drawn = await node.call('POST', 'sys/tools/random/16', { body: { format: 'hex' } });

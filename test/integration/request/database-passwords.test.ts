@@ -6,8 +6,8 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { AdminAnswer } from '@lockstep/dev-cluster/admin-call';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
 
-// Passwords of accounts and administrators come by everywhere: they go into statements that fail, to servers that are gone, and into logins
-// that are refused. They may be in the answer to whoever asked for them, and nowhere else.
+// Database passwords pass through failing statements, unreachable servers and rejected logins. They may appear only in
+// the response to the client that requested them.
 
 const wrongPassword = 'canary-wrong-password';
 let node: RealNode;
@@ -28,7 +28,7 @@ describe.each(Object.entries(realDatabases))('%s', (name, start) => {
     await server?.stop();
   });
 
-  test('a password is in no log, audit, error, metric, process or file', { timeout: 240_000 }, async (context) => {
+  test('leaks no password to logs, audit, errors, metrics, process arguments or files', { timeout: 240_000 }, async (context) => {
     if (server === undefined) return context.skip(`${name} is not installed`);
     const refusals: AdminAnswer[] = [];
     const refused = async (path: string, body?: { readonly [field: string]: unknown }): Promise<void> => {

@@ -10,9 +10,10 @@ import { loadProtos, serviceOf } from '@lockstep/server/listeners/grpc/protos';
 import { bodyBytesMax } from '@lockstep/server/listeners/limits';
 import { openRealNode, type RealNode, until } from '../../support/real-node.fixture.ts';
 
-// No answer without a line, also where a door refuses by itself; and no answer at all where no line can be written.
+// Every response has an audit line, even if the listener rejects the request. If no line can be written, the request
+// fails.
 let node: RealNode;
-/** Stands where a secret would, in everything that is refused. */
+/** Marker that takes the place of a secret in rejected requests. */
 const canary = 'CANARY-5f2b0c1e';
 
 beforeAll(async () => {
@@ -49,7 +50,7 @@ function linesSince(before: number): readonly Line[] {
     .map((line): Line => JSON.parse(line));
 }
 
-/** As bytes would come: the path is not touched. */
+/** Sends a request without normalizing its path. */
 function raw(method: string, path: string, { body = '', headers = {} } = {}): Promise<number> {
   const { hostname, port } = new URL(node.files.http);
   return new Promise((resolve, reject) => {
@@ -84,7 +85,7 @@ function overGrpc(message: object): Promise<ServiceError | undefined> {
   });
 }
 
-describe('what a door refuses by itself has its line', () => {
+describe('audits requests that a listener rejects', () => {
   const secret = `{"data":{"password":"${canary}"`;
   test.each<
     [string, string, { body?: string; headers?: Record<string, string> }, number, Partial<Line['request']>, string]
@@ -184,8 +185,8 @@ describe('what a door refuses by itself has its line', () => {
   });
 });
 
-describe('a refusal’s line', () => {
-  test('says whose token was not allowed, and shows what it sent field by field', async () => {
+describe('the audit line of a rejected request', () => {
+  test('identifies the caller and includes the request fields', async () => {
     const made = await node.call('POST', 'auth/token/create', { body: { policies: ['default'], ttl: '1h' } });
     const { client_token: token, accessor } = made.body['auth'] as Record<string, string>;
     const before = node.audited.length;
@@ -202,7 +203,7 @@ describe('a refusal’s line', () => {
     expect(accessor).toBeDefined();
   });
 
-  test('of a stranger is short, whatever was sent', async () => {
+  test('is short for an unauthenticated client, regardless of request size', async () => {
     const before = node.audited.length;
     const body = { list: Array.from({ length: 20_000 }, () => 'a') };
     for (const path of ['secret/data/a', `secret/${'"'.repeat(500)}`, 'sys/internal/ui/mounts'])
@@ -211,7 +212,7 @@ describe('a refusal’s line', () => {
     expect(node.audited.length - before).toBeLessThan(3 * 2_000);
   });
 
-  test('has no token that stood in the path', async () => {
+  test('hashes a token that appears in the path', async () => {
     const before = node.audited.length;
     const [shaped, chosen] = [`hvs.${'a1B2'.repeat(22)}`, 'chosen-by-hand'];
     for (const token of [shaped, chosen])
@@ -223,8 +224,8 @@ describe('a refusal’s line', () => {
   });
 });
 
-describe('what a node answers by itself has its two lines where a token is asked for', () => {
-  test('and one where it is refused', async () => {
+describe('authenticated node-local requests', () => {
+  test('write two audit lines, or one if denied', async () => {
     const before = node.audited.length;
     expect((await node.call('POST', 'sys/storage/raft/compact', { body: {} })).status).toBe(200);
     expect((await node.call('POST', 'sys/seal', { body: {}, token: 'hvs.stranger' })).status).toBe(403);
@@ -236,7 +237,7 @@ describe('what a node answers by itself has its two lines where a token is asked
     ]);
   });
 
-  test('and one with a bounded number of uses has spent one', async () => {
+  test('consume a use of a limited-use token', async () => {
     const made = await node.call('POST', 'auth/token/create', { body: { policies: ['root'], ttl: '1h', num_uses: 2 } });
     const token = (made.body['auth'] as { readonly client_token: string }).client_token;
     const compact = async (): Promise<number> =>
@@ -244,7 +245,7 @@ describe('what a node answers by itself has its two lines where a token is asked
     expect([await compact(), await compact(), await compact()]).toEqual([200, 200, 403]);
   });
 
-  test('sealing this node included', async () => {
+  test('write both audit lines when sealing the node', async () => {
     const before = node.audited.length;
     expect((await node.call('POST', 'sys/seal', { body: {} })).status).toBe(204);
     expect(linesSince(before).map((line) => [line.type, line.request.path])).toEqual([
@@ -256,7 +257,7 @@ describe('what a node answers by itself has its two lines where a token is asked
   });
 });
 
-test('a moved file is written on until it is opened anew, and the chain holds over both', async () => {
+test('writes to a rotated file until it is reopened, and the hash chain spans both files', async () => {
   const moved = `${node.auditFile}.1`;
   renameSync(node.auditFile, moved);
   expect((await node.call('GET', 'sys/mounts')).status).toBe(200);
@@ -269,8 +270,8 @@ test('a moved file is written on until it is opened anew, and the chain holds ov
   expect(run.problems).toEqual([]);
 });
 
-describe('where no line can be written', () => {
-  test('nothing is answered and nothing is done, until it can again', async () => {
+describe('when the audit device fails', () => {
+  test('rejects requests without side effects until it recovers', async () => {
     await node.call('POST', 'secret/data/kept', { body: { data: { n: 1 } } });
     const folder = dirname(node.auditFile);
     rmSync(folder, { recursive: true });
@@ -279,7 +280,7 @@ describe('where no line can be written', () => {
     expect([refused.status, refused.text]).toEqual([503, expect.stringContaining('could not be audited')]);
     expect((await node.call('GET', 'secret/data/kept')).text).not.toContain('"n"');
     expect(await raw('GET', '/v1/secret/%2e%2e/x')).toBe(503);
-    // What needs no token is no secret, and tells the operator more than silence would.
+    // The health endpoint reveals no secrets, so it stays available to operators.
     expect((await node.call('GET', 'sys/health')).status).toBe(200);
     expect(node.logged).toMatch(/"event":"audit-sink-failed","sink":"file"[^\n]*the file was removed/);
     mkdirSync(folder);
@@ -293,8 +294,8 @@ describe('where no line can be written', () => {
   }
 });
 
-// The last one, since no stranger has a line for a while after it.
-test('a flood of strangers is counted', async () => {
+// This test must run last, because it exhausts the audit budget for unauthenticated requests.
+test('summarizes a flood of unauthenticated requests as a count', async () => {
   const before = node.audited.length;
   const flood = 2 * strangerLinesAtOnceMax;
   for (let sent = 0; sent < flood; sent += 50)
@@ -303,7 +304,7 @@ test('a flood of strangers is counted', async () => {
     );
   await until(async () => linesSince(before).reduce((sum, line) => sum + (line.strangers?.refused ?? 1), 0) >= flood);
   expect(linesSince(before).length).toBeLessThan(strangerLinesAtOnceMax + 200);
-  // Who is known has lines all the same.
+  // Authenticated requests are still audited individually.
   const known = node.audited.length;
   expect((await node.call('GET', 'sys/mounts')).status).toBe(200);
   expect(linesSince(known).filter((line) => line.strangers === undefined)).toHaveLength(2);

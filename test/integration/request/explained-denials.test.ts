@@ -3,7 +3,7 @@ import { statusMessageBytesMax } from '@lockstep/server/listeners/limits';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
 
 let node: RealNode;
-/** Has the policy `web` alone. */
+/** A token with only the `web` policy. */
 let token: string;
 beforeAll(async () => {
   node = await openRealNode();
@@ -23,7 +23,7 @@ async function newToken(policies: readonly string[]): Promise<string> {
   return String((made.body['auth'] as { readonly client_token: string }).client_token);
 }
 
-/** The id in a refusal. */
+/** Sends a request that must be denied and returns its denial id. */
 async function refusedId(path: string, body?: { readonly [name: string]: unknown }): Promise<string> {
   const refused = await node.call(body === undefined ? 'DELETE' : 'POST', path, { token, ...(body && { body }) });
   expect(refused.status).toBe(403);
@@ -38,8 +38,8 @@ async function explained(id: string): Promise<{ readonly [name: string]: unknown
   return answer.body['data'] as { readonly [name: string]: unknown };
 }
 
-describe('the id of a refusal', () => {
-  test('says who lacked what, and the rule that it suggests is enough', async () => {
+describe('a denial id', () => {
+  test('reports the missing capabilities and suggests a sufficient rule', async () => {
     const id = await refusedId('kv/a', { secret: 'CANARY' });
     const found = await explained(id);
     expect(found).toMatchObject({
@@ -59,15 +59,15 @@ describe('the id of a refusal', () => {
     expect(await explained(id)).toMatchObject({ allowed_now: true, suggested_rule: '' });
   });
 
-  test('tells of parameters by name, and never their values', async () => {
+  test('reports parameter names but never their values', async () => {
     await setPolicy('path "kv/*" { capabilities = ["create", "update"] allowed_parameters = { "a" = ["x"] } }');
     const id = await refusedId('kv/a', { a: 'CANARY' });
     const found = await explained(id);
-    expect(found['reason']).toBe('the value of the parameter "a" is not allowed, says the rule for "kv/*"');
+    expect(found['reason']).toBe('the value of the parameter "a" is not allowed, according to the rule for "kv/*"');
     expect(JSON.stringify(found)).not.toContain('CANARY');
   });
 
-  test('says nothing to its holder, and is refused when it was changed or made up', async () => {
+  test('is opaque to the client, and is rejected if altered or forged', async () => {
     const id = await refusedId('db/names-of-things');
     expect(Buffer.from(id, 'base64url').toString('latin1')).not.toMatch(/names|web/);
     const changed = `${id.slice(0, -2)}${id.endsWith('AA') ? 'BB' : 'AA'}`;
@@ -81,7 +81,7 @@ describe('the id of a refusal', () => {
     expect((await node.call('POST', 'sys/policies/explain', { token, body: { id } })).status).toBe(403);
   });
 
-  test('fits into a gRPC status with the longest path that it keeps; of a longer one it says so', async () => {
+  test('fits in a gRPC status, and reports a path that was too long to store', async () => {
     const id = await refusedId(`db/${'x'.repeat(310)}`);
     expect(`permission denied; to see why: lockstep policy explain ${id}`.length).toBeLessThan(statusMessageBytesMax);
     const longer = await refusedId(`db/${'x'.repeat(400)}`);
@@ -89,20 +89,20 @@ describe('the id of a refusal', () => {
     expect([refused.status, refused.text]).toEqual([400, expect.stringContaining('the path was too long')]);
   });
 
-  test('opens after a restart, and when its token has ended', async () => {
+  test('can be explained after a restart and after its token is revoked', async () => {
     const id = await refusedId('db/a');
     await node.call('POST', 'auth/token/revoke', { body: { token } });
     await node.stop();
     await node.start();
     expect(await explained(id)).toMatchObject({
-      reason: 'no rule is for "db/a"',
+      reason: 'no rule matches "db/a"',
       policies: ['web'],
       token_is_alive: false,
     });
   });
 });
 
-test('strangers get none, since there is nothing to explain', async () => {
+test('unauthenticated clients get no denial id', async () => {
   const refused = await node.call('GET', 'kv/a', { token: 'hvs.stranger' });
   expect([refused.status, refused.body['errors']]).toEqual([403, ['permission denied']]);
 });

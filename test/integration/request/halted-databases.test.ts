@@ -4,12 +4,12 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
 
 const patient = 300_000;
-/** More than a connection's pool holds, so that some only wait for their turn. */
+/** Exceeds the connection pool size, so that some requests queue. */
 const waiting = 10;
 /** Long enough for a request to get to its database on a busy machine. */
 const hasty = '8s';
 let node: RealNode;
-/** The way to a second connection to PostgreSQL. */
+/** Proxy for the second PostgreSQL connection. */
 let wire: Wire;
 const servers = new Map<string, RealDatabase>();
 
@@ -49,7 +49,7 @@ async function ask(name: string, timeout: string): Promise<Answer> {
   return { status: answer.status, text: await answer.text() };
 }
 
-/** Names of all accounts that were given out. */
+/** Issued usernames, by database. */
 const given = new Map<RealDatabase | undefined, string[]>();
 
 async function getAccount(name: string): Promise<void> {
@@ -66,7 +66,7 @@ async function nothingStaysBehind(): Promise<void> {
       .toEqual(given.get(server) ?? []);
 }
 
-test('who asks databases that hang is told so, and others give out accounts as before', {
+test('requests to hung databases time out while other databases keep issuing accounts', {
   timeout: patient,
 }, async () => {
   const hanging = ['MariaDB', 'Redis', 'slow'].filter((name) => servers.has(name));
@@ -97,11 +97,11 @@ test('who asks databases that hang is told so, and others give out accounts as b
   await nothingStaysBehind();
 });
 
-test('who asks a slow database gets an account late, or is told so in time; others wait for neither', {
+test('requests to a slow database succeed late or time out, without delaying other databases', {
   timeout: patient,
 }, async () => {
   await getAccount('slow');
-  // Each of its answers takes as long as somebody else's whole account.
+  // Delay each response until another connection has issued an account.
   let served = 0;
   wire.answersAfter = async () => {
     await getAccount('PostgreSQL');

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { openRealNode, type RealCall, type RealNode } from '../../support/real-node.fixture.ts';
 
-// What somebody may do depends on who he is, by whatever login, and changes at once.
+// Permissions follow the entity across auth methods, and changes take effect immediately.
 let node: RealNode;
 let accessor = '';
 beforeAll(async () => {
@@ -35,7 +35,7 @@ async function logIn(): Promise<{ readonly client_token: string; readonly entity
 const write = async (token: string, path: string): Promise<number> =>
   (await node.call('POST', path, { token, body: { a: '1' } })).status;
 
-test('each login of one role is the same entity, which is found by its alias', async () => {
+test('logins to one role share an entity, which can be looked up by alias', async () => {
   const [first, second] = [await logIn(), await logIn()];
   expect(first.entity_id).toMatch(/^[0-9a-f-]{36}$/);
   expect(second.entity_id).toBe(first.entity_id);
@@ -46,7 +46,7 @@ test('each login of one role is the same entity, which is found by its alias', a
   expect(found['id']).toBe(first.entity_id);
 });
 
-test('policies of the entity and of its groups count for tokens that are out already, templates filled in', async () => {
+test('entity and group policies, including templates, apply to existing tokens', async () => {
   const { client_token: token, entity_id } = await logIn();
   expect(await write(token, 'secret/alice/x')).toBe(403);
   await node.call('POST', `identity/entity/id/${entity_id}`, { body: { name: 'alice', policies: ['mine'] } });
@@ -66,7 +66,7 @@ test('policies of the entity and of its groups count for tokens that are out alr
   expect(await write(token, 'secret/ops')).toBe(403);
 });
 
-test('a role makes tokens for the names that it allows: each is one entity, whose rights they have', async () => {
+test('a token role’s entity alias gives tokens the permissions of that entity', async () => {
   await node.call('POST', 'auth/token/roles/jobs', { body: { allowed_entity_aliases: 'job-*', orphan: true } });
   const make = async (entity_alias: string) =>
     (await node.call('POST', 'auth/token/create/jobs', { body: { entity_alias, policies: ['default'] } })).body[
@@ -84,7 +84,7 @@ test('a role makes tokens for the names that it allows: each is one entity, whos
   expect(refused.status).toBe(403);
 });
 
-test('a disabled entity may do nothing, not even log in, until it is enabled', async () => {
+test('a disabled entity cannot use tokens or log in until it is enabled', async () => {
   const { client_token: token, entity_id } = await logIn();
   await node.call('POST', `identity/entity/id/${entity_id}`, { body: { disabled: true } });
   expect((await node.call('GET', 'auth/token/lookup-self', { token })).status).toBe(403);
@@ -93,7 +93,7 @@ test('a disabled entity may do nothing, not even log in, until it is enabled', a
   expect((await node.call('GET', 'auth/token/lookup-self', { token })).status).toBe(200);
 });
 
-test('groups may not hold each other', async () => {
+test('rejects cyclic group membership', async () => {
   const a = await dataOf('POST', 'identity/group', { body: { name: 'a' } });
   const b = await dataOf('POST', 'identity/group', { body: { name: 'b', member_group_ids: [a['id']] } });
   const answer = await node.call('POST', 'identity/group/name/a', { body: { member_group_ids: [b['id']] } });

@@ -5,14 +5,13 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
 
-// What operators have set to keep a cluster safe, on three real processes. The tests go on from each other.
+// Checks on three real nodes that security settings are durable. The tests depend on their order.
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-settings-'));
 const withinMs = 240_000;
 const choice = { directory, nodes: 3, basePort: anyBasePort(), plainHttp: true };
 let cluster: DevCluster;
 let before: object;
 
-/** Each with what is set. */
 const settings: readonly (readonly [path: string, body: object])[] = [
   ['sys/policies/acl/reader', { policy: 'path "secret/data/*" { capabilities = ["read"] }' }],
   ['sys/policies/password/long', { policy: 'length = 32\nrule "charset" { charset = "abcdef0123456789" }' }],
@@ -56,7 +55,10 @@ async function allOf(node: DevNode): Promise<object> {
   return read;
 }
 
-/** What they are for: after three wrong passwords the right one is refused too, wherever it is tried. */
+/**
+ * Logs in correctly, fails three times, then tries the correct password again, rotating over the nodes. Returns the
+ * statuses.
+ */
 async function lockedOutAfterThree(name: string): Promise<readonly number[]> {
   await cluster.call(await cluster.waitForLeader(), 'POST', `auth/people/users/${name}`, { password: 'correct horse' });
   const statuses: number[] = [];
@@ -68,7 +70,7 @@ async function lockedOutAfterThree(name: string): Promise<readonly number[]> {
 }
 
 test(
-  'every security setting holds on the next leader, without being set again',
+  'security settings survive a leader change',
   async () => {
     const first = await cluster.waitForLeader();
     expect((await cluster.call(first, 'PUT', 'sys/step-down')).status).toBe(204);
@@ -86,7 +88,7 @@ test(
 );
 
 test(
-  'and after all nodes were killed',
+  'security settings survive a crash of all nodes',
   async () => {
     await Promise.all(cluster.nodes.map(({ process }) => process.kill()));
     for (const { process } of cluster.nodes) process.start();

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { plaintextOnDisk } from '../../support/plaintext-on-disk.fixture.ts';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
 
-// A private key that a reply tells is told once: an idempotency key keeps it neither in the log nor in the state.
+// A generated private key is returned once. An idempotency key must not cause it to be stored in the log or the state.
 let node: RealNode;
 
 beforeAll(async () => {
@@ -24,15 +24,15 @@ async function once(key: string, path: string, body: object): Promise<{ status: 
   return { status: answer.status, data: (answer.body['data'] ?? {}) as Data, text: answer.text };
 }
 
-/** Each form in which a private key could lie about: text, PKCS #8, and for a curve the bare number. */
+/** Returns the encodings in which a private key could leak: PEM, PKCS #8 and the raw EC scalar. */
 function formsOf(pem: string): readonly (string | Buffer)[] {
   const key = createPrivateKey(pem);
   const { d } = key.export({ format: 'jwk' });
-  if (d === undefined) throw new Error('a private key has its number');
+  if (d === undefined) throw new Error('the JWK has no private scalar');
   return [pem.trim(), d, Buffer.from(d, 'base64url'), key.export({ type: 'pkcs8', format: 'der' })];
 }
 
-test('a repeat of what is stored nowhere is no option, whoever made the key', async () => {
+test('rejects an idempotency key when issuing or signing with no_store', async () => {
   const csr = csrPem({ key: await trialKey({ type: 'ec', bits: 256 }), commonName: 'a.example.com' });
   for (const [path, body] of [
     ['pki/issue/fleeting', {}],
@@ -43,7 +43,7 @@ test('a repeat of what is stored nowhere is no option, whoever made the key', as
   }
 });
 
-test('nothing on the disk lets a body be guessed: its hash takes a secret of the cluster', async () => {
+test('a request body cannot be guessed from the stored idempotency hash', async () => {
   const body = { data: { password: 'hunter2' } };
   await node.call('POST', 'sys/mounts/secret', { body: { type: 'kv', options: { version: '2' } } });
   expect((await once('known', 'secret/data/a', body)).status).toBe(200);
@@ -64,7 +64,7 @@ test('nothing on the disk lets a body be guessed: its hash takes a secret of the
   await node.start();
 });
 
-test('no private key of a reply is in the log or the state, but an authority’s own, once, where it is kept to sign', async () => {
+test('stores no returned private key, except one copy of a CA’s signing key', async () => {
   const leaf = await once('leaf-2', 'pki/issue/web', { common_name: 'b.example.com' });
   const root = await once('root-1', 'pki/root/generate/exported', {
     common_name: 'Exported',
@@ -79,7 +79,7 @@ test('no private key of a reply is in the log or the state, but an authority’s
     key_type: 'ec',
     ttl: '10h',
   });
-  expect([refused.status, refused.text]).toEqual([400, expect.stringContaining('held a secret that is not kept')]);
+  expect([refused.status, refused.text]).toEqual([400, expect.stringContaining('contained a secret that is not stored')]);
   await node.stop();
   const disk = await plaintextOnDisk(node.config);
   expect(disk.state.includes('once/')).toBe(true);

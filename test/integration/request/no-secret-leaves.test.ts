@@ -2,12 +2,12 @@ import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
 
-// Canaries go in wherever a secret may, in requests that are done and in such as are refused, and must come out nowhere but in answers.
+// Sends canary values wherever a secret is accepted, in successful and failing requests. They may appear only in
+// successful responses.
 const withinMs = 120_000;
 let node: RealNode;
 let count = 0;
 const canaries: string[] = [];
-/** What refusals said. */
 const refusals: string[] = [];
 
 function canary(): string {
@@ -34,7 +34,7 @@ beforeAll(async () => {
 }, withinMs);
 afterAll(() => node.close());
 
-/** Each mount with a path that takes secrets, and a body of them. */
+/** Paths that accept secrets, each with a body of canaries. */
 const taking: readonly (readonly [path: string, body: () => object])[] = [
   ['secret/data/a', () => ({ data: { password: canary(), nested: [{ deep: canary() }] } })],
   ['cubbyhole/a', () => ({ password: canary() })],

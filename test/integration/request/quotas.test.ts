@@ -12,7 +12,7 @@ beforeAll(async () => {
 });
 afterAll(() => node.close());
 
-test('an address that asks for more than its share is told to wait, and only where the quota is', async () => {
+test('rate-limits a client only on the quota’s path', async () => {
   await node.call('POST', 'sys/quotas/rate-limit/few', { body: { rate: 2, interval: '1h', path: 'secret/' } });
   expect((await node.call('GET', 'sys/quotas/rate-limit/few')).body['data']).toMatchObject({ rate: 2, interval: 3600 });
   const statuses: number[] = [];
@@ -23,7 +23,7 @@ test('an address that asks for more than its share is told to wait, and only whe
   expect((await node.call('GET', 'secret/none')).status).toBe(404);
 });
 
-test('a role that logs in too often is told to wait, and no other', async () => {
+test('rate-limits logins only for the quota’s role', async () => {
   await node.call('POST', 'sys/auth/approle', { body: { type: 'approle' } });
   const ids: string[] = [];
   for (const name of ['busy', 'calm']) {
@@ -44,7 +44,7 @@ test('a role that logs in too often is told to wait, and no other', async () => 
   expect((await node.call('POST', 'auth/approle/login', { token: '', body: { role_id: 123 } })).status).toBe(429);
 });
 
-test('a role that a login leaves to the mount, or spells otherwise, is counted all the same', async () => {
+test('counts logins that use the default role or a different letter case', async () => {
   const { publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const jwt_validation_pubkeys = [publicKey.export({ type: 'spki', format: 'pem' })];
   await node.call('POST', 'sys/auth/jwt', { body: { type: 'jwt' } });
@@ -58,14 +58,14 @@ test('a role that a login leaves to the mount, or spells otherwise, is counted a
   expect(statuses).toEqual([400, 429, 429, 400]);
 });
 
-test('what a node answers by itself is counted too', async () => {
+test('counts node-local requests', async () => {
   await node.call('POST', 'sys/quotas/rate-limit/leader', { body: { rate: 1, interval: '1h', path: 'sys/leader' } });
   const statuses: number[] = [];
   for (const path of ['leader', 'leader', 'seal-status']) statuses.push((await node.call('GET', `sys/${path}`)).status);
   expect(statuses).toEqual([200, 429, 200]);
 });
 
-test('who has no token takes a bounded number of steps towards a root token, each of which is audited', async () => {
+test('rate-limits unauthenticated generate-root requests', async () => {
   const asked = Array.from({ length: openStepsPerMinute + 5 }, async () => {
     const body = { nonce: 'x', key: 'y' };
     return (await node.call('PUT', 'sys/generate-root/update', { token: '', body })).status;
@@ -89,7 +89,7 @@ test.each([
   [{ path: 'secret/' }, "'rate' is invalid"],
   [{ rate: 1, path: 'nowhere/' }, 'invalid mount path'],
   [{ rate: 1, path: 'secret/', role: 'web' }, 'is not a valid auth method'],
-])('a quota of %j is refused', async (body, says) => {
+])('rejects the quota %j', async (body, says) => {
   const answer = await node.call('POST', 'sys/quotas/rate-limit/bad', { body });
   expect([answer.status, answer.text]).toEqual([400, expect.stringContaining(says)]);
 });

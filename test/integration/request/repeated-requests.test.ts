@@ -2,8 +2,8 @@ import { connect } from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { openRealNode, type RealNode, until } from '../../support/real-node.fixture.ts';
 
-// A repeat under an idempotency key takes the place of what was issued before. It must not do so for a try that its client has
-// given up: the client holds what a later try was given.
+// A retry with the same idempotency key replaces the credential issued earlier. An abandoned attempt must not do so,
+// because the client holds the credential from a later attempt.
 let node: RealNode;
 
 beforeAll(async () => {
@@ -36,23 +36,23 @@ async function isLive(serial: string): Promise<boolean> {
   return data.revocation_time === 0;
 }
 
-test('a repeat that comes after the answer takes the place of what came before', async () => {
+test('a retry after the response replaces the first certificate', async () => {
   const [first, second] = [await issue('after'), await issue('after')];
   expect([first.status, second.status]).toEqual([200, 200]);
   expect([await isLive(first.serial), await isLive(second.serial)]).toEqual([false, true]);
 });
 
-test('of two at once one is done, and the other is told to come again: nobody knows which of them was given up', async () => {
+test('of two concurrent requests with the same key, one succeeds and the other must retry', async () => {
   let contended = 0;
   for (let pair = 0; contended === 0 && pair < 100; pair++) {
     const key = `at-once-${pair}`;
     const both = await Promise.all([issue(key), issue(key)]);
     const done = both.filter(({ status }) => status === 200);
     const refused = both.filter(({ status }) => status !== 200);
-    // Whoever happens to come after the other is done repeats it.
+    // If the requests happen not to overlap, the second is an ordinary retry.
     expect(done.length).toBeGreaterThan(0);
     for (const { status, text } of refused)
-      expect([status, text]).toEqual([503, expect.stringContaining('was applied while this one was under way')]);
+      expect([status, text]).toEqual([503, expect.stringContaining('was applied concurrently')]);
     const live = await Promise.all(done.map(({ serial }) => isLive(serial)));
     expect(live.filter((one) => one).length).toBe(1);
     contended += refused.length;
@@ -60,7 +60,7 @@ test('of two at once one is done, and the other is told to come again: nobody kn
   expect(contended).toBeGreaterThan(0);
 });
 
-test('a repeat whose caller has gone changes nothing', async () => {
+test('a retry whose client has disconnected changes nothing', async () => {
   const { serial } = await issue('gone');
   const before = refusals();
   await leave('gone');
@@ -69,10 +69,10 @@ test('a repeat whose caller has gone changes nothing', async () => {
 });
 
 function refusals(): number {
-  return node.audited.split('the caller has gone').length - 1;
+  return node.audited.split('the client has disconnected').length - 1;
 }
 
-/** Sends such a request and goes, without waiting for an answer. */
+/** Sends an issue request and disconnects without waiting for the response. */
 function leave(key: string): Promise<void> {
   const [, host = '', port = ''] = /\/\/([\d.]+):(\d+)/.exec(node.files.http) ?? [];
   const text = JSON.stringify(body);

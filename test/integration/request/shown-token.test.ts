@@ -6,7 +6,8 @@ import { loadProtos, serviceOf } from '@lockstep/server/listeners/grpc/protos';
 import { plaintextOnDisk } from '../../support/plaintext-on-disk.fixture.ts';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
 
-// Clients keep the token that a lookup or a renewal answers with: it must be the one that they showed, and be nowhere else.
+// Clients store the token that a lookup or renewal returns. It must equal the presented token and must never be
+// persisted or logged.
 let node: RealNode;
 
 beforeAll(async () => {
@@ -45,7 +46,7 @@ async function overGrpc(name: 'LookupSelf' | 'RenewSelf', token: string): Promis
   }
 }
 
-test('a lookup of oneself answers the token that was presented, through both doors', async () => {
+test('lookup-self returns the presented token over HTTP and gRPC', async () => {
   const token = await newToken();
   expect(idIn(await node.call('GET', 'auth/token/lookup-self', { token }))).toBe(token);
   expect(idIn(await node.call('POST', 'auth/token/lookup', { body: {} }))).toBe(node.rootToken);
@@ -53,7 +54,7 @@ test('a lookup of oneself answers the token that was presented, through both doo
   expect(await overGrpc('RenewSelf', token)).toMatchObject({ auth: { client_token: token } });
 });
 
-test('a renewal answers it as client_token, and node-vault goes on with it', async () => {
+test('a renewal returns the presented token, which node-vault keeps using', async () => {
   const token = await newToken({ ttl: '1h' });
   const client = vault({ endpoint: node.files.http, token });
   const renewed = await client.tokenRenewSelf({ increment: '30m' });
@@ -62,7 +63,7 @@ test('a renewal answers it as client_token, and node-vault goes on with it', asy
   expect(client.token).toBe(token);
 });
 
-test('it is in no fact, no state, no log and no audit line, whatever was asked with it', async () => {
+test('the token appears in no fact, state, log or audit line', async () => {
   const token = await newToken({ policies: ['root'], ttl: '1h', num_uses: 20 });
   for (const [method, path, body] of [
     ['GET', 'auth/token/lookup-self', undefined],

@@ -9,7 +9,10 @@ import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts'
 import { pluginRoutes } from '@lockstep/server/features/plugins/plugin-routes';
 import { capabilityRoutes } from '@lockstep/server/request/capability-routes';
 
-/** Vault's root-protected paths: `x-vault-sudo` in its OpenAPI document, and what its handlers ask for besides. `+` is one segment, `*` any rest. */
+/**
+ * Vault's root-protected paths, from `x-vault-sudo` in its OpenAPI document and from checks in its handlers. `*`
+ * matches any suffix.
+ */
 const vaults = [
   'auth/token/accessors',
   'auth/token/revoke-orphan',
@@ -36,9 +39,12 @@ const vaults = [
   'sys/step-down',
 ];
 
-/** Besides: whoever changes members, or reads and replaces the whole state, rules the cluster. Only reads need no sudo there. */
+/**
+ * Additional paths where writes need sudo, because changing members or replacing the state gives control of the
+ * cluster.
+ */
 const ours = ['sys/cluster/*', 'sys/leases/resume', 'sys/rekey/*', 'sys/storage/raft/*'];
-/** What tells too much. */
+/** Routes that need sudo because they reveal sensitive data. */
 const secretive = [
   'list sys/cluster/invites',
   'read sys/storage/raft/snapshot',
@@ -70,7 +76,7 @@ function rowsOf(prefix: string, engine: Engine): readonly Row[] {
   return engine.routes.map((row) => ({ ...row, path: `${prefix}${row.path}` }));
 }
 
-// Only the rows are looked at: no handler runs, so the routes that a node makes need no node.
+// No handler runs here, so the route tables can be built without a node.
 const rows: readonly Row[] = [
   ...rowsOf('auth/token/', tokenEngineOf({} as Parameters<typeof tokenEngineOf>[0])),
   ...rowsOf('sys/', policyEngine),
@@ -84,7 +90,7 @@ const rows: readonly Row[] = [
   ...rowsOf('sys/', pluginRoutes({} as Parameters<typeof pluginRoutes>[0])),
 ].filter((row) => !row.isPublic);
 
-/** What a node answers by itself has no rows. */
+/** Node-local routes, which are in no engine's route table. */
 const local: readonly (readonly [Operation, string])[] = [
   ['write', 'sys/seal'],
   ['write', 'sys/generate-root/attempt'],
@@ -102,14 +108,14 @@ const local: readonly (readonly [Operation, string])[] = [
 const guarded = [...rows.filter((row) => row.needsSudo).map((row) => [row.operation, row.path] as const), ...local];
 
 test.each(rows.map((row) => [row.operation, row.path, row] as const))(
-  '%s %s asks for sudo where it must',
+  '%s %s has the expected sudo requirement',
   (...asked) => {
     const [operation, path, row] = asked;
     expect(row.needsSudo).toBe(needsSudo(operation, path));
   },
 );
 
-describe('whoever may do everything but sudo', () => {
+describe('a token with every capability except sudo', () => {
   let node: RealNode;
   let token: string;
   beforeAll(async () => {
@@ -122,7 +128,7 @@ describe('whoever may do everything but sudo', () => {
   afterAll(() => node.close());
 
   const methods = { read: 'GET', list: 'LIST', scan: 'SCAN', write: 'POST', patch: 'PATCH', delete: 'DELETE' } as const;
-  test.each(guarded)('is refused %s %s', async (operation, path) => {
+  test.each(guarded)('is denied %s %s', async (operation, path) => {
     const at = path.replaceAll(/:\w+\*?/g, 'x');
     const body = operation === 'write' ? { body: {} } : {};
     expect((await node.call(methods[operation], at, { token, ...body })).status).toBe(403);

@@ -27,7 +27,7 @@ const create = async (body: object, token?: string): Promise<Auth> =>
   await made('auth/token/create', { body: { ...body }, ...(token === undefined ? {} : { token }) });
 
 describe('a batch token', () => {
-  test('works like another, on its own record, until its time is over', async () => {
+  test('authenticates requests and is rejected if altered', async () => {
     const { client_token: token, accessor } = await create({ type: 'batch', policies: ['web'], ttl: '1h' });
     expect([token, accessor]).toEqual([expect.stringMatching(/^hvb\./), '']);
     expect((await node.call('POST', 'secret/a', { token, body: { a: '1' } })).status).toBe(204);
@@ -41,7 +41,7 @@ describe('a batch token', () => {
     ['auth/token/revoke-self', {}, 'batch tokens cannot be revoked'],
     ['auth/token/create', {}, 'batch tokens cannot create more tokens'],
     ['cubbyhole/x', { a: '1' }, 'only supported by'],
-  ])('is refused %s', async (path, body, says) => {
+  ])('cannot use %s', async (path, body, says) => {
     const { client_token: token } = await create({ type: 'batch', policies: ['root'], ttl: '1h' }).catch(
       async () => await create({ type: 'batch', policies: ['web', 'make'], ttl: '1h' }),
     );
@@ -52,7 +52,7 @@ describe('a batch token', () => {
     expect([answer.status, answer.text]).toEqual([400, expect.stringContaining(says)]);
   });
 
-  test('ends with the token that made it', async () => {
+  test('becomes invalid when its parent is revoked', async () => {
     const parent = await create({ policies: ['web', 'make'], ttl: '1h' });
     const { client_token: token } = await create({ type: 'batch', ttl: '1h' }, parent.client_token);
     expect((await node.call('GET', 'secret/a', { token })).status).toBe(200);
@@ -61,7 +61,7 @@ describe('a batch token', () => {
   });
 });
 
-test('a role says what its tokens are', async () => {
+test('a token role determines the properties of its tokens', async () => {
   await node.call('POST', 'auth/token/roles/ci', {
     body: {
       allowed_policies: 'web',
@@ -80,7 +80,7 @@ test('a role says what its tokens are', async () => {
   expect((await node.call('LIST', 'auth/token/roles')).body['data']).toEqual({ keys: ['ci'] });
 });
 
-test('a token is good only from the networks that it is bound to', async () => {
+test('a token is accepted only from its bound CIDRs', async () => {
   const near = await create({ policies: ['web'], bound_cidrs: ['127.0.0.0/8', '::1'] });
   const far = await create({ policies: ['web'], bound_cidrs: ['192.0.2.0/24'] });
   const read = async (token: string): Promise<number> => (await node.call('GET', 'secret/a', { token })).status;

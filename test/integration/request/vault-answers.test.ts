@@ -48,7 +48,7 @@ it.each<[string, object]>([
   ['sys/host-info', { host: { hostname: hostname() }, disk: [{ free: expect.any(Number) }] }],
   ['sys/mounts', { 'old/': { type: 'kv' }, 'named/': { type: 'transit' } }],
   ['auth/ldap/groups/ci/cd', { policies: ['teams'] }],
-])('GET %s answers those whose policies allow it', async (path, data) => {
+])('GET %s returns data only to authorized clients', async (path, data) => {
   expect(await dataOf(path)).toMatchObject(data);
   const { client_token } = await write('auth/token/create', { policies: ['teams'], no_default_policy: true });
   expect((await node.call('GET', path, { token: client_token as string })).status).toBe(403);

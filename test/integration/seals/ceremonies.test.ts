@@ -3,7 +3,8 @@ import type { AdminAnswer } from '@lockstep/dev-cluster/admin-call';
 import { type RealNode, until } from '../../support/real-node.fixture.ts';
 import { openVaultSealedNode, type VaultSealedNode } from '../../support/vault-sealed-node.fixture.ts';
 
-// One node, sealed by a key file, a key vault and shares. The tests go on from each other.
+// Uses one node with three seals: a key file, Azure Key Vault and Shamir shares. The tests share state and run in
+// order.
 let sealed: VaultSealedNode;
 let azure: VaultSealedNode['azure'];
 let node: RealNode;
@@ -32,7 +33,7 @@ async function ask(
   return answer.body;
 }
 
-/** Status, and the first message. */
+/** Sends a request and returns its status and first error message. */
 async function refusal(method: string, path: string, body?: { readonly [name: string]: unknown }): Promise<string> {
   const { status, body: answer } = await node.call(method, path, body === undefined ? {} : { body });
   return `${status} ${textsIn(answer, 'errors')[0] ?? ''}`;
@@ -42,7 +43,7 @@ describe('generate-root', () => {
   const attempt = 'sys/generate-root/attempt';
   const update = 'sys/generate-root/update';
 
-  test('refuses a share that nobody asked for, another nonce, the same share twice, and two at once', async () => {
+  test('rejects a share without an attempt, a wrong nonce, a duplicate share and a concurrent attempt', async () => {
     expect(await refusal('PUT', update, { nonce: 'x', key: keys[0] })).toBe('400 no root generation in progress');
     const { nonce } = await ask('PUT', attempt, {});
     expect(await refusal('PUT', attempt, {})).toBe('400 root generation already in progress');
@@ -57,7 +58,7 @@ describe('generate-root', () => {
     expect(await refusal('PUT', update, { nonce, key: keys[0] })).toMatch(/^400 given key has already been provided/);
   });
 
-  test('can be ended by nobody without a token once a share was given, and is over by itself after a time', async () => {
+  test('requires a token to cancel after a share was submitted', async () => {
     const stranger = await node.call('DELETE', attempt, { token: '' });
     expect(stranger.status).toBe(403);
     expect(await ask('GET', attempt)).toMatchObject({ started: true, progress: 1, otp: '' });
@@ -65,7 +66,7 @@ describe('generate-root', () => {
     expect(await ask('GET', attempt)).toMatchObject({ started: false, nonce: '', required: 3, otp_length: 36 });
   });
 
-  test('makes a root token that only the one-time password makes readable', async () => {
+  test('generates a root token encoded with the one-time password', async () => {
     const { nonce, otp } = await ask('PUT', attempt, {});
     for (const key of [keys[4], keys[1]]) await ask('PUT', update, { nonce, key });
     const done = await ask('PUT', update, { nonce, key: keys[2] });
@@ -81,14 +82,14 @@ describe('generate-root', () => {
   });
 });
 
-test('who has a token makes one at OpenBao\u2019s path as well, in an envelope; nobody else does', async () => {
+test('OpenBao\'s generate-root-token paths require a token and use the response envelope', async () => {
   const at = 'sys/generate-root-token';
   for (const method of ['GET', 'PUT', 'DELETE'])
     expect((await node.call(method, `${at}/attempt`, { token: '' })).status).toBe(403);
   const { nonce, otp } = Object((await ask('PUT', `${at}/attempt`, {}))['data']);
   expect(otp).toHaveLength(36);
   expect(await ask('PUT', `${at}/update`, { nonce, key: keys[0] })).toMatchObject({ data: { progress: 1 } });
-  // It is the same attempt by either name.
+  // Both paths refer to the same attempt.
   expect(await ask('GET', 'sys/generate-root/attempt')).toMatchObject({ nonce, progress: 1 });
   await ask('DELETE', `${at}/attempt`);
   expect(await ask('GET', `${at}/attempt`)).toMatchObject({ data: { started: false } });
@@ -97,7 +98,7 @@ test('who has a token makes one at OpenBao\u2019s path as well, in an envelope; 
 describe('rekey', () => {
   const init = 'sys/rekey/init';
 
-  test('is for who may, and refuses numbers that make no sense', async () => {
+  test('requires authorization and rejects invalid parameters', async () => {
     expect((await node.call('GET', init, { token: '' })).status).toBe(403);
     expect(await refusal('PUT', init, { secret_shares: 3, secret_threshold: 5 })).toMatch(
       /^400 secret_threshold must be/,
@@ -111,7 +112,7 @@ describe('rekey', () => {
     expect(await ask('GET', init)).toMatchObject({ started: false, required: 3 });
   });
 
-  test('brings new shares into force only once they were given', async () => {
+  test('activates new shares only after verification', async () => {
     const wanted = { secret_shares: 2, secret_threshold: 2, require_verification: true };
     const { nonce } = await ask('PUT', init, wanted);
     for (const key of [keys[0], keys[1]]) await ask('PUT', 'sys/rekey/update', { nonce, key });
@@ -132,7 +133,7 @@ describe('rekey', () => {
     keys = fresh;
   });
 
-  test('can not be cancelled, nor given more keys, while the new root key goes to the seals', async () => {
+  test('rejects cancellation and further shares while the seals wrap the new root key', async () => {
     const wanted = { secret_shares: 2, secret_threshold: 2, require_verification: true };
     const { nonce } = await ask('PUT', init, wanted);
     await ask('PUT', 'sys/rekey/update', { nonce, key: keys[0] });
@@ -140,7 +141,7 @@ describe('rekey', () => {
     const fresh = textsIn(made, 'keys_base64');
     const verification = made['verification_nonce'];
     await ask('PUT', 'sys/rekey/verify', { nonce: verification, key: fresh[0] });
-    // A seal that does not take the new root key leaves all as it was; the shares are asked for again.
+    // If a seal fails to wrap the new root key, nothing changes and the shares must be submitted again.
     azure.failWith = 403;
     expect(await refusal('PUT', 'sys/rekey/verify', { nonce: verification, key: fresh[1] })).toMatch(
       /^403 seal "azure"/,
@@ -165,7 +166,7 @@ describe('rekey', () => {
   });
 
   test(
-    'leaves the seals of before: the node opens by itself, and by the new shares',
+    'keeps auto-unseal working, and the new shares unseal the node',
     async () => {
       await ask('PUT', 'sys/mounts/secret', { type: 'kv', options: { version: '2' } });
       await ask('POST', 'secret/data/a', { data: { a: '1' } });
@@ -185,7 +186,7 @@ describe('rekey', () => {
 
 describe('the keyring', () => {
   test(
-    'turns under load without costing a request, and older keys still open',
+    'rotates under load without failing a request, and older data stays readable',
     async () => {
       const before = Number(Object((await ask('GET', 'sys/key-status'))['data']).term);
       const statuses = new Set<number>();
@@ -210,7 +211,7 @@ describe('the keyring', () => {
   );
 
   test(
-    'turns by itself once its key is old enough',
+    'rotates automatically after the configured interval',
     async () => {
       expect(await refusal('POST', 'sys/rotate/config', { interval: '1h' })).toMatch(/^400 interval must be/);
       expect(await refusal('POST', 'sys/rotate/config', { max_operations: 5 })).toMatch(/^400 max_operations must be/);
@@ -228,7 +229,7 @@ describe('the keyring', () => {
 });
 
 describe('seals', () => {
-  test('are listed, and one that opens nothing can not be the last', async () => {
+  test('are listed, and unknown or duplicate seals are rejected', async () => {
     expect(await ask('GET', 'sys/seals')).toMatchObject({
       data: {
         seals: [
@@ -244,7 +245,7 @@ describe('seals', () => {
   });
 
   test(
-    'come and go while the node serves; any one that is left opens it',
+    'can be added and removed online, and any remaining seal unseals the node',
     async () => {
       expect(await ask('DELETE', 'sys/seals/static')).toMatchObject({ warnings: [expect.stringContaining('Rekey')] });
       azure.rotateKey();
@@ -261,9 +262,9 @@ describe('seals', () => {
     startWithinMs,
   );
 
-  test('a seal that is not allowed to unwrap is refused, and the metric tells why', async () => {
+  test('rejects a seal that denies access, and reports the cause in a metric', async () => {
     azure.failWith = 403;
-    expect(await refusal('PUT', 'sys/seals/azure')).toMatch(/^403 seal "azure" refuses this node/);
+    expect(await refusal('PUT', 'sys/seals/azure')).toMatch(/^403 seal "azure" denied access/);
     azure.failWith = undefined;
     const metrics = await node.call('GET', 'sys/metrics');
     expect(metrics.text).toContain(
@@ -271,7 +272,7 @@ describe('seals', () => {
     );
   });
 
-  test('no secret of a seal is in the log, the audit or the metrics', async () => {
+  test('seal secrets never appear in logs, audit lines or metrics', async () => {
     const seen = `${node.logged}${node.audited}${(await node.call('GET', 'sys/metrics')).text}`;
     for (const secret of ['canary', ...keys]) expect(seen).not.toContain(secret);
   });

@@ -9,12 +9,13 @@ import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
 import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
 
-// Three real processes that open by keys in two clouds. The tests go on from each other; the clouds go one after the other.
+// Three node processes auto-unseal with AWS KMS and Azure Key Vault, which are shut down in turn. The tests share state
+// and run in order.
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-clouds-'));
 const startWithinMs = 240_000;
 const choice = { directory, nodes: 3, basePort: anyBasePort(), plainHttp: false };
 let azure: AzureOfTests;
-/** Without it Azure alone is asked. */
+/** The AWS emulator. If it is not installed, only Azure is tested. */
 let moto: Moto | undefined;
 let cluster: DevCluster;
 
@@ -71,7 +72,7 @@ async function startAll(): Promise<void> {
   await cluster.waitForLeader();
 }
 
-test('init gives recovery keys, and tells which seal there is', async () => {
+test('init returns recovery keys, and seal-status reports the seal type', async () => {
   expect(cluster.initialised).toMatchObject({ keys: [], keys_base64: [] });
   expect(cluster.initialised['recovery_keys']).toHaveLength(5);
   expect((await cluster.call(anyNode(), 'GET', 'sys/seal-status')).body).toMatchObject({
@@ -84,7 +85,7 @@ test('init gives recovery keys, and tells which seal there is', async () => {
 });
 
 test(
-  'three nodes that were killed at once serve again by themselves',
+  'three nodes auto-unseal after being killed together',
   async () => {
     const written = await cluster.call(anyNode(), 'POST', 'secret/data/kept', { data: { a: '1' } });
     expect(written.status).toBe(200);
@@ -98,7 +99,7 @@ test(
 );
 
 test(
-  'with one of the two keys destroyed they do as well',
+  'the nodes auto-unseal with one of the two cloud keys unavailable',
   async (context) => {
     if (moto === undefined) return context.skip('moto_server is not installed');
     await killAll();
@@ -111,13 +112,13 @@ test(
   startWithinMs,
 );
 
-/** What a step answered; fails where it was refused. */
+/** Sends a request, asserts that it succeeds and returns the body. */
 async function ask(
   method: string,
   path: string,
   body?: { readonly [name: string]: unknown },
 ): Promise<AdminAnswer['body']> {
-  // Any node does: they take turns.
+  // Any node can serve the request, so use them round-robin.
   const node = cluster.nodes[asked++ % cluster.nodes.length] ?? expect.unreachable();
   const { status, text, body: answer } = await cluster.call(node, method, path, body);
   expect([path, status < 300 ? text.slice(0, 0) : text]).toEqual([path, '']);
@@ -126,7 +127,7 @@ async function ask(
 let asked = 0;
 
 test(
-  'the keyring turns ten times under load, and no request is lost',
+  'the keyring rotates ten times under load without failing a request',
   async () => {
     const isOver = new AbortController();
     const statuses = new Map<number, number>();
@@ -153,7 +154,7 @@ test(
   startWithinMs,
 );
 
-test('a quorum of the keys makes a root token, through any node', async () => {
+test('a quorum of recovery keys generates a root token through any node', async () => {
   const keys: readonly string[] = Object(cluster.initialised)['recovery_keys'];
   const { nonce, otp } = await ask('PUT', 'sys/generate-root/attempt', {});
   await ask('PUT', 'sys/generate-root/update', { nonce, key: keys[4] });
@@ -168,7 +169,7 @@ test('a quorum of the keys makes a root token, through any node', async () => {
 });
 
 test(
-  'a quorum of the keys replaces them, once the new ones were given',
+  'a quorum of recovery keys rekeys the cluster after verification',
   async () => {
     const old: readonly string[] = Object(cluster.initialised)['recovery_keys'];
     const wanted = { secret_shares: 3, secret_threshold: 2, require_verification: true };
@@ -182,7 +183,7 @@ test(
       complete: true,
     });
     expect(await ask('GET', 'sys/seal-status')).toMatchObject({ sealed: false, n: 3, t: 2 });
-    // Every node has followed: each still opens what the others write.
+    // Every node has the new keys and can decrypt the other nodes' writes.
     for (const _ of cluster.nodes) await ask('POST', 'secret/data/after', { data: { a: '2' } });
     expect(await ask('GET', 'secret/data/kept')).toMatchObject({ data: { data: { a: '1' } } });
     newKeys = keys;
@@ -192,7 +193,7 @@ test(
 let newKeys: readonly string[] = [];
 
 test(
-  'with both keys destroyed the shares open it',
+  'recovery keys unseal the cluster with both cloud keys unavailable',
   async () => {
     await azure.close();
     await killAll();
@@ -209,6 +210,6 @@ test(
   startWithinMs,
 );
 
-test('no secret of a seal is in a log', () => {
+test('seal secrets never appear in logs', () => {
   for (const { logFile } of cluster.nodes) expect(readFileSync(logFile, 'utf8')).not.toContain('canary');
 });

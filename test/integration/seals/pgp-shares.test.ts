@@ -3,12 +3,12 @@ import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import type { AdminAnswer } from '@lockstep/dev-cluster/admin-call';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
 
-// Shares and tokens that only the holders of PGP keys can read, as GnuPG reads them. The tests go on from each other.
+// Tests PGP-encrypted key shares and root tokens by decrypting them with GnuPG. The tests share state and run in order.
 const startWithinMs = 60_000;
 const gpg: Gpg | undefined = openGpg();
 let publicKeys: readonly string[] = [];
 let node: RealNode;
-/** In hexadecimal, as their holders have decrypted them. */
+/** Decrypted key shares, in hex. */
 let shares: readonly string[];
 
 const textsIn = (body: AdminAnswer['body'], name: string): readonly string[] => {
@@ -46,12 +46,12 @@ beforeEach((context) => {
   if (gpg === undefined) context.skip('gpg is not installed');
 });
 
-test('init shows them encrypted', async () => {
+test('init returns PGP-encrypted shares and root token', async () => {
   expect(shares).toEqual([expect.stringMatching(/^[0-9a-f]{74}$/), expect.stringMatching(/^[0-9a-f]{74}$/)]);
   expect(await ask('GET', 'auth/token/lookup-self')).toMatchObject({ data: { policies: ['root'] } });
 });
 
-test('a rekey makes shares for each of them, and keeps the encrypted ones where it is told to', async () => {
+test('rekey encrypts a share for each PGP key and stores a backup on request', async () => {
   const wanted = { secret_shares: 2, secret_threshold: 2, pgp_keys: publicKeys, backup: true };
   const begun = await ask('PUT', 'sys/rekey/init', wanted);
   const fingerprints = textsIn(begun, 'pgp_fingerprints');
@@ -69,7 +69,7 @@ test('a rekey makes shares for each of them, and keeps the encrypted ones where 
   expect([gone.status, gone.body['errors']]).toEqual([400, ['no backed-up keys found']]);
 });
 
-test('a new root token is for one of them', async () => {
+test('generate-root encrypts the token for a PGP key', async () => {
   const { nonce, otp } = await ask('PUT', 'sys/generate-root/attempt', { pgp_key: publicKeys[1] });
   expect(otp).toBe('');
   await ask('PUT', 'sys/generate-root/update', { nonce, key: shares[0] });
@@ -78,7 +78,7 @@ test('a new root token is for one of them', async () => {
   expect((await node.call('GET', 'auth/token/lookup-self', { token })).status).toBe(200);
 });
 
-test("OpenBao's paths lead to the same, with an envelope", async () => {
+test('OpenBao\'s rotate paths perform a rekey and use the response envelope', async () => {
   const begun = await ask('PUT', 'sys/rotate/root/init', { secret_shares: 1, secret_threshold: 1 });
   const { nonce } = begun['data'] as { readonly nonce: string };
   await ask('PUT', 'sys/rotate/root/update', { nonce, key: shares[0] });
@@ -87,7 +87,7 @@ test("OpenBao's paths lead to the same, with an envelope", async () => {
   expect(await ask('GET', 'sys/seal-status')).toMatchObject({ n: 1, t: 1 });
 });
 
-test('where seals alone guard the root key, it is replaced without shares', async () => {
+test('rotates the root key without shares if only auto-unseal seals protect it', async () => {
   const refused = await node.call('POST', 'sys/rotate/root');
   expect([refused.status, refused.text]).toEqual([
     400,

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { openRealNode, type RealNode, until } from '../../support/real-node.fixture.ts';
 import { openVaultSealedNode, type VaultSealedNode } from '../../support/vault-sealed-node.fixture.ts';
 
-// A cluster that a key file, a key vault and shares open; and another one, where the key file is lost.
+// Restores a snapshot protected by a key file, Azure Key Vault and key shares into a cluster that lacks the key file.
 const withinMs = 120_000;
 const snapshot = 'sys/storage/raft/snapshot';
 let saved: VaultSealedNode;
@@ -35,12 +35,12 @@ async function exchange(
 }
 
 test(
-  'with one of two seals destroyed, a snapshot opens by the other one',
+  'restores a snapshot with the remaining seal if one of two is lost',
   async () => {
     const { node } = saved;
     await node.call('POST', 'sys/mounts/secret', { body: { type: 'kv', options: { version: '2' } } });
     await node.call('POST', 'secret/data/a', { body: { data: { value: 'kept' } } });
-    // What is written meanwhile is sealed by the keys of before, behind the restore in the log.
+    // Concurrent writes are encrypted with the old keys but may follow the restore in the log.
     const isOver = new AbortController();
     const writers = Array.from({ length: 4 }, async (_, writer) => {
       while (!isOver.signal.aborted) await other.call('POST', `cubbyhole/${writer}`, { body: { a: 1 } });

@@ -31,14 +31,14 @@ const sealOf = (token: string) =>
     randomBytes,
   );
 
-test('the transit engine of another cluster guards the root key, also once its key was rotated', async () => {
+test('another cluster\'s transit engine wraps the root key and unwraps it after a key rotation', async () => {
   const seal = sealOf(other.rootToken);
   const wrapped = await seal.wrap(rootKey, place, signal);
   expect((await other.call('POST', 'transit/keys/unseal/rotate', { body: {} })).status).toBeLessThan(300);
   expect((await seal.unwrap(wrapped, place, signal)).equals(rootKey)).toBe(true);
 });
 
-test('a periodic token lives for as long as the seal is asked now and then', async () => {
+test('a periodic token stays valid while the seal is used regularly', async () => {
   const { body } = await other.call('POST', 'auth/token/create', { body: { policies: ['root'], period: '1h' } });
   const seal = sealOf((body['auth'] as { readonly client_token: string }).client_token);
   const wrapped = await seal.wrap(rootKey, place, signal);
@@ -50,13 +50,13 @@ test('a periodic token lives for as long as the seal is asked now and then', asy
   await expect(seal.unwrap(wrapped, place, signal)).rejects.toMatchObject({ fault: 'forbidden' });
 });
 
-test('a token that may not is refused, and not told', async () => {
+test('rejects an unauthorized token without leaking it', async () => {
   const error: unknown = await sealOf('hvs.canary')
     .wrap(rootKey, place, signal)
     .catch((thrown: unknown) => thrown);
   expect(error).toMatchObject({
     fault: 'forbidden',
-    message: expect.stringMatching(/^seal "transit" refuses this node/),
+    message: expect.stringMatching(/^seal "transit" denied access/),
   });
   expect(String(Object(error).stack)).not.toContain('canary');
 });

@@ -36,7 +36,7 @@ async function overHttp(method: string, { token = node.rootToken, body = undefin
   return await fetch(`${node.files.http}/v1/${path}`, { method, headers, ...(body === undefined ? {} : { body }) });
 }
 
-/** What came of it: the reply, or the error. */
+/** Restores over gRPC and resolves with the response or the error. */
 function overGrpc(messages: readonly object[], token = node.rootToken): Promise<object> {
   const method = sys['RestoreSnapshot'] ?? expect.unreachable();
   const client = new Client(node.files.grpc, ChannelCredentials.createInsecure());
@@ -62,25 +62,25 @@ function overGrpc(messages: readonly object[], token = node.rootToken): Promise<
 const pieces = (of: Buffer): readonly object[] =>
   Array.from({ length: Math.ceil(of.length / 1000) }, (_, at) => ({ data: of.subarray(at * 1000, at * 1000 + 1000) }));
 
-describe('a restore is refused', () => {
+describe('rejects a restore', () => {
   test('without sudo', async () => {
     expect((await overHttp('POST', { token: weak, body: file })).status).toBe(403);
     expect(await overGrpc(pieces(file), weak)).toMatchObject({ code: status.PERMISSION_DENIED });
     expect(await value()).toBe('later');
   });
 
-  test('of a file that breaks off, over both doors alike', async () => {
+  test('of a truncated file over HTTP and gRPC', async () => {
     const half = file.subarray(0, file.length / 2);
     const got = await overHttp('POST', { body: half });
-    expect([got.status, await got.json()]).toEqual([400, { errors: ['the file is cut short'] }]);
+    expect([got.status, await got.json()]).toEqual([400, { errors: ['the file is truncated'] }]);
     expect(await overGrpc(pieces(half))).toMatchObject({
       code: status.INVALID_ARGUMENT,
-      details: 'the file is cut short',
+      details: 'the file is truncated',
     });
     expect(await value()).toBe('later');
   });
 
-  test('in one message, which could hold no state', async () => {
+  test('sent as a unary gRPC call', async () => {
     const { body } = await node.call('PUT', 'sys/storage/raft/snapshot-force', { token: weak });
     expect(body).toEqual({ errors: [expect.stringMatching(/^permission denied\n\* to see why/)] });
     const call = sys['Call'] ?? expect.unreachable();
@@ -99,7 +99,7 @@ describe('a restore is refused', () => {
 test.each([
   ['HTTP', async () => await (await overHttp('POST', { body: file })).json()],
   ['gRPC', async () => ({ data: await overGrpc(pieces(file)) })],
-])('a restore over %s brings back what was saved, and says where', async (_door, restore) => {
+])('a restore over %s brings back the saved data and returns its log index', async (_door, restore) => {
   await write('later');
   const appliedIndex = async (): Promise<number> =>
     Number((await node.call('GET', 'sys/leader')).body['raft_applied_index']);
@@ -107,12 +107,12 @@ test.each([
   const { data } = (await restore()) as { data: { index: number; snapshot_index: number; sealed?: boolean } };
   expect(await value()).toBe('saved');
   expect(data.index).toBeGreaterThan(before);
-  // The audit's newest lines may have been remembered since.
+  // Audit checkpoints may have advanced the log since the restore.
   expect(data.index).toBeLessThanOrEqual(await appliedIndex());
   expect([data.snapshot_index > 0, data.sealed ?? false]).toEqual([true, false]);
 });
 
-test('each has its lines in the audit', () => {
+test('audits every restore attempt', () => {
   const lines: { type: string; error?: string; request: { path: string; operation: string } }[] = node.audited
     .split('\n')
     .filter((line) => line.includes(`"${path}"`))

@@ -28,14 +28,14 @@ const open = async (of?: Parameters<typeof openRestoringNode>[0]): Promise<Resto
   return restoring;
 };
 
-/** What a file says of itself. */
+/** Parses a snapshot file and returns its header. */
 function headOf(file: Uint8Array): SavedSnapshot {
   const parser = new SavedFileParser({ onHead: () => undefined });
   parser.push(file);
   return parser.finish().saved;
 }
 
-/** The same chunks below another head, with a hash that fits. */
+/** Returns the file with a modified header and a recomputed checksum. */
 function withHead(file: Buffer, change: Partial<SavedSnapshot>): Buffer {
   const saved = headOf(file);
   const chunks = file.subarray(savedHead(saved).length, -32);
@@ -43,7 +43,7 @@ function withHead(file: Buffer, change: Partial<SavedSnapshot>): Buffer {
   return Buffer.concat([body, sha256(body)]);
 }
 
-/** A whole file around a snapshot, sealed by any keys. */
+/** Builds a complete snapshot file, encrypted with the given sealer. */
 function sealedFile(snapshot: Uint8Array, saved: SavedSnapshot, sealer: RecordSealer): Buffer {
   const head = savedHead({ ...saved, bytes: snapshot.length });
   const sealed = sealer.startBatch().seal(chunkPlace(sha256(head), 0, true), snapshot);
@@ -53,7 +53,7 @@ function sealedFile(snapshot: Uint8Array, saved: SavedSnapshot, sealer: RecordSe
   return Buffer.concat([body, createHash('sha256').update(body).digest()]);
 }
 
-/** The snapshot in a file, as these keys open it. */
+/** Decrypts a file's chunks and returns the snapshot. */
 function openedChunks(file: Uint8Array, sealer: RecordSealer | undefined): Buffer {
   const pieces: Buffer[] = [];
   let headHash: Uint8Array = new Uint8Array(0);
@@ -76,22 +76,22 @@ const flipped = (file: Buffer, at: number): Buffer => {
   return copy;
 };
 
-/** What a restore would change. */
+/** Captures the data, indexes and files that a restore would change. */
 async function fingerprint({ node, ask, directory }: RestoringNode): Promise<unknown> {
   const { data } = await ask({ operation: 'read', path: 'secret/data/app/db' });
   const left = readdirSync(join(directory, 'restores'));
   return { data, applied: node.state.appliedIndex, restored: node.state.restored, left };
 }
 
-describe('a restore is refused, and nothing is changed,', () => {
+describe('a restore is rejected without changes', () => {
   const refusals: readonly (readonly [string, (file: Buffer) => Buffer, object])[] = [
-    ['of a file that is cut', (file) => file.subarray(0, -40), { code: 'invalid-input', message: /cut short/ }],
-    ['of nothing', () => Buffer.alloc(0), { code: 'invalid-input', message: /cut short/ }],
-    ['of a flipped bit', (file) => flipped(file, 500), { code: 'invalid-input' }],
-    ['of something else', () => Buffer.from('PK something'), { code: 'invalid-input', message: /no saved snapshot/ }],
-    ['of a newer format', (file) => flipped(file, 4), { code: 'invalid-input', message: /has format 0/ }],
+    ['for a truncated file', (file) => file.subarray(0, -40), { code: 'invalid-input', message: /truncated/ }],
+    ['for an empty file', () => Buffer.alloc(0), { code: 'invalid-input', message: /truncated/ }],
+    ['for a flipped bit', (file) => flipped(file, 500), { code: 'invalid-input' }],
+    ['for a file that is not a snapshot', () => Buffer.from('PK something'), { code: 'invalid-input', message: /not a saved snapshot/ }],
+    ['for an unknown format version', (file) => flipped(file, 4), { code: 'invalid-input', message: /has format 0/ }],
     [
-      'of newer facts',
+      'for a newer fact version',
       (file) => withHead(file, { factVersion: newestFactVersion + 1, program: '9.0.0' }),
       {
         code: 'failed-precondition',
@@ -99,14 +99,14 @@ describe('a restore is refused, and nothing is changed,', () => {
       },
     ],
     [
-      "of another cluster's file",
+      'for another cluster\'s file',
       (file) => withHead(file, { clusterId: 'other' }),
-      { code: 'failed-precondition', message: /is of cluster other, not recorded-v1: restore it by force/ },
+      { code: 'failed-precondition', message: /belongs to cluster other, not recorded-v1: restore it by force/ },
     ],
     [
-      'of a head that somebody changed, whatever its hash says',
+      'for a modified header with a valid checksum',
       (file) => withHead(file, { index: 3 }),
-      { code: 'failed-precondition', message: /not sealed by keys of this cluster, or somebody changed it/ },
+      { code: 'failed-precondition', message: /not encrypted with this cluster's keys, or was modified/ },
     ],
   ];
 
@@ -122,7 +122,7 @@ describe('a restore is refused, and nothing is changed,', () => {
     expect(await fingerprint(restoring)).toEqual(before);
   });
 
-  test('of a file that other keys sealed', async () => {
+  test('for a file encrypted with other keys', async () => {
     const { save, restore } = await open();
     const file = await save();
     const keyring = new Keyring(recordedClusterId, [
@@ -132,12 +132,12 @@ describe('a restore is refused, and nothing is changed,', () => {
     const before = await fingerprint(restoring);
     await expect(restore(sealedFile(Buffer.alloc(100), headOf(file), foreign))).rejects.toMatchObject({
       code: 'failed-precondition',
-      message: expect.stringMatching(/not sealed by keys of this cluster/),
+      message: expect.stringMatching(/not encrypted with this cluster's keys/),
     });
     expect(await fingerprint(restoring)).toEqual(before);
   });
 
-  test('of what is sealed well and is no snapshot', async () => {
+  test('for correctly encrypted data that is not a snapshot', async () => {
     const { node, save, restore } = await open();
     const file = await save();
     const before = await fingerprint(restoring);
@@ -172,7 +172,7 @@ describe('a restore is refused, and nothing is changed,', () => {
     await node.keeper.openByItself(new AbortController().signal);
   });
 
-  test('where the disk would be full', async () => {
+  test('if it would fill the disk', async () => {
     let free = Number.MAX_SAFE_INTEGER;
     const { save, restore } = await open({ freeBytes: async () => free });
     const file = await save();
@@ -187,16 +187,16 @@ describe('a restore is refused, and nothing is changed,', () => {
     await expect(restore(file)).resolves.toMatchObject({ isSealed: false });
   });
 
-  test('while another is under way', async () => {
+  test('while another restore is in progress', async () => {
     const { save, restore } = await open();
     const file = await save();
     const [first, second] = await Promise.allSettled([restore(file), restore(file)]);
     expect(first.status).toBe('fulfilled');
-    expect(second).toMatchObject({ reason: { message: 'another restore is under way on this node' } });
+    expect(second).toMatchObject({ reason: { message: 'another restore is in progress on this node' } });
   });
 
   test.each([recordedClusterId, 'other'])(
-    'by force, of a modified file with key shares that names cluster %s',
+    'when forced with a modified, Shamir-sealed file of cluster %s',
     async (clusterId) => {
       const { node, save, restore } = await open();
       const { configuration } = await initialise({
@@ -214,7 +214,7 @@ describe('a restore is refused, and nothing is changed,', () => {
     },
   );
 
-  test('by force, of keys in a seal that the node does not have', async () => {
+  test('when forced with a file whose seal the node lacks', async () => {
     const { node, save, restore } = await open();
     const file = await save();
     const own = node.keeper.barrier.snapshots() ?? expect.unreachable();
@@ -224,14 +224,14 @@ describe('a restore is refused, and nothing is changed,', () => {
     const before = await fingerprint(restoring);
     await expect(restore(sealedFile(openedChunks(file, own), head, own), { force: true })).rejects.toMatchObject({
       code: 'failed-precondition',
-      message: expect.stringMatching(/guarded by seals that this node can't open \(other\)/),
+      message: expect.stringMatching(/protected by seals that this node can't open \(other\)/),
     });
     expect(await fingerprint(restoring)).toEqual(before);
   });
 });
 
 describe('a restore', () => {
-  test('brings back what was there, takes away what came later, and the log goes on', async () => {
+  test('brings back saved data, discards later writes and continues the log', async () => {
     const { node, ask, save, restore } = await open();
     const file = await save();
     const { index: savedAt } = headOf(file);
@@ -248,7 +248,7 @@ describe('a restore', () => {
     expect(await ask(at)).toMatchObject({ data: { data: { password: 'again' } } });
   });
 
-  test('may be done again, and of a snapshot that was saved after one', async () => {
+  test('can be repeated, including with a snapshot saved after a restore', async () => {
     const { ask, save, restore } = await open();
     const at = { operation: 'read', path: 'secret/data/n' } as const;
     const write = (n: number): Promise<unknown> =>
@@ -264,7 +264,7 @@ describe('a restore', () => {
     expect(await ask(at)).toMatchObject({ data: { data: { n: 2 } } });
   });
 
-  test('lets no decision through that was made by the state before it, whatever it expects', async () => {
+  test('rejects all transactions that were decided before it', async () => {
     const { node, save, restore, ask } = await open();
     const decide = (restoredIndex: number): Buffer => {
       const fact = policyFacts.encode({ type: 'policyWritten', name: 'late', text: 'path "a" { policy = "read" }' });
@@ -281,9 +281,9 @@ describe('a restore', () => {
     expect(await record(decide(index))).toMatchObject({ kind: 'applied' });
   });
 
-  test('of a snapshot from a longer log gives no version twice', async () => {
+  test('of a snapshot from a longer log never reuses a version', async () => {
     const { node, save, restore, ask } = await open();
-    // As if it came from a log that is a million entries further: sealed anew, since the head is bound to the chunks.
+    // Simulate a snapshot at index 1,000,000. Re-encrypt it, because the chunks are bound to the header.
     const file = await save();
     const saved = headOf(file);
     const own = node.keeper.barrier.snapshots() ?? expect.unreachable();
@@ -295,12 +295,12 @@ describe('a restore', () => {
     expect([again.versionOffset, again.index]).toEqual([1_000_000, node.state.appliedIndex]);
   });
 
-  test("by force takes the file's seal along: the node is sealed, and opens with the shares of then", async () => {
+  test('adopts the file\'s seal when forced, and the node unseals with the file\'s key shares', async () => {
     const { node, save, restore } = await open();
     const file = await save();
     const plain = openedChunks(file, node.keeper.barrier.snapshots());
 
-    // Another cluster, sealed by two of three shares; what it holds does not matter here, only that its keys open it.
+    // Create the keys of another cluster with a 2-of-3 Shamir seal. Its data is irrelevant here.
     const other = await initialise({
       clusterId: 'other',
       seals: [{ kind: 'shamir', shares: 3, threshold: 2 }],

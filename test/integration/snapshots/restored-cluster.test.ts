@@ -10,7 +10,7 @@ import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import { unarchived } from '@lockstep/storage/snapshot-archive/archive';
 import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
 
-// Restores on three real processes: what is kept, what is brought back, and what is refused.
+// Tests snapshot restores on a cluster of three node processes.
 const folder = mkdtempSync(join(tmpdir(), 'lockstep-restored-'));
 const timeoutMs = 180_000;
 let cluster: DevCluster;
@@ -60,7 +60,7 @@ async function save(of: DevCluster, node: DevNode): Promise<Buffer> {
   return body;
 }
 
-/** The hash at the end of the saved file in the archive. */
+/** Returns the id of the snapshot file in an archive, which is its trailing hash. */
 async function savedIdOf(archive: Buffer): Promise<string> {
   const pieces: Uint8Array[] = [];
   for await (const piece of unarchived(Readable.from([archive]))) pieces.push(piece);
@@ -73,7 +73,7 @@ async function restore(of: DevCluster, file: Buffer, force = false): Promise<{ s
   return { status, text: body.toString() };
 }
 
-/** Of the cluster, by whoever has that token. */
+/** Sends a request with the given token, to the leader by default. */
 async function as(
   token: string,
   { node, method, path, headers }: { node?: DevNode; method: string; path: string; headers?: Record<string, string> },
@@ -105,7 +105,7 @@ describe('a cluster', () => {
   let saved: Buffer;
 
   test(
-    'takes a restore through its leader alone; others say who that is, and change nothing',
+    'redirects a restore from a follower to the leader',
     async () => {
       const leader = await cluster.waitForLeader();
       const follower = cluster.nodes.find((node) => node !== leader)!;
@@ -118,7 +118,7 @@ describe('a cluster', () => {
   );
 
   test(
-    'is brought back to what it held, on every node, and goes on from there',
+    'restores the saved data on every node and accepts new writes',
     async () => {
       await put(cluster, 'kept', 'old');
       saved = await save(cluster, cluster.nodes[2]!);
@@ -138,7 +138,7 @@ describe('a cluster', () => {
   );
 
   test(
-    'takes tokens for so many uses for used up, wrapping tokens among them: nobody knows what happened to them since the snapshot',
+    'treats limited-use and wrapping tokens as spent after a restore',
     async () => {
       const leader = await cluster.waitForLeader();
       const made = async (asked: object): Promise<string> => {
@@ -166,7 +166,7 @@ describe('a cluster', () => {
   );
 
   test(
-    'whose node was down during a restore, and was killed, comes to the same state',
+    'catches up a node that was down during a restore',
     async () => {
       const leader = await cluster.waitForLeader();
       const down = cluster.nodes.find((node) => node !== leader)!;
@@ -184,7 +184,7 @@ describe('a cluster', () => {
   );
 
   test(
-    'whose leader dies in the middle of a restore is restored everywhere or nowhere',
+    'restores on all nodes or none if the leader dies during a restore',
     async () => {
       const leader = await cluster.waitForLeader();
       const file = await save(cluster, leader);
@@ -193,7 +193,7 @@ describe('a cluster', () => {
         ({ status }) => status,
         () => undefined,
       );
-      // As soon as another node holds the file: from here on it may be ordered any moment.
+      // Kill the leader as soon as a follower has the file, when the restore is about to be proposed.
       const other = cluster.nodes.find((node) => node !== leader)!;
       const id = await savedIdOf(file);
       await until(() => existsSync(join(folder, 'own', other.name, 'data', 'restores', `${id}.saved`)));
@@ -210,7 +210,7 @@ describe('a cluster', () => {
   );
 
   test(
-    'keeps the restored state when all of it is killed and started again',
+    'keeps the restored state after all nodes are killed and restarted',
     async () => {
       await Promise.all(cluster.nodes.map((node) => node.process.kill()));
       for (const node of cluster.nodes) node.process.start({ nodeArguments: [] });
@@ -223,7 +223,7 @@ describe('a cluster', () => {
 });
 
 test(
-  "another cluster's file is taken by force alone, and then opens with the seal that it was saved under",
+  'another cluster\'s snapshot requires force, and unseals with its original seal',
   async () => {
     await put(cluster, 'moved', 'along');
     const file = await save(cluster, await cluster.waitForLeader());
@@ -240,7 +240,7 @@ test(
     expect(await valueAt(other, other.nodes[0]!, 'own')).toBe('of the other');
     await other.stop();
 
-    // A cluster whose seal both have: as two that use one key of a KMS.
+    // Give the new cluster the same seal key, as if both used one KMS key.
     const sharing = { ...choice, directory: join(folder, 'sharing') };
     await openClusterFiles(sharing);
     copyFileSync(join(folder, 'own', 'seal.key'), join(sharing.directory, 'seal.key'));
@@ -248,7 +248,7 @@ test(
     try {
       const taken = await restore(taker, file, true);
       expect([taken.status, taken.text]).toEqual([200, expect.stringMatching(/"sealed":true/)]);
-      // Its own root token is gone with its state; the other cluster's is there.
+      // The restore replaced the destination's root token with that of the source cluster.
       const [node] = taker.nodes;
       await expect
         .poll(() => exchange(cluster, node!, { method: 'GET', path: 'secret/data/moved' }, taker.files.caFile), {

@@ -27,7 +27,7 @@ async function begin(): Promise<void> {
 
 const place = () => ({ directory, clusterId, staticKey: Buffer.from(staticKey, 'hex'), startMs: endMs });
 
-/** Ends the process as it were, and starts it again. */
+/** Simulates a process restart. */
 async function restart(): Promise<void> {
   const image = node.image();
   await node.close();
@@ -66,12 +66,12 @@ async function* once(file: Uint8Array): AsyncGenerator<Uint8Array> {
   yield file;
 }
 
-/** The file comes to the node, as from another. */
+/** Stores the file on the node, as if a peer had sent it. */
 const give = (file: Buffer): Promise<unknown> => node.folder.write(once(file), () => undefined);
 const isPending = (): boolean => node.restores.pending !== undefined;
 
-describe('a restore whose file is nowhere yet', () => {
-  test('holds up what follows it, control entries included, through restarts, until the file is there', async () => {
+describe('a restore whose file is not available yet', () => {
+  test('blocks all later entries, across restarts, until the file arrives', async () => {
     await begin();
     await write(1);
     const file = await save();
@@ -82,7 +82,7 @@ describe('a restore whose file is nowhere yet', () => {
     rotate();
     await until('the restore is committed', isPending);
     const ordered = node.restores.pending?.index ?? expect.unreachable();
-    await until('what follows is committed', () => node.consensus.status().raft.commit > ordered);
+    await until('the next entry is committed', () => node.consensus.status().raft.commit > ordered);
     expect([node.state.appliedIndex, keyVersion()]).toEqual([before, versionBefore]);
 
     await restart();
@@ -90,9 +90,9 @@ describe('a restore whose file is nowhere yet', () => {
     expect(node.state.appliedIndex).toBeLessThan(ordered);
     expect(keyVersion()).toBe(versionBefore);
     await give(file);
-    await until('it is in place', () => node.state.appliedIndex > ordered);
+    await until('the restore is installed', () => node.state.appliedIndex > ordered);
     expect(node.state.restored).toMatchObject({ index: ordered, savedId: idOf(file) });
-    await until('the control entry after it is in force', () => keyVersion() === versionBefore + 1);
+    await until('the next control entry takes effect', () => keyVersion() === versionBefore + 1);
     expect(await read()).toEqual({ n: 1 });
     await write(3);
 
@@ -101,7 +101,7 @@ describe('a restore whose file is nowhere yet', () => {
     expect(await read()).toEqual({ n: 3 });
   });
 
-  test('gives way to a later restore', async () => {
+  test('is superseded by a later restore', async () => {
     await begin();
     await write(1);
     const file = await save();
@@ -109,13 +109,13 @@ describe('a restore whose file is nowhere yet', () => {
     await until('the first is committed', isPending);
     order(idOf(file));
     await give(file);
-    await until('the second is in place', () => node.state.restored?.savedId === idOf(file));
+    await until('the second restore is installed', () => node.state.restored?.savedId === idOf(file));
     await write(4);
     expect(await read()).toEqual({ n: 4 });
   });
 });
 
-test('a state that was replaced by one of before a restore, with the control record of after it, is restored again', async () => {
+test('repeats a restore if the state predates it but the control record is newer', async () => {
   await begin();
   await write(1);
   const file = await save();
@@ -123,7 +123,7 @@ test('a state that was replaced by one of before a restore, with the control rec
   await write(2);
   const earlier = await takeSnapshot(node.state);
   order(idOf(file));
-  await until('it is in place', () => node.state.restored !== undefined && !isPending());
+  await until('the restore is installed', () => node.state.restored !== undefined && !isPending());
   const { controlIndex, controlRecord, appliedIndex } = node.state;
   const image = node.image();
   const folder = snapshotsDirectory(join(directory, 'state'));
@@ -151,19 +151,19 @@ test('a state that was replaced by one of before a restore, with the control rec
   expect(await read()).toEqual({ n: 1 });
 });
 
-test("the log's time is no earlier than when the restore was ordered, on a node that starts again as on one that ran", async () => {
+test('advances the log time to the restore\'s time, also after a restart', async () => {
   await begin();
   const file = await save();
   await give(file);
   const later = node.clock.wallMs() + 3_600_000;
   order(idOf(file), later);
-  await until('it is in place', () => node.state.restored !== undefined && !isPending());
+  await until('the restore is installed', () => node.state.restored !== undefined && !isPending());
   expect(node.machine.lastTimeMs()).toBe(later);
   await restart();
   expect(node.machine.lastTimeMs()).toBe(later);
 });
 
-test('a restore that a newer snapshot of another node passed is forgotten', async () => {
+test('drops a pending restore that a newer Raft snapshot covers', async () => {
   await begin();
   order('cd'.repeat(32));
   await until('it is committed', isPending);
@@ -174,8 +174,8 @@ test('a restore that a newer snapshot of another node passed is forgotten', asyn
   expect(isPending()).toBe(false);
 });
 
-describe('what a node gives others', () => {
-  test('is the file, in any pieces, and a receipt only while it holds it', async () => {
+describe('serving restore files to peers', () => {
+  test('returns any range of a file, and a receipt only if the file is stored', async () => {
     await begin();
     const file = await save();
     const id = idOf(file);

@@ -55,8 +55,8 @@ async function overGrpc(token = node.rootToken): Promise<Buffer> {
   return Buffer.concat(pieces);
 }
 
-describe('a snapshot is not given', () => {
-  test('without a token, or to one that may not use sudo there', async () => {
+describe('rejects a snapshot request', () => {
+  test('without a token or without sudo', async () => {
     expect((await overHttp('')).status).toBe(403);
     expect((await overHttp(weak)).status).toBe(403);
     await expect(overGrpc(weak)).rejects.toMatchObject({ code: status.PERMISSION_DENIED });
@@ -67,7 +67,7 @@ describe('a saved snapshot', () => {
   test.each([
     ['HTTP', async () => Buffer.from(await (await overHttp()).arrayBuffer())],
     ['gRPC', () => overGrpc()],
-  ])('over %s is a whole file that says what it is', async (_door, save) => {
+  ])('over %s is a complete file with correct metadata', async (_door, save) => {
     const before = Date.now();
     const bytes = await save();
     const file = join(node.config.dataDirectory, 'saved');
@@ -90,14 +90,14 @@ describe('a saved snapshot', () => {
     expect(Math.abs(found.logTimeMs - before)).toBeLessThan(60_000);
   });
 
-  test('holds nothing of the state in plain, names included', async () => {
+  test('contains no plaintext keys or values', async () => {
     const bytes = await overGrpc();
     expect(bytes.includes(canary)).toBe(false);
     expect(bytes.includes('secret')).toBe(false);
     expect(bytes.includes('s/root/')).toBe(false);
   });
 
-  test('holds every write that was acknowledged before, and may be larger than one chunk', async () => {
+  test('includes every acknowledged write and can span several chunks', async () => {
     const file = join(node.config.dataDirectory, 'saved');
     for (let n = 1; n <= 4; n++) {
       const body = { data: { blob: 'x'.repeat(savedChunkBytes / 3) } };
@@ -110,7 +110,7 @@ describe('a saved snapshot', () => {
     }
   });
 
-  test('is asked for and given with a line in the audit each', () => {
+  test('has its request and response audited', () => {
     const lines: { type: string; request: { path: string }; error?: string }[] = node.audited
       .split('\n')
       .filter((line) => line.includes(`"${path}"`))

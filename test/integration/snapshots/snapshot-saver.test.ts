@@ -22,7 +22,7 @@ async function openSaver(): Promise<SnapshotSaver> {
   return saverOf(node);
 }
 
-test('no more snapshots are saved at once than the bound; one that is closed makes room, once', async () => {
+test('limits concurrent saves, and closing a stream twice frees only one slot', async () => {
   const saver = await openSaver();
   const begun = [];
   for (let n = 0; n < savesAtOnceMax; n++) begun.push(await saver.save());
@@ -37,7 +37,7 @@ test('no more snapshots are saved at once than the bound; one that is closed mak
   for (const stream of begun) await stream.close();
 });
 
-test('a snapshot of a node that is sealed meanwhile is cut, and none begins', async () => {
+test('sealing the node aborts a running save and rejects new ones', async () => {
   const saver = await openSaver();
   const { chunks, close } = await saver.save();
   const read = chunks[Symbol.asyncIterator]();

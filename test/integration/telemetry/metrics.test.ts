@@ -23,21 +23,21 @@ function valueOf(text: string, name: string): number {
   return found === null ? Number.NaN : Number(found[1]);
 }
 
-describe('are refused', () => {
-  test('without a token, with a stranger\u2019s, and to one whose policies say nothing of them', async () => {
+describe('invalid requests', () => {
+  test('rejects a missing, unknown or unauthorized token', async () => {
     const { body } = await node.call('POST', 'auth/token/create', { body: { policies: ['default'] } });
     const narrow = (body['auth'] as { readonly client_token: string }).client_token;
-    for (const token of ['', 'hvs.stranger', `${node.metricsToken}x`, narrow])
+    for (const token of ['', 'hvs.unknown', `${node.metricsToken}x`, narrow])
       expect([token, (await node.call('GET', 'sys/metrics', { token })).status]).toEqual([token, 403]);
   });
 
-  test('in a form that there is none of, which is named', async () => {
+  test('rejects an unknown format and lists the valid ones', async () => {
     const answer = await node.call('GET', 'sys/metrics?format=xml');
     expect([answer.status, answer.text]).toEqual([400, '{"errors":["format must be one of prometheus, json"]}']);
   });
 });
 
-describe('tell', () => {
+describe('reports', () => {
   test.each([
     'lockstep_raft_committed_entries_total',
     'lockstep_raft_commit_index',
@@ -62,7 +62,7 @@ describe('tell', () => {
     'vault_raft_apply',
     'vault_raft_storage_stats_commit_index',
     'vault_raft_storage_stats_applied_index',
-  ])('%s, and it is above zero', async (name) => {
+  ])('a positive %s', async (name) => {
     expect(valueOf(await scraped(), name)).toBeGreaterThan(0);
   });
 
@@ -82,7 +82,7 @@ describe('tell', () => {
     expect(valueOf(await scraped(), name)).toBeGreaterThanOrEqual(0);
   });
 
-  test('every commit of a write, and every fsync, in its bucket', async () => {
+  test('every commit and fsync', async () => {
     const before = await scraped();
     for (let n = 0; n < 5; n++) await node.call('POST', 'secret/data/a', { body: { data: { n } } });
     const after = await scraped();
@@ -94,7 +94,7 @@ describe('tell', () => {
   });
 });
 
-test('count tokens and entities, beyond one read of keys, and omit them while sealed', {
+test('counts tokens and entities across pages of keys, and omits them while sealed', {
   timeout: 60_000,
 }, async () => {
   const own = await openRealNode();
@@ -119,7 +119,7 @@ test('count tokens and entities, beyond one read of keys, and omit them while se
   }
 });
 
-test('tell how many certificates end soon, over all mounts', async () => {
+test('counts expiring certificates across all mounts', async () => {
   await node.call('POST', 'sys/mounts/pki-2', { body: { type: 'pki' } });
   for (const mount of ['pki', 'pki-2'])
     await node.call('POST', `${mount}/root/generate/internal`, {
@@ -128,7 +128,7 @@ test('tell how many certificates end soon, over all mounts', async () => {
   expect(valueOf(await scraped(), 'lockstep_pki_certificates_expiring{within="24h"}')).toBe(2);
 });
 
-test('are well-formed: each with its help and type, counters of ours named as such, no label that a caller could choose', async () => {
+test('metrics have help text and a type, counters end in _total, and no label is client-controlled', async () => {
   const labels = new Set<string>();
   const types = new Map<string, string>();
   let helped = '';
@@ -149,7 +149,7 @@ test('are well-formed: each with its help and type, counters of ours named as su
       expect([name, type]).toEqual([name, name.endsWith('_total') ? 'counter' : expect.not.stringMatching('counter')]);
 });
 
-test('come as JSON in the shape that Vault has', async () => {
+test('returns JSON in Vault\'s format', async () => {
   const { status, body } = await node.call('GET', 'sys/metrics?format=json', { token: node.metricsToken });
   expect(status).toBe(200);
   expect(body).toMatchObject({
@@ -176,7 +176,7 @@ test('come as JSON in the shape that Vault has', async () => {
   });
 });
 
-test('of a sealed node are for its own metrics token alone: it can look no other up', async () => {
+test('a sealed node accepts only its configured metrics token', async () => {
   expect((await node.call('POST', 'sys/seal', { body: {} })).status).toBe(204);
   expect((await node.call('GET', 'sys/metrics')).status).toBe(503);
   expect((await node.call('GET', 'sys/metrics', { token: '' })).status).toBe(503);

@@ -37,7 +37,7 @@ function spansIn(message: string): readonly Span[] {
   );
 }
 
-/** Takes what comes, and answers with one status after the other; the last stays. */
+/** A fake collector that records messages and responds with the given statuses in order, repeating the last. */
 class Collector {
   readonly messages: string[] = [];
   readonly authorized: unknown[] = [];
@@ -81,7 +81,7 @@ const configFor = (url: string): TracesConfig => ({
   followsCaller: true,
 });
 
-describe('of a node', () => {
+describe('request tracing', () => {
   const collector = new Collector();
   let node: RealNode;
   beforeAll(async () => {
@@ -115,7 +115,7 @@ describe('of a node', () => {
     return collector.spans.filter((span) => span.traceId === id);
   };
 
-  test('a request is a span of its caller’s trace, with its steps, and tells no more than the mount', async () => {
+  test('exports a request and its steps in the client\'s trace, revealing only the mount', async () => {
     const body = { password: 'canary-value' };
     await node.call('POST', 'apps/canary-name', { body, headers: { traceparent } });
     const [own, ...steps] = await traceOf(traceId);
@@ -133,7 +133,7 @@ describe('of a node', () => {
     expect(collector.authorized[0]).toBe('canary-key');
   });
 
-  test('what is refused is told with its code, by gRPC as by HTTP; what its caller does not trace is not', async () => {
+  test('exports a rejected gRPC request with its code, and skips unsampled requests', async () => {
     const other = traceId.replace('0af', '1af');
     await node.call('GET', 'apps/a', { token: 'wrong', headers: { traceparent: `00-${other}-${spanId}-00` } });
     const refused = traceId.replace('0af', '2af');
@@ -145,8 +145,8 @@ describe('of a node', () => {
   });
 });
 
-describe('a collector', () => {
-  const request = { requestId: 'r', operation: 'read', door: 'http' } as never;
+describe('trace export', () => {
+  const request = { requestId: 'r', operation: 'read', transport: 'http' } as never;
   const open = (url: string, logged: string[] = []): Traces =>
     new Traces(configFor(url), {
       node: 'a',
@@ -166,14 +166,14 @@ describe('a collector', () => {
     return made;
   };
 
-  test('that hangs holds up nobody: what there is no room for is dropped and counted', async () => {
+  test('drops and counts excess traces if the collector hangs', async () => {
     const traces = open(await answering('nothing').url());
     for (let at = 0; at < tracesWaitingMax + 5; at++) tell(traces);
     expect(traces.counts).toEqual({ sent: 0, dropped: 5 });
     await traces.close();
   });
 
-  test('that refuses is told of once, and asked again with what comes next', async () => {
+  test('logs collector errors once and keeps sending new traces', async () => {
     const logged: string[] = [];
     const traces = open(await answering(503, 400, 200).url(), logged);
     for (const expected of [
@@ -185,11 +185,11 @@ describe('a collector', () => {
       await until(async () => traces.counts.sent + traces.counts.dropped === expected.sent + expected.dropped);
       expect(traces.counts).toEqual(expected);
     }
-    expect(logged).toEqual([expect.stringMatching(/^\["traces-not-sent".*the collector answers 503/)]);
+    expect(logged).toEqual([expect.stringMatching(/^\["traces-not-sent".*the collector returned status 503/)]);
     await traces.close();
   });
 
-  test('gets what is left when the node stops', async () => {
+  test('flushes queued traces on shutdown', async () => {
     const collector = answering(200);
     const traces = open(await collector.url());
     tell(traces);
@@ -222,14 +222,14 @@ describe('the configuration', () => {
     ).traces;
   const OTEL_EXPORTER_OTLP_ENDPOINT = 'http://collector:4318/';
 
-  test('has them off unless a collector is named', () => {
+  test('disables tracing unless a collector is set', () => {
     expect(read(undefined)).toBeUndefined();
     expect(read(undefined, { OTEL_SERVICE_NAME: 'vault' })).toBeUndefined();
     for (const off of [{ OTEL_SDK_DISABLED: 'true' }, { OTEL_TRACES_EXPORTER: 'none' }])
       expect(read(undefined, { OTEL_EXPORTER_OTLP_ENDPOINT, ...off })).toBeUndefined();
   });
 
-  test('goes before the environment, which has OpenTelemetry’s names', () => {
+  test('overrides the OpenTelemetry environment variables', () => {
     const env = {
       OTEL_EXPORTER_OTLP_ENDPOINT,
       OTEL_EXPORTER_OTLP_HEADERS: 'api-key=a%3Db',
@@ -273,8 +273,8 @@ describe('the configuration', () => {
   });
 });
 
-/** OpenTelemetry's own, with the receiver `otlp` and the exporter `file`. */
-test('OpenTelemetry’s collector takes what is sent', async (context) => {
+/** Needs an OpenTelemetry Collector with the `otlp` receiver and the `file` exporter. */
+test('the OpenTelemetry Collector accepts the exported traces', async (context) => {
   const program = process.env['OTELCOL'] ?? 'otelcol-contrib';
   if (spawnSync(program, ['--version'], { stdio: 'ignore' }).status !== 0)
     return context.skip(`${program} is not installed`);

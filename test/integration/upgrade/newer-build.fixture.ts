@@ -1,5 +1,5 @@
-// Loaded into a node by `node --import`, for a test only: it makes the next release of this build, which speaks one more version of facts, and
-// brings an engine with it. What it replaces is in memory; no file is changed.
+// Test hook, loaded with `node --import`, that simulates the next release: it raises the supported fact version by one
+// and adds an engine. Modules are patched in memory only.
 import { registerHooks } from 'node:module';
 
 const engine = new URL('./newer-engine.fixture.ts', import.meta.url);

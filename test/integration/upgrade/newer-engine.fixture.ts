@@ -8,24 +8,24 @@ type TomorrowFact = { readonly type: 'wordSaid'; readonly word: string };
 const tomorrowFacts: Codec<TomorrowFact> = facts({ wordSaid: [1, message({ word: text(1) })] });
 const route = routesOf<TomorrowFact>();
 
-/** Of the next release: nobody who runs this one can apply what it records. */
+/** An engine of the simulated next release. The current build cannot apply its facts. */
 export const tomorrow: Engine = defineEngine<TomorrowFact>({
   kind: 'tomorrow',
   since: newestFactVersion,
-  description: 'the last word that was said',
+  description: 'stores the most recently written word',
   facts: tomorrowFacts,
   routes: [
     route({
       operation: 'write',
       path: 'word',
-      summary: 'Say a word',
+      summary: 'Write the word',
       fields: { word: textField({ description: 'Any', default: '' }) },
       handle: (_call, { word }) => ({ facts: [{ type: 'wordSaid', word }], reply: {} }),
     }),
     route({
       operation: 'read',
       path: 'word',
-      summary: 'Read it',
+      summary: 'Read the word',
       fields: {},
       handle: ({ state }) => ({ reply: { data: { word: Buffer.from(state.get('word') ?? '').toString() } } }),
     }),

@@ -12,10 +12,10 @@ import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
 import { exitOutdated } from '@lockstep/server/node/exit-codes';
 
-// A cluster of this build is upgraded, node by node, to one that speaks a later version of facts. The tests go on from each other.
+// Tests a rolling upgrade to a build that supports a newer fact version. The tests share state and run in order.
 const lockstep = fileURLToPath(new URL('../../../scripts/lockstep', import.meta.url));
 const newer = ['--import', join(import.meta.dirname, 'newer-build.fixture.ts')];
-/** Cold starts and elections take seconds; on a machine that does ten other things, minutes. */
+/** Generous timeout, because cold starts and elections can take minutes on a busy machine. */
 const timeoutMs = 300_000;
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-two-builds-'));
 let cluster: DevCluster;
@@ -44,14 +44,14 @@ async function upgrade(verb: string): Promise<string> {
   return out + err;
 }
 
-/** Members tell each other each second what they run. */
+/** Polls until the upgrade status reports the given blocker. Members report their versions once per second. */
 async function untilHindranceIs(hindrance: string): Promise<void> {
   const deadline = performance.now() + timeoutMs / 3;
   for (;;) {
     const { data } = (await cluster.call(nodeAt(0), 'GET', 'sys/cluster/upgrade')).body;
     if (isObject(data) && data['next_fact_version'] === newestFactVersion + 1 && data['hindrance'] === hindrance)
       return;
-    if (performance.now() > deadline) throw new Error(`it is not so: ${hindrance}`);
+    if (performance.now() > deadline) throw new Error(`timed out waiting for upgrade blocker: ${hindrance}`);
     await new Promise((resolve) => setTimeout(resolve, 20));
   }
 }
@@ -61,7 +61,7 @@ async function word(node: DevNode, said?: string): Promise<unknown> {
   return (await cluster.call(node, 'GET', 'tomorrow/word')).body['data'];
 }
 
-test('until every node is upgraded nothing new is used, and there is a way back', { timeout: timeoutMs }, async () => {
+test('new features stay disabled and a downgrade works until every node is upgraded', { timeout: timeoutMs }, async () => {
   await restart(nodeAt(0), newer);
   await restart(nodeAt(1), newer);
   const hindrance = `node node-3 runs 0.1.0, which supports fact version ${newestFactVersion}: update it`;
@@ -75,7 +75,7 @@ test('until every node is upgraded nothing new is used, and there is a way back'
   expect(written.status).toBe(200);
 });
 
-test('once it is finished, the new build’s engine works on every node', { timeout: timeoutMs }, async () => {
+test('the new engine works on every node after the upgrade is finished', { timeout: timeoutMs }, async () => {
   await restart(nodeAt(1), newer);
   await restart(nodeAt(2), newer);
   await untilHindranceIs('');
@@ -87,7 +87,7 @@ test('once it is finished, the new build’s engine works on every node', { time
   expect(await word(nodeAt(2))).toEqual({ word: 'hello' });
 });
 
-test('the build of before ends with a word on what to do; the new one goes on', { timeout: timeoutMs }, async () => {
+test('the old build exits with instructions, and the new build keeps working', { timeout: timeoutMs }, async () => {
   const node = nodeAt(2);
   await node.process.stop();
   const ended = new Promise((resolve) => node.process.onUnexpectedExit(resolve));

@@ -14,7 +14,9 @@ const next = newestFactVersion;
 const now: Build = { speaks: next, program: '2.0.0' };
 const before: Build = { speaks: next - 1, program: '1.0.0' };
 
-/** A cluster whose members run these builds; of a silent one nothing is known. */
+/**
+ * Builds the upgrade status of a cluster whose members run these builds. Undefined stands for an unreachable member.
+ */
 function replyFor(inForce: number, builds: readonly (Build | undefined)[]): ReturnType<typeof upgradeReply> {
   const nodes = builds.map((_, at) => NodeId(at + 1));
   const [voters, learners] = [nodes.slice(0, 2), nodes.slice(2)];
@@ -37,22 +39,22 @@ function replyFor(inForce: number, builds: readonly (Build | undefined)[]): Retu
 }
 
 test.each<readonly [string, number, readonly (Build | undefined)[], object]>([
-  ['can be finished once every member speaks the next version', next - 1, [now, now, now], { can_finish: true }],
+  ['can be finished once every member supports the next version', next - 1, [now, now, now], { can_finish: true }],
   [
-    'waits for a voter that runs the build of before',
+    'waits for a voter that runs the previous build',
     next - 1,
     [now, before],
     { can_finish: false, hindrance: `node node-2 runs 1.0.0, which supports fact version ${next - 1}: update it` },
   ],
   [
-    'waits for a learner that is silent',
+    'waits for an unreachable learner',
     next - 1,
     [now, now, undefined],
     { can_finish: false, hindrance: 'node node-3 is unreachable: start it, or remove it' },
   ],
-  ['has no end where there is nothing newer', next, [now, now, undefined], { can_finish: false, hindrance: '' }],
+  ['cannot be finished if there is no newer version', next, [now, now, undefined], { can_finish: false, hindrance: '' }],
   [
-    'is known of by a node of before as well',
+    'is also reported by a node on the older build',
     next,
     [now, { speaks: next + 1, program: '3.0.0' }],
     { can_finish: false, next_fact_version: next + 1 },
@@ -61,7 +63,7 @@ test.each<readonly [string, number, readonly (Build | undefined)[], object]>([
   expect(replyFor(inForce, builds)).toMatchObject({ fact_version: inForce, ...expected });
 });
 
-test('a cluster of an earlier version goes by this build’s once its operator has said so, and not before', async () => {
+test('raises the fact version only when an operator finishes the upgrade', async () => {
   const folder = join(recordingsFolder, readdirSync(recordingsFolder).toSorted()[0] ?? '');
   const directory = mkdtempSync(join(tmpdir(), 'lockstep-upgrade-'));
   const node = await playRecording(folder, { directory, from: 'the first entry' });
@@ -69,7 +71,7 @@ test('a cluster of an earlier version goes by this build’s once its operator h
     const token = readRecording(folder).rootToken;
     const ask = async (operation: 'read' | 'write', data = {}): Promise<unknown> =>
       (await node.ask({ operation, path: 'sys/cluster/upgrade', data, token })).data;
-    // The log has taken in a node that is not there.
+    // The recorded log adds a member that is not running.
     await expect(ask('write')).rejects.toThrow('node 2 is unreachable: start it, or remove it');
     await node.ask({ operation: 'write', path: 'sys/cluster/remove', data: { node: '2' }, token });
     expect(await ask('read')).toMatchObject({ fact_version: 1, next_fact_version: next, can_finish: true });
@@ -77,7 +79,7 @@ test('a cluster of an earlier version goes by this build’s once its operator h
     expect(node.host.factVersion).toBe(1);
     expect(await ask('write')).toMatchObject({ fact_version: next, can_finish: false });
     expect(node.host.factVersion).toBe(next);
-    // Once more changes nothing.
+    // Finishing the upgrade is idempotent.
     expect(await ask('write')).toMatchObject({ fact_version: next });
   } finally {
     await node.close();

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { openRealNode, type RealCall, type RealNode, until } from '../../support/real-node.fixture.ts';
 
-// Who passes an answer on never sees it, and it can be had once.
+// A wrapped response is hidden from intermediaries and can be unwrapped only once.
 let node: RealNode;
 beforeAll(async () => {
   node = await openRealNode();
@@ -25,10 +25,10 @@ async function wrap(method: string, path: string, call: RealCall = {}): Promise<
 
 const unwrap = async (call: RealCall) => await node.call('POST', 'sys/wrapping/unwrap', call);
 
-describe.each(['as the caller', 'in the body'])('a wrapped answer, the wrapping token %s', (where) => {
+describe.each(['as the caller', 'in the body'])('a wrapped response, with the wrapping token %s', (where) => {
   const shown = (token: string): RealCall => (where === 'as the caller' ? { token, body: {} } : { body: { token } });
 
-  test('comes once', async () => {
+  test('can be unwrapped only once', async () => {
     const info = await wrap('GET', 'secret/data/app');
     expect(info).toMatchObject({ ttl: 300, creation_path: 'secret/data/app' });
     const looked = await node.call('POST', 'sys/wrapping/lookup', { token: '', body: { token: info.token } });
@@ -44,7 +44,7 @@ test('a wrapping token can do nothing else', async () => {
   expect((await node.call('GET', 'secret/data/app', { token })).status).toBe(403);
 });
 
-test('another wrapping token takes the place of one', async () => {
+test('rewrapping replaces the wrapping token', async () => {
   const first = await wrap('POST', 'sys/wrapping/wrap', { body: { any: 'hidden-two' } });
   const answer = await node.call('POST', 'sys/wrapping/rewrap', { body: { token: first.token } });
   const second = answer.body['wrap_info'] as WrapInfo;
@@ -52,12 +52,12 @@ test('another wrapping token takes the place of one', async () => {
   expect((await unwrap({ body: { token: second.token } })).body['data']).toEqual({ any: 'hidden-two' });
 });
 
-test('wrapping without a time is refused', async () => {
+test('rejects wrapping without a TTL', async () => {
   const { status, text } = await node.call('POST', 'sys/wrapping/wrap', { body: { a: 1 } });
   expect([status, text]).toEqual([400, expect.stringContaining('requires response wrapping')]);
 });
 
-test('a cubbyhole is its token\u2019s alone, and goes with it', async () => {
+test('a cubbyhole is private to its token and is deleted with it', async () => {
   const made = await node.call('POST', 'auth/token/create', { body: { policies: ['default'] } });
   const { client_token: token } = made.body['auth'] as { readonly client_token: string };
   expect((await node.call('POST', 'cubbyhole/my/own', { token, body: { a: 'b' } })).status).toBe(204);

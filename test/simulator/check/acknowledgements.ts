@@ -5,10 +5,10 @@ import { hasHeld, type NodeView } from './node-view.ts';
 
 type Acknowledgement = Extract<Message, { type: 'append-reply' }>;
 
-/** A vote leaves a node: its disk must hold it, or be in a later term already. */
+/** Asserts that an outgoing vote is durable, or that the node has already persisted a later term. */
 export function checkVote({ id, durable }: NodeView, vote: { readonly term: number; readonly to: NodeId }): void {
   insist(
-    '10 a vote is durable before it is given',
+    '10 a vote is durable before it is sent',
     durable.term > vote.term || (durable.term === vote.term && durable.vote === vote.to),
     () =>
       `node ${id} gave its vote of term ${vote.term} to ${vote.to}; on its disk: term ${durable.term}, vote ${durable.vote}`,
@@ -16,19 +16,21 @@ export function checkVote({ id, durable }: NodeView, vote: { readonly term: numb
 }
 
 /**
- * An acknowledgement leaves a node. What it speaks of is the entry that the leader of its term has at that position (`leaderTerm`,
- * undefined when that leader has fallen, or has compacted the position): its own log, in memory, may already hold what a later leader put there.
+ * Asserts that an acknowledged entry is durable. The entry is identified from the leader's log, because a later leader
+ * may have overwritten the node's in-memory log.
+ *
+ * @param leaderTerm - Term of the leader's entry at that index; undefined if the leader stepped down or compacted it.
  */
 export function checkAcknowledgement(node: NodeView, reply: Acknowledgement, leaderTerm: number | undefined): void {
   const { id, durable, log } = node;
   const { index, term } = reply;
   insist(
-    '10 a term is durable before it is answered in',
+    '10 a term is durable before it is used in a reply',
     durable.term >= term,
     () => `node ${id} answered in term ${term}; on its disk: ${durable.term}`,
   );
   if (durable.term > term) {
-    // It has gone on to a later term with the same write: what it acknowledges was on the disk at least in between.
+    // The same write also persisted a later term, so the entry only needs to have been durable at some point.
     insist(
       '10 an entry is durable before it is acknowledged',
       leaderTerm === undefined || hasHeld(node, index, leaderTerm),
@@ -37,7 +39,8 @@ export function checkAcknowledgement(node: NodeView, reply: Acknowledgement, lea
     return;
   }
   const ownTerm = log.termAt(index);
-  // With the leader gone only its own log can tell, unless an entry of a later term is there, in memory so far: nobody counts this answer any more.
+  // Without the leader, use the node's own log. Skip the term check if a later entry replaced this one, because the
+  // reply is then stale.
   const isReplaced = ownTerm !== undefined && ownTerm > term;
   const entryTerm = leaderTerm ?? (isReplaced ? undefined : ownTerm);
   insist(

@@ -37,7 +37,7 @@ function batch(of: Partial<PersistBatch>): PersistBatch {
   };
 }
 
-/** A node that has this in memory and, as far as it was synced, on its disk. */
+/** Builds a node view with all the writes in memory and the synced ones on disk. */
 function node(...writes: readonly { readonly write: Partial<PersistBatch>; readonly isSynced: boolean }[]): NodeView {
   const view = newNodeView({ id: n1, run: 1, applied: 0 }, emptyMemoryLogImage(three));
   for (const { write, isSynced } of writes) {
@@ -59,31 +59,31 @@ function acknowledges(index: number, term: number): Extract<Message, { type: 'ap
   return { type: 'append-reply', from: n1, to: n2, term: Term(term), index: LogIndex(index), ...none };
 }
 
-describe('an acknowledgement is a violation', () => {
+describe('acknowledgement check', () => {
   const first = { hardState: inTerm(1), entries: [entry(1, 1), entry(1, 2)] };
 
-  test('before its entry is on the disk', () => {
+  test('fails if the entry is not durable', () => {
     const view = node({ write: { hardState: inTerm(1) }, isSynced: true }, { write: first, isSynced: false });
     expect(() => checkAcknowledgement(view, acknowledges(2, 1), 1)).toThrow('node 1 acknowledged 2');
     expect(() => checkAcknowledgement(view, acknowledges(2, 1), undefined)).toThrow('node 1 acknowledged 2');
   });
 
-  test('before its term is', () => {
+  test('fails if the term is not durable', () => {
     const view = node({ write: first, isSynced: true });
     expect(() => checkAcknowledgement(view, acknowledges(2, 2), 1)).toThrow('answered in term 2');
   });
 
-  test('when the disk has another entry there than the leader', () => {
+  test('fails if the durable entry differs from the leader\'s', () => {
     const view = node({ write: first, isSynced: true }, { write: { hardState: inTerm(2) }, isSynced: true });
     expect(() => checkAcknowledgement(view, acknowledges(2, 2), 2)).toThrow('acknowledged 2 (term 2)');
   });
 
-  test('when the disk is in a later term and never had the entry', () => {
+  test('fails if a later term is durable but the entry never was', () => {
     const view = node({ write: { hardState: inTerm(3) }, isSynced: true });
     expect(() => checkAcknowledgement(view, acknowledges(2, 2), 2)).toThrow('never had it on its disk');
   });
 
-  test('and none when the disk had it until a later leader’s entry came, or has it while memory has that one', () => {
+  test('passes if a later leader replaced the durable entry on disk or in memory', () => {
     const replaced = { hardState: inTerm(2), truncateFrom: LogIndex(2), entries: [entry(2, 2)] };
     const gone = node({ write: first, isSynced: true }, { write: replaced, isSynced: true });
     expect(() => checkAcknowledgement(gone, acknowledges(2, 1), 1)).not.toThrow();
@@ -93,7 +93,7 @@ describe('an acknowledgement is a violation', () => {
   });
 });
 
-test('a vote that is not on the disk is a violation, one of a term that the disk has left is not', () => {
+test('requires a vote to be durable unless a later term is', () => {
   const view = node({ write: { hardState: inTerm(2, n2) }, isSynced: true });
   expect(() => checkVote(view, { term: 2, to: n3 })).toThrow('on its disk: term 2, vote 2');
   expect(() => checkVote(view, { term: 3, to: n2 })).toThrow('gave its vote of term 3');
@@ -101,21 +101,21 @@ test('a vote that is not on the disk is a violation, one of a term that the disk
   expect(() => checkVote(view, { term: 1, to: n3 })).not.toThrow();
 });
 
-describe('a crash is a violation', () => {
+describe('crash check', () => {
   const first = { hardState: inTerm(1), entries: [entry(1, 1), entry(1, 2)] };
   const cut = { truncateFrom: LogIndex(2), entries: [] };
 
-  test('when it loses what was fsynced', () => {
+  test('fails if fsynced data is lost', () => {
     const view = node({ write: first, isSynced: true });
     expect(() => checkCrashImage(view, emptyMemoryLogImage(three))).toThrow('after a crash term 0');
   });
 
-  test('when it keeps an entry without its term', () => {
+  test('fails if an entry survives without its term', () => {
     const image = { ...emptyMemoryLogImage(three), entries: [entry(1, 1)] };
     expect(() => checkCrashImage(node(), image)).toThrow('an entry of term 1');
   });
 
-  test('and none when it keeps some of what was not fsynced', () => {
+  test('passes if a prefix of the unsynced writes survives', () => {
     const image = { ...emptyMemoryLogImage(three), hardState: inTerm(1) ?? missing(), entries: [entry(1, 1)] };
     const writes = [
       { write: first, isSynced: true },
@@ -126,25 +126,25 @@ describe('a crash is a violation', () => {
   });
 });
 
-describe('an election is a violation', () => {
-  test('when a node votes twice in a term', () => {
+describe('election check', () => {
+  test('fails if a node votes twice in a term', () => {
     const elections = new Elections();
     elections.voted(n1, 1, n2);
     expect(() => elections.voted(n1, 1, n3)).toThrow('node 1 voted for 2 and for 3 in term 1');
     expect(() => elections.voted(n1, 2, n3)).not.toThrow();
   });
 
-  test('when a term has two leaders, or one that was elected twice', () => {
+  test('fails if a term has two leaders or two elections', () => {
     const elections = new Elections();
     for (const voter of [n1, n2]) elections.voted(voter, 1, n1);
     elections.elected({ node: n1, run: 1 }, 1, three);
     expect(() => elections.elected({ node: n1, run: 2 }, 1, three)).toThrow(
       'term 1 is led by 1 (run 1) and by 1 (run 2)',
     );
-    expect(() => elections.spoke({ node: n2, run: 1 }, 1)).toThrow('node 2 speaks as the leader of term 1');
+    expect(() => elections.spoke({ node: n2, run: 1 }, 1)).toThrow('node 2 acts as the leader of term 1');
   });
 
-  test('when the votes are of learners, of strangers, or of one half of a joint configuration only', () => {
+  test('fails if the votes come from non-voters or only half of a joint configuration', () => {
     const elections = new Elections();
     for (const voter of [n1, n4]) elections.voted(voter, 1, n1);
     const leader = { node: n1, run: 1 };
@@ -153,15 +153,15 @@ describe('an election is a violation', () => {
     expect(() => elections.elected(leader, 2, membership([n1, n2], [n3, n4]))).toThrow('leads term 2');
   });
 
-  test('when a node enters a term in which nobody is a candidate', () => {
+  test('fails if a node enters a term that has no candidate', () => {
     const elections = new Elections();
     elections.began(2);
     expect(() => elections.entered(n1, 2)).not.toThrow();
-    expect(() => elections.entered(n1, 3)).toThrow('enters term 3, in which nobody is a candidate');
+    expect(() => elections.entered(n1, 3)).toThrow('enters term 3, which has no candidate');
   });
 });
 
-describe('a read that is confirmed is a violation', () => {
+describe('read confirmation check', () => {
   const heartbeat = (term: number, readPosition: number): Message => ({
     type: 'heartbeat',
     from: n1,
@@ -179,15 +179,15 @@ describe('a read that is confirmed is a violation', () => {
   });
   const by = { self: n1, voting: three };
 
-  test('when nobody heard a heartbeat that was sent after it was asked', () => {
+  test('fails if no heartbeat sent after the request was acknowledged', () => {
     const reads = new ReadRounds();
     reads.sent(heartbeat(1, 1));
     reads.asked(7);
     reads.received(echo(1, 1));
-    expect(() => reads.confirmed(7, by)).toThrow('read 7 on node 1, term 1: heard by ');
+    expect(() => reads.confirmed(7, by)).toThrow('read 7 on node 1, term 1: acknowledged by');
   });
 
-  test('when the echo is of an earlier term', () => {
+  test('fails if the heartbeat reply is from an earlier term', () => {
     const reads = new ReadRounds();
     reads.asked(7);
     reads.sent(heartbeat(1, 1));
@@ -196,11 +196,11 @@ describe('a read that is confirmed is a violation', () => {
     expect(() => reads.confirmed(7, by)).toThrow('read 7 on node 1');
   });
 
-  test('when it was never asked', () => {
+  test('fails if the read was never requested', () => {
     expect(() => new ReadRounds().confirmed(7, by)).toThrow('read 7 on node 1');
   });
 
-  test('and none when a quorum echoed a heartbeat that left after it', () => {
+  test('passes if a quorum acknowledged a heartbeat sent after the request', () => {
     const reads = new ReadRounds();
     reads.asked(7);
     reads.sent(heartbeat(1, 1));
@@ -209,7 +209,7 @@ describe('a read that is confirmed is a violation', () => {
   });
 });
 
-describe('the checker’s own membership', () => {
+describe('membership model', () => {
   const step = fc.record({
     kind: fc.constantFrom('add-voter', 'add-learner', 'remove', 'update'),
     node: fc.integer({ min: 1, max: 6 }).map((id) => NodeId(id)),
@@ -220,7 +220,7 @@ describe('the checker’s own membership', () => {
     context: fc.constant(new Uint8Array(0)),
   });
 
-  test('goes the core’s way, whatever the changes', () => {
+  test('matches the Raft core for any sequence of changes', () => {
     const goesTheSameWay = (changes: readonly MembershipChange[]): void => {
       let core = three;
       let own: ReturnType<typeof changed> = three;
@@ -234,7 +234,7 @@ describe('the checker’s own membership', () => {
     fc.assert(fc.property(fc.array(change, { maxLength: 12 }), goesTheSameWay), { numRuns: 300 });
   });
 
-  test('keeps the quorums of neighbours together', () => {
+  test('detects whether the quorums of two configurations intersect', () => {
     expect(quorumsMeet(three, membership([n1, n2, n3, n4]))).toBe(true);
     expect(quorumsMeet(three, membership([n3, n4]))).toBe(false);
     expect(quorumsMeet(three, membership([n3, n4], [n1, n2, n3]))).toBe(true);
@@ -242,21 +242,21 @@ describe('the checker’s own membership', () => {
   });
 });
 
-test('an entry that two nodes have differently is noticed', () => {
+test('detects conflicting and non-contiguous commits', () => {
   const committed = new Committed();
-  committed.committed(1, { term: 1, hash: 1, countedIn: 1 }, undefined);
-  const other = { term: 2, hash: 1, countedIn: 2 };
+  committed.committed(1, { term: 1, hash: 1, commitTerm: 1 }, undefined);
+  const other = { term: 2, hash: 1, commitTerm: 2 };
   expect(() => committed.committed(1, other, undefined)).toThrow('index 1 was committed with term 1');
   expect(() => committed.committed(3, other, undefined)).toThrow('index 3 was committed after 1');
 });
 
-test('what a later leader must have is what was counted in earlier terms, whatever the entry’s own', () => {
+test('bases leader completeness on the term in which an entry was committed', () => {
   const committed = new Committed();
-  committed.committed(1, { term: 1, hash: 1, countedIn: 1 }, undefined);
-  committed.committed(2, { term: 1, hash: 1, countedIn: 3 }, undefined);
+  committed.committed(1, { term: 1, hash: 1, commitTerm: 1 }, undefined);
+  committed.committed(2, { term: 1, hash: 1, commitTerm: 3 }, undefined);
   expect([1, 2, 3, 4].map((term) => committed.lastBefore(term))).toEqual([0, 1, 1, 2]);
 });
 
 function missing(): never {
-  throw new Error('there is none');
+  throw new Error('missing value');
 }

@@ -19,17 +19,17 @@ import { hasQuorum } from './quorums.ts';
 
 export interface CheckerOptions {
   readonly nowMs: () => number;
-  /** No node campaigns sooner than this after it heard its leader. */
+  /** Minimum time between receiving a heartbeat and starting a campaign. */
   readonly quietMs: number;
-  /** Of every node. */
+  /** Raft limits shared by all nodes. */
   readonly limits: RaftLimits;
-  /** What each running node would answer a read by lease at, now. */
+  /** Returns the current read leases of the running nodes. */
   readonly leases: () => readonly Lease[];
 }
 
 /**
- * The invariants of Raft (Ongaro's thesis, figure 3.2, and those that an implementation adds), over all nodes at once, after
- * every event. Each check looks only at what has changed. Numbers are those of the project's list of invariants.
+ * Checks Raft's safety properties (Ongaro's thesis, figure 3.2) and implementation invariants across all nodes,
+ * incrementally after every event. Rule numbers refer to the project's list of invariants.
  */
 export class Checker {
   readonly committed: Committed = new Committed();
@@ -42,7 +42,7 @@ export class Checker {
     this.#options = options;
   }
 
-  /** A node starts with what its disk holds. */
+  /** Records that a node started from the given disk image. */
   started(
     id: NodeId,
     of: { readonly image: MemoryLogImage; readonly applied: number; readonly isJoining: boolean },
@@ -51,26 +51,26 @@ export class Checker {
     const known = this.#nodes.get(id);
     const view = newNodeView({ id, run: (known?.run ?? 0) + 1, applied }, image);
     this.#nodes.set(id, view);
-    // A log that names nobody begins with the founders, but for who joins what they have founded.
+    // A log without a membership implies the bootstrap membership, unless the node is joining.
     if (image.membership.voters.length === 0 && !of.isJoining) view.voting = this.committed.votingAt(0) ?? view.voting;
     checkTermOfEntries(id, view.log);
     this.#checkVoting(view, image.membership);
     if (known !== undefined) checkRestart(known, view);
   }
 
-  /** A crash leaves this on the disk. */
+  /** Validates and records the disk image left by a crash. */
   crashed(id: NodeId, image: MemoryLogImage): void {
     const node = this.#node(id);
     checkCrashImage(node, image);
     this.#nodes.set(id, newNodeView({ id, run: node.run, applied: node.applied }, image));
   }
 
-  /** A write of its log failed: nothing that it says can be relied on. */
+  /** Records a failed log write, after which the node must send no messages. */
   poisoned(id: NodeId): void {
     this.#node(id).isPoisoned = true;
   }
 
-  /** The core of a node hands out its work. */
+  /** Checks a `Ready` produced by a node's Raft core. */
   ready(id: NodeId, ready: Ready): void {
     const node = this.#node(id);
     const { persist } = ready;
@@ -80,11 +80,11 @@ export class Checker {
     else if (node.leads !== ready.term) this.#elected(node, ready.term);
     const commit = persist?.hardState?.commit ?? 0;
     if (commit > node.commit) this.#commits(node, ready, commit);
-    // What was confirmed before it fell in this turn holds.
+    // Reads confirmed before the leader stepped down in this turn remain valid.
     const readsOf = node.leads ?? led;
     for (const { id: read, index } of ready.reads) this.#readConfirmed(node, { read, index, term: readsOf });
     for (const read of ready.readsDropped) node.reads.dropped(read);
-    // The host lets a change take effect after it was handed out, so that all of the above was counted without it.
+    // The driver applies membership changes after `ready()`, so the checks above use the previous membership.
     for (const { type, index } of ready.committed) if (type === 'membership') this.#takesEffect(node, index);
   }
 
@@ -92,16 +92,16 @@ export class Checker {
     this.#node(id).reads.asked(read);
   }
 
-  /** The next campaign of this node is somebody's wish. */
+  /** Exempts the node's next campaign from the election timeout check. */
   toldToCampaign(id: NodeId): void {
     const node = this.#nodes.get(id);
-    if (node !== undefined) node.campaign = 'told';
+    if (node !== undefined) node.campaign = 'forced';
   }
 
   writing(id: NodeId, batches: readonly PersistBatch[]): void {
     const node = this.#node(id);
     node.unsynced.push(...batches);
-    // The driver's own, at start: the core began with its outcome.
+    // Sequence 0 is the driver's recovery write at startup, which never appears in a `Ready`.
     for (const batch of batches) {
       if (batch.sequence !== 0) continue;
       node.log.apply(batch);
@@ -119,7 +119,7 @@ export class Checker {
   compacted(id: NodeId, index: number): void {
     const node = this.#node(id);
     insist(
-      '12 compaction stays behind the state',
+      '12 only applied entries are compacted',
       index <= node.applied,
       () => `node ${id} compacted ${index}, applied ${node.applied}`,
     );
@@ -127,22 +127,22 @@ export class Checker {
     node.durable.compact(index);
   }
 
-  /** A compaction is asked for: no peer that installs a snapshot may lose the log that goes on after it. */
+  /** Asserts that a leader does not compact entries that a peer will need after installing its snapshot. */
   compacting(id: NodeId, index: number, role: Role): void {
     if (role !== 'leader') return;
     for (const [peer, offered] of this.#node(id).offered) {
       insist(
-        '12 compaction waits for who installs a snapshot',
+        '12 compaction waits for snapshot installs',
         index <= offered,
         () => `leader ${id} compacts ${index}, node ${peer} was offered a snapshot of ${offered}`,
       );
     }
   }
 
-  /** A message leaves a node. */
+  /** Checks an outgoing message. */
   sent(id: NodeId, message: Message): void {
     const node = this.#node(id);
-    insist('24 nothing leaves after a failed write', !node.isPoisoned, () => `node ${id} sent ${message.type}`);
+    insist('24 no message is sent after a failed write', !node.isPoisoned, () => `node ${id} sent ${message.type}`);
     node.reads.sent(message);
     switch (message.type) {
       case 'vote-reply':
@@ -170,19 +170,19 @@ export class Checker {
     }
   }
 
-  /** A message reaches a node. */
+  /** Records an incoming message. */
   received(id: NodeId, message: Message): void {
     const node = this.#node(id);
     node.reads.received(message);
     node.shown.received(message);
     noteTaken(node, message);
-    // A snapshot waits for its contents, and a node whose disk is full takes no entries: heartbeats are heard always.
+    // Count only heartbeats as leader contact: snapshots are deferred, and a node with a full disk drops appends.
     if (message.type !== 'heartbeat' || message.term < (node.last?.term ?? 0)) return;
     node.heardMs = this.#options.nowMs();
     if (node.campaign === 'done') node.campaign = 'own';
   }
 
-  /** A node hands an entry to its state machine. */
+  /** Checks an entry that a node applied to its state machine. */
   applied(id: NodeId, entry: Entry, state: KeyValue): void {
     const node = this.#node(id);
     insist(
@@ -191,35 +191,35 @@ export class Checker {
       () => `node ${id} applied ${entry.index} after ${node.applied}`,
     );
     insist(
-      '12 only what is durable here is applied',
+      '12 only locally durable entries are applied',
       node.durable.holds(entry.index, entry.term),
       () => `node ${id} applied ${entry.index}; its disk ends at ${node.durable.lastIndex}`,
     );
     node.applied = entry.index;
     this.committed.applied(entry);
     insist(
-      '6 the same entries make the same state',
+      '6 the same entries produce the same state',
       this.committed.isState(entry.index, state),
-      () => `the state of node ${id} at ${entry.index} is another than the log makes`,
+      () => `the state of node ${id} at ${entry.index} does not match the log`,
     );
   }
 
   installed(id: NodeId, state: KeyValue): void {
     const node = this.#node(id);
     insist(
-      '11 a state never goes back',
+      '11 the state index never decreases',
       state.index >= node.applied,
-      () => `node ${id} took a snapshot of ${state.index}, it had applied ${node.applied}`,
+      () => `node ${id} installed a snapshot at ${state.index} after applying ${node.applied}`,
     );
     insist(
-      '23 a snapshot is the state that the log makes',
+      '23 a snapshot matches the log',
       this.committed.isState(state.index, state),
-      () => `node ${id} took a snapshot of ${state.index} that differs`,
+      () => `node ${id} installed a divergent snapshot at ${state.index}`,
     );
     node.applied = state.index;
   }
 
-  /** A turn of a node's loop is over. */
+  /** Checks a node's status at the end of an event loop turn. */
   turned(id: NodeId, load: NodeLoad): void {
     const node = this.#node(id);
     const status = load.raft;
@@ -237,7 +237,7 @@ export class Checker {
     insist(
       '4 a leader only appends',
       !isLeading || (persist.truncateFrom === undefined && snapshot === undefined),
-      () => `leader ${id} of term ${ready.term} cut its log from ${persist.truncateFrom ?? snapshot?.index}`,
+      () => `leader ${id} of term ${ready.term} truncated its log from ${persist.truncateFrom ?? snapshot?.index}`,
     );
     node.log.apply(persist);
     if (snapshot !== undefined) this.#restored(node, snapshot);
@@ -254,7 +254,7 @@ export class Checker {
   #restored(node: NodeView, snapshot: SnapshotMeta): void {
     const { index, term, membership } = snapshot;
     insist(
-      '7 what is committed never changes',
+      '7 committed entries never change',
       this.committed.termAt(index) === term,
       () =>
         `node ${node.id} begins its log after ${term}/${index}; committed there: term ${this.committed.termAt(index)}`,
@@ -265,15 +265,15 @@ export class Checker {
     this.#checkVoting(node, membership);
   }
 
-  /** The membership that a node begins with, or that came with a snapshot, is the one of its position. */
+  /** Asserts that a membership loaded at startup or from a snapshot matches the committed log at its index. */
   #checkVoting({ id, votingIndex }: NodeView, membership: SnapshotMeta['membership']): void {
     const expected = this.committed.votingAt(votingIndex);
-    // Somebody who has not joined yet knows of nobody.
+    // A node that has not joined yet has an empty membership.
     if (membership.voters.length === 0 || expected === undefined) return;
     insist(
-      '17 a membership is what the log makes it',
+      '17 the membership matches the log',
       votingText(membership) === votingText(expected),
-      () => `node ${id} has ${votingText(membership)} at ${votingIndex}, the log makes ${votingText(expected)}`,
+      () => `node ${id} has ${votingText(membership)} at ${votingIndex}, expected ${votingText(expected)}`,
     );
   }
 
@@ -283,13 +283,13 @@ export class Checker {
     node.voting = this.committed.votingAt(index) ?? node.voting;
   }
 
-  /** A leader appends a change only when all before it have taken effect. */
+  /** Asserts that a leader appends a membership change only after all earlier ones have taken effect. */
   #onePending(node: NodeView, entries: readonly Entry[]): void {
     const change = entries.find(({ type }) => type === 'membership');
     if (change === undefined) return;
     const pending = node.log.changesAfter(node.votingIndex);
     insist(
-      '16 one change of the membership at a time',
+      '16 one membership change at a time',
       pending.length === 1,
       () => `leader ${node.id} has changes at ${pending.join(', ')} that have not taken effect`,
     );
@@ -308,7 +308,7 @@ export class Checker {
     );
     const last = this.committed.lastBefore(term);
     insist(
-      '5 a leader has all that is committed',
+      '5 a leader has all committed entries',
       last <= log.begin || log.termAt(last) === this.committed.termAt(last),
       () =>
         `node ${id} leads term ${term} without entry ${last} of term ${this.committed.termAt(last)}; its log ends at ${log.lastIndex}`,
@@ -323,7 +323,7 @@ export class Checker {
       lastTerm !== undefined,
       () => `node ${id} committed ${commit}; its log ends at ${log.lastIndex}`,
     );
-    // As follower it may have learned of more in the turn in which it was elected.
+    // In the turn of its election, a node may have advanced its commit index while still a follower.
     const hasLed = last?.role === 'leader' && last.term === ready.term && ready.role === 'leader';
     if (hasLed)
       insist(
@@ -343,7 +343,7 @@ export class Checker {
 
   #commitsFirst(node: NodeView, ready: Ready, of: { readonly commit: number; readonly term: number }): void {
     const { id, voting } = node;
-    // It may have been told of a later term in the turn in which it counted.
+    // A leader may commit and then step down in the same turn.
     insist(
       '13 a follower commits no more than its leader',
       ready.role === 'leader' || node.last?.role === 'leader',
@@ -352,22 +352,22 @@ export class Checker {
     checkLeases({ node: id, commit: of.commit }, this.#options.leases());
     const isDurableAt = (voter: NodeId): boolean => this.#nodes.get(voter)?.durable.holds(of.commit, of.term) ?? false;
     insist(
-      '8 what is committed is durable at a quorum of voters',
+      '8 committed entries are durable on a quorum of voters',
       hasQuorum(voting, isDurableAt),
       () =>
         `${id} committed ${of.commit}, durable only at ${[...this.#nodes.keys()].filter(isDurableAt).join(', ')} of ${votingText(voting)}`,
     );
   }
 
-  /** A campaign begins with a pre-vote, but for one that the leader asked for. */
+  /** Asserts that a pre-vote is not sent before the election timeout. Leadership transfers skip the pre-vote. */
   #campaigns(node: NodeView): void {
     const quietMs = this.#options.nowMs() - (node.heardMs ?? Number.NEGATIVE_INFINITY);
     insist(
-      'who hears its leader does not campaign',
+      'a follower does not campaign while it receives heartbeats',
       node.campaign !== 'own' || quietMs >= this.#options.quietMs,
-      () => `node ${node.id} campaigns ${quietMs} ms after it heard its leader`,
+      () => `node ${node.id} campaigned ${quietMs} ms after a heartbeat`,
     );
-    if (node.campaign === 'told') node.campaign = 'done';
+    if (node.campaign === 'forced') node.campaign = 'done';
   }
 
   #readConfirmed(
@@ -384,7 +384,10 @@ export class Checker {
     );
   }
 
-  /** The term of the entry that the leader of `term` has at `index`; undefined when it leads no more, or has compacted it. */
+  /**
+   * Returns the term of the entry at `index` on the leader of `term`, or undefined if it stepped down or compacted the
+   * entry.
+   */
   #leadersTermAt(term: number, index: number): number | undefined {
     const leader = this.elections.leaderOf(term);
     const view = leader === undefined ? undefined : this.#nodes.get(leader.node);

@@ -6,35 +6,32 @@ import { insist } from '../violation.ts';
 import { changed, type Voting, votingText } from './membership-model.ts';
 import { quorumsMeet } from './quorums.ts';
 
-/** What the one true history says of an index. */
+/** Identifies the entry committed at one index. */
 interface Fact {
   readonly term: number;
   readonly hash: number;
-  /** The term of the node that was the first to count it as committed. */
+  /** Term of the node that first committed the entry. */
   readonly countedIn: number;
 }
 
-/**
- * The one history that every node must tell: which entry was committed at each index, once for ever, which membership it makes, and
- * what the state is after each. Everything else is compared with it.
- */
+/** Reference history against which all nodes are checked: the committed entry, membership and state at each index. */
 export class Committed {
   readonly #facts: Fact[] = [];
   readonly #state: KeyValue = emptyKeyValue();
   readonly #states: { readonly hash: number; readonly contents: number; readonly timeMs: number }[] = [
     { hash: 0, contents: contentsHash(this.#state), timeMs: 0 },
   ];
-  /** Each key's values, with the index that made them. */
+  /** History of each key's values, with the index of each write. */
   readonly #values = new Map<string, { readonly index: number; readonly value: Value }[]>();
   readonly #places = new Map<string, number>();
-  /** `client request` of every request that took effect. */
+  /** Requests that took effect, keyed by client name and request number. */
   readonly #requests = new Set<string>();
-  /** Transactions that were said not to be appended: they must never come. */
+  /** IDs of refused transactions, which must never be committed. */
   readonly #refused = new Set<string>();
   readonly #memberships: { readonly index: number; readonly voting: Voting }[] = [];
   changeCount = 0;
 
-  /** The membership that the cluster begins with. */
+  /** Records the initial membership. */
   founded(membership: Membership): void {
     this.#memberships.push({ index: 0, voting: membership });
   }
@@ -44,7 +41,7 @@ export class Committed {
     return this.#facts.length;
   }
 
-  /** The last index whose contents are known here. */
+  /** The last index applied to the reference state. */
   get lastApplied(): number {
     return this.#state.index;
   }
@@ -54,21 +51,25 @@ export class Committed {
   }
 
   /**
-   * The last index that was committed before `term`: every leader of that term or a later one has it. What counts is the term in
-   * which it was counted, not its own: a leader of a term that others have left behind already is elected rightly without what they
-   * commit, and can commit nothing itself, since a quorum has gone on (Raft §5.4.3 speaks of leaders of *later* terms only).
-   * Who counts an entry first is the leader that commits it: rule 13 holds everybody else to that.
+   * Returns the last index committed before `term`, which every leader of `term` or later must have.
+   *
+   * Uses the term in which an entry was committed, not the entry's own term. A leader of a stale term may lack entries
+   * committed in later terms, but cannot commit anything itself (Raft §5.4.3). Rule 13 guarantees that the first node
+   * to commit an entry is the leader.
    */
   lastBefore(term: number): number {
     return this.#facts.findLastIndex((fact) => fact.countedIn < term) + 1;
   }
 
-  /** What was in force once everything up to `index` had taken effect, as far as is known. */
+  /** Returns the membership in effect after the known entries up to `index`. */
   votingAt(index: number): Voting | undefined {
     return this.#memberships.findLast((known) => known.index <= index)?.voting;
   }
 
-  /** A node counts `index` as committed. True when it is the first to do so. `change` is the data of a membership entry. */
+  /**
+   * Records that a node committed `index`, and returns true if it is the first. `change` is the payload of a membership
+   * entry.
+   */
   committed(index: number, fact: Fact, change: Uint8Array | undefined): boolean {
     const known = this.#facts[index - 1];
     if (known === undefined) {
@@ -82,18 +83,18 @@ export class Committed {
       return true;
     }
     insist(
-      '7 what is committed never changes',
+      '7 committed entries never change',
       known.term === fact.term && known.hash === fact.hash,
       () => `index ${index} was committed with term ${known.term}, and now with term ${fact.term}`,
     );
     return false;
   }
 
-  /** A node applies `entry`: it must be the committed one. */
+  /** Asserts that an applied entry is the committed one, and advances the reference state. */
   applied(entry: Entry): void {
     const fact = this.#facts[entry.index - 1];
     insist(
-      '6 only what is committed is applied',
+      '6 only committed entries are applied',
       fact !== undefined,
       () => `entry ${entry.index} was applied before it was committed`,
     );
@@ -105,7 +106,7 @@ export class Committed {
     if (entry.index === this.#state.index + 1) this.#grow(entry);
   }
 
-  /** Whether this state, at `index`, is the one that the committed entries make. */
+  /** Returns true if `state` matches the reference state at `index`. */
   isState(index: number, state: KeyValue): boolean {
     const known = this.#states[index];
     return known?.hash === state.hash && known.contents === contentsHash(state);
@@ -123,7 +124,7 @@ export class Committed {
     return this.#places.get(transactionId);
   }
 
-  /** A client was told that its transaction was certainly not appended. */
+  /** Records that a transaction was reported as refused, and asserts that it was not applied. */
   refused(transactionId: string): void {
     const index = this.#places.get(transactionId);
     insist(
@@ -178,7 +179,7 @@ export class Committed {
     this.#memberships.push({ index, voting });
     this.changeCount++;
     insist(
-      '16 the quorums of a change and of what was before it meet',
+      '16 quorums of consecutive memberships intersect',
       quorumsMeet(before, voting),
       () => `entry ${index} changes ${votingText(before)} to ${votingText(voting)}`,
     );

@@ -3,16 +3,16 @@ import { insist } from '../violation.ts';
 import { LogView } from './log-view.ts';
 import type { NodeView } from './node-view.ts';
 
-/** At every moment, and so in whatever a crash leaves: an entry comes with its term, or after it. */
+/** Asserts that no log entry has a term greater than the persisted current term. */
 export function checkTermOfEntries(id: number, { lastTerm, term }: LogView): void {
   insist(
-    '14 no entry is of a later term than the disk knows',
+    '14 no entry has a term above the persisted term',
     lastTerm <= term,
     () => `node ${id}: on its disk term ${term}, and an entry of term ${lastTerm}`,
   );
 }
 
-/** A crash keeps what was fsynced and the oldest of what was not: nothing else, and nothing less. */
+/** Asserts that a crash preserved exactly the fsynced writes plus a prefix of the unsynced ones. */
 export function checkCrashImage(node: NodeView, image: MemoryLogImage): void {
   const after = LogView.of(image);
   checkTermOfEntries(node.id, after);
@@ -30,18 +30,18 @@ export function checkCrashImage(node: NodeView, image: MemoryLogImage): void {
     isFound = isAfter();
   }
   insist(
-    '10 what is durable survives a crash',
+    '10 durable writes survive a crash',
     isFound,
     () =>
       `node ${node.id} had ${fsynced} on its disk, and after a crash term ${after.term}, vote ${after.vote}, up to ${after.lastTerm}/${after.lastIndex}`,
   );
 }
 
-/** A node begins with what its disk held. */
+/** Asserts that a node restarts with its persisted term and vote. */
 export function checkRestart(node: NodeView, { log, id }: NodeView): void {
   const { durable } = node;
   insist(
-    '11 a term never goes back',
+    '11 the term never decreases',
     log.term === durable.term && log.vote === durable.vote,
     () => `node ${id} starts in term ${log.term} with vote ${log.vote}; its disk had ${durable.term}, ${durable.vote}`,
   );

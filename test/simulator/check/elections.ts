@@ -8,7 +8,7 @@ interface Leader {
   readonly run: number;
 }
 
-/** Who voted for whom and who led, in every term of a whole run: nodes forget, this does not. */
+/** Records the votes and leader of every term in a simulation, across node restarts. */
 export class Elections {
   readonly #leaders = new Map<number, Leader>();
   /** For each term, each voter's candidate. */
@@ -20,7 +20,7 @@ export class Elections {
     return this.#leaders.get(term);
   }
 
-  /** `voter` gives its vote of `term`, or, as a candidate, keeps it. Judged when it is given, over all runs of the node. */
+  /** Records a vote and asserts that the voter chose no other candidate in `term`, even before a restart. */
   voted(voter: NodeId, term: number, candidate: NodeId): void {
     const votes = this.#votes.get(term) ?? new Map<NodeId, NodeId>();
     this.#votes.set(term, votes);
@@ -33,21 +33,21 @@ export class Elections {
     votes.set(voter, candidate);
   }
 
-  /** A node is a candidate of its own in this term. Until it is elected its vote is not given: a crash may take it back. */
+  /** Records that `term` has a candidate. Its own vote is recorded only on election, because a crash may lose it. */
   began(term: number): void {
     this.#begun.add(term);
   }
 
-  /** A node that enters a term that nobody began has made it up. */
+  /** Asserts that a node enters only a term that a candidate started. */
   entered(id: NodeId, term: number): void {
     insist(
       'a term is begun by a candidate',
       term === 0 || this.#begun.has(term),
-      () => `node ${id} enters term ${term}, in which nobody is a candidate`,
+      () => `node ${id} enters term ${term}, which has no candidate`,
     );
   }
 
-  /** A node begins to lead. */
+  /** Records a new leader and asserts that it is the only one in its term and has a quorum of votes. */
   elected(leader: Leader, term: number, voting: Voting): void {
     const { node } = leader;
     this.count++;
@@ -68,15 +68,15 @@ export class Elections {
     );
   }
 
-  /** A node says what only the leader of a term says. */
+  /** Asserts that the sender of a leader-only message is the leader of `term`. */
   spoke(leader: Leader, term: number): void {
     const known = this.#leaders.get(term);
-    // It may have led for less than a turn.
+    // A node that was elected and stepped down within one turn has not been recorded yet.
     if (known === undefined) this.#leaders.set(term, leader);
     insist(
       '1 one leader in a term',
       known === undefined || known.node === leader.node,
-      () => `node ${leader.node} speaks as the leader of term ${term}, which is ${known?.node}`,
+      () => `node ${leader.node} acts as the leader of term ${term}, but the leader is ${known?.node}`,
     );
   }
 }

@@ -3,13 +3,13 @@ import { insist } from '../violation.ts';
 
 const rule = '22 no lease while another leads';
 
-/** What a node would answer a read by its lease at. */
+/** The index at which a node would serve a lease-based read. */
 export interface Lease {
   readonly node: NodeId;
   readonly index: number;
 }
 
-/** A node commits something for the first time: nobody else may hold a lease without it. */
+/** Asserts that no other node holds a read lease that misses a newly committed index. */
 export function checkLeases(by: { readonly node: NodeId; readonly commit: number }, leases: readonly Lease[]): void {
   for (const { node, index } of leases) {
     insist(
@@ -20,7 +20,7 @@ export function checkLeases(by: { readonly node: NodeId; readonly commit: number
   }
 }
 
-/** At the end of a node's turn: its lease, if it holds one, covers all that is committed. */
+/** Asserts that a node's read lease, if any, covers all committed entries. */
 export function checkLease(
   { node, index }: { readonly node: NodeId; readonly index: number | undefined },
   committed: number,

@@ -2,11 +2,14 @@ import type { Entry } from '@lockstep/core/raft/types';
 import { insist } from '../violation.ts';
 import type { NodeView } from './node-view.ts';
 
-/** What each entry holds, by position and term, with the term before it: by induction, whoever has the same entry has the same log before it. */
+/**
+ * Checks Raft's Log Matching property by induction: entries with the same index and term must have the same data and
+ * preceding term.
+ */
 export class LogMatching {
   readonly #entries = new Map<number, Map<number, { readonly hash: number; readonly termBefore: number }>>();
 
-  /** A node has this entry, last in its log so far or not. */
+  /** Compares a node's entry with the first one seen at the same index and term. */
   has(node: NodeView, { index, term }: Entry): void {
     const hash = node.log.hashAt(index) ?? 0;
     const termBefore = node.log.termAt(index - 1) ?? 0;

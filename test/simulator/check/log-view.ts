@@ -2,7 +2,7 @@ import type { MemoryLogImage } from '@lockstep/core/log/memory-log.fixture';
 import type { Entry, PersistBatch, SnapshotMeta } from '@lockstep/core/raft/types';
 import { hashBytes } from '../hashing.ts';
 
-/** One log as the checker sees it: for each position its term and a hash of its data; of membership entries the data itself. */
+/** The checker's model of a log: the term and data hash of each entry, plus the payloads of membership entries. */
 export class LogView {
   #begin = 0;
   #beginTerm = 0;
@@ -33,7 +33,7 @@ export class LogView {
     return this.#terms.at(-1) ?? this.#beginTerm;
   }
 
-  /** Undefined before the log begins and after its end. */
+  /** Returns the term at `index`, or undefined if it is outside the log. */
   termAt(index: number): number | undefined {
     return index === this.#begin ? this.#beginTerm : this.#terms[index - this.#begin - 1];
   }
@@ -42,17 +42,17 @@ export class LogView {
     return this.#hashes[index - this.#begin - 1];
   }
 
-  /** The data of the membership entry at that position, if that is one. */
+  /** Returns the payload at `index` if it is a membership entry. */
   changeAt(index: number): Uint8Array | undefined {
     return this.#changes.get(index);
   }
 
-  /** Positions of membership entries after `index`. */
+  /** Returns the indexes of the membership entries after `index`. */
   changesAfter(index: number): readonly number[] {
     return [...this.#changes.keys()].filter((at) => at > index);
   }
 
-  /** Holds the entry of that term at that position, or has compacted past it. */
+  /** Returns true if the log has this entry or was compacted past it. */
   holds(index: number, term: number): boolean {
     return index < this.#begin || this.termAt(index) === term;
   }

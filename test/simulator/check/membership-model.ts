@@ -1,12 +1,12 @@
 import type { NodeId } from '@lockstep/contract/ids';
 import type { Membership, MembershipChange, MembershipStep } from '@lockstep/core/raft/types';
 
-/** Who votes and who only listens: a membership without who the members are. */
+/** The voter and learner IDs of a membership, without member metadata. */
 export type Voting = Pick<Membership, 'voters' | 'votersOutgoing' | 'learners' | 'learnersNext' | 'autoLeave'>;
 
 /**
- * What a committed change makes of a membership, told anew from Ongaro's thesis §4.3 and etcd's learners: the checker must not
- * ask the code that it checks. A change that can't be made changes nothing.
+ * Returns the configuration after a committed change; invalid changes have no effect. Reimplements Ongaro's thesis §4.3
+ * and etcd's learners, so that the checker is independent of the code under test.
  */
 export function changed(before: Voting, { steps, transition }: MembershipChange): Voting {
   const isJoint = before.votersOutgoing.length > 0;
@@ -19,7 +19,7 @@ export function changed(before: Voting, { steps, transition }: MembershipChange)
   return isSimple ? after : { ...after, autoLeave: transition !== 'joint-explicit' };
 }
 
-/** The outgoing half is gone; who was to become a learner with that is one. */
+/** Leaves joint consensus: drops the outgoing voters and turns `learnersNext` into learners. */
 function left({ voters, learners, learnersNext }: Voting): Voting {
   return {
     voters,
@@ -40,7 +40,7 @@ function stepped(before: Voting, { kind, node }: MembershipStep): Voting {
   };
   if (kind === 'add-voter') return { ...after, voters: including(after.voters, node) };
   if (kind === 'remove') return after;
-  // A voter of the outgoing half votes until that half is gone.
+  // An outgoing voter becomes a learner only when joint consensus ends.
   if (before.votersOutgoing.includes(node)) return { ...after, learnersNext: including(after.learnersNext, node) };
   return { ...after, learners: including(after.learners, node) };
 }
@@ -53,7 +53,7 @@ function including(nodes: readonly NodeId[], ...added: readonly NodeId[]): reado
   return [...new Set([...nodes, ...added])].toSorted((a, b) => a - b);
 }
 
-/** Equal for equal memberships. */
+/** Formats a configuration canonically, for comparisons and messages. */
 export function votingText({ voters, votersOutgoing, learners, learnersNext, autoLeave }: Voting): string {
   const lists = [voters, votersOutgoing, learners, learnersNext].map((nodes) => nodes.join(' '));
   return `voters=(${lists[0]}) outgoing=(${lists[1]}) learners=(${lists[2]}) next=(${lists[3]}) autoLeave=${autoLeave}`;

@@ -6,38 +6,41 @@ import type { Voting } from './membership-model.ts';
 import { ReadRounds } from './read-rounds.ts';
 import { ShownCommits } from './shown-commits.ts';
 
-/** What the checker knows of one run of one node. */
+/** The checker's state for one node since its last start. */
 export interface NodeView {
   readonly id: NodeId;
-  /** Counts the runs of this node. */
+  /** Number of times that the node has started. */
   readonly run: number;
-  /** Its log as the core has it. */
+  /** The log as seen by the Raft core. */
   readonly log: LogView;
-  /** Its log as the disk certainly has it. */
+  /** The part of the log that has been fsynced. */
   readonly durable: LogView;
-  /** `term/index` of the entries that the disk certainly held in this run and does not hold any more. */
+  /** `term/index` of the durable entries that were truncated since the node started. */
   readonly held: Set<string>;
   readonly reads: ReadRounds;
   readonly shown: ShownCommits;
-  /** Written and not yet durable, in order. */
+  /** Batches written but not yet fsynced, oldest first. */
   unsynced: PersistBatch[];
   last: RaftStatus | undefined;
-  /** The term that it leads; undefined when it leads none. */
+  /** The node's term if it is the leader, otherwise undefined. */
   leads: number | undefined;
   commit: number;
   applied: number;
-  /** In force here: all changes up to `votingIndex` have taken effect. */
+  /** The configuration in effect on this node, with all changes up to `votingIndex`. */
   voting: Voting;
   votingIndex: number;
-  /** A write failed: nothing may leave it any more. */
+  /** True after a failed write. The node must then send no messages. */
   isPoisoned: boolean;
-  /** When it last heard a leader of its term; undefined: not in this run. */
+  /** Time of the last heartbeat from a current leader, or undefined if there was none since startup. */
   heardMs: number | undefined;
-  /** Whether its next campaign is its own, or somebody's wish, which it has followed (`done`) until it hears a leader again. */
-  campaign: 'own' | 'told' | 'done';
-  /** What the leader knew of each peer when it was last checked. */
+  /**
+   * Cause of the next campaign: an election timeout (`own`) or the simulator (`forced`, then `done` until the next
+   * heartbeat).
+   */
+  campaign: 'own' | 'forced' | 'done';
+  /** The leader's match index for each peer at the last check. */
   readonly match: Map<NodeId, number>;
-  /** The snapshots that it offered as leader and that are not taken or given up yet. */
+  /** Index of the outstanding snapshot offer for each peer. */
   readonly offered: Map<NodeId, number>;
 }
 
@@ -67,7 +70,7 @@ export function newNodeView(
   };
 }
 
-/** The disk has done this: it survives from now on. */
+/** Records that a batch has been fsynced. */
 export function becameDurable(node: NodeView, batch: PersistBatch): void {
   const { durable, held } = node;
   const cutFrom = batch.snapshot === undefined ? batch.truncateFrom : batch.snapshot.index + 1;
@@ -76,7 +79,7 @@ export function becameDurable(node: NodeView, batch: PersistBatch): void {
   durable.apply(batch);
 }
 
-/** Its disk holds this entry, or did, until one of a later term took its place. */
+/** Returns true if the entry is durable, or was durable before it was overwritten. */
 export function hasHeld({ durable, held }: NodeView, index: number, term: number): boolean {
   return durable.holds(index, term) || held.has(`${term}/${index}`);
 }

@@ -1,13 +1,16 @@
 import { Raft } from '@lockstep/core/raft/raft';
 import type { Ready } from '@lockstep/core/raft/types';
 
-/** What is seen of every core while it runs. */
+/** Callbacks for observing Raft cores. */
 export interface CoreObserver {
   readonly ready: (ready: Ready) => void;
   readonly readAsked: (id: number) => void;
 }
 
-/** Shows what any core is asked and hands out, until the result is called. The cores themselves stay as they are in production. */
+/**
+ * Patches `Raft.prototype` to report `ready()` and `readIndex()` calls, so that production code needs no hooks. Returns
+ * a function that removes the patch.
+ */
 export function observeCores(observer: CoreObserver): () => void {
   // Called with its own `this` below.
   // oxlint-disable-next-line typescript/unbound-method

@@ -5,15 +5,15 @@ import { insist } from '../violation.ts';
 import { votingText } from './membership-model.ts';
 import type { NodeView } from './node-view.ts';
 
-/** What must hold of one node's own positions at the end of each of its turns. */
+/** Checks a node's log indexes, term, vote and membership at the end of a turn. */
 export function checkPositions(node: NodeView, load: NodeLoad): void {
   const status = load.raft;
   ordered(node, load);
   if (node.last !== undefined) monotone(node.last, status);
   insist(
-    '17 a membership is what the log makes it',
+    '17 the membership matches the log',
     votingText(status.membership) === votingText(node.voting),
-    () => `node ${node.id} has ${votingText(status.membership)}, its log makes ${votingText(node.voting)}`,
+    () => `node ${node.id} has ${votingText(status.membership)}, expected ${votingText(node.voting)}`,
   );
 }
 
@@ -25,32 +25,32 @@ function ordered({ id, log, applied }: NodeView, { raft: status, hasMore }: Node
     () => `node ${id}: applied ${status.applied}, commit ${commit}, last ${lastIndex}, stable ${stable}`,
   );
   insist(
-    '12 compaction stays behind the state',
+    '12 only applied entries are compacted',
     firstIndex - 1 <= applied,
     () => `node ${id}: the log begins at ${firstIndex}, the state is at ${applied}`,
   );
   insist(
     '12 positions are in order',
-    // What a turn did not get to, at its limit of rounds, the next one does.
+    // A turn that reaches its iteration limit leaves entries for the next turn to persist.
     lastIndex === log.lastIndex || (hasMore && lastIndex > log.lastIndex),
-    () => `node ${id}: the core's log ends at ${lastIndex}, what it handed out at ${log.lastIndex}`,
+    () => `node ${id}: the core's log ends at ${lastIndex}, but its Ready output ends at ${log.lastIndex}`,
   );
 }
 
 function monotone(before: RaftStatus, after: RaftStatus): void {
   const { id } = after;
   insist(
-    '11 a term never goes back',
+    '11 the term never decreases',
     after.term >= before.term,
     () => `node ${id}: term ${before.term} to ${after.term}`,
   );
   insist(
-    '11 a commit never goes back',
+    '11 the commit index never decreases',
     after.commit >= before.commit,
     () => `node ${id}: commit ${before.commit} to ${after.commit}`,
   );
   insist(
-    '11 an applied index never goes back',
+    '11 the applied index never decreases',
     after.applied >= before.applied,
     () => `node ${id}: applied ${before.applied} to ${after.applied}`,
   );
@@ -61,13 +61,13 @@ function monotone(before: RaftStatus, after: RaftStatus): void {
   );
 }
 
-/** A peer tells that it has taken a snapshot. The leader may compact in the same turn, before its status shows it. */
+/** Clears a snapshot offer as soon as the peer acknowledges it, because the leader may compact in the same turn. */
 export function noteTaken({ offered }: NodeView, message: Message): void {
   if (message.type !== 'append-reply' || message.rejected) return;
   if (message.index >= (offered.get(message.from) ?? Number.POSITIVE_INFINITY)) offered.delete(message.from);
 }
 
-/** What a leader knows of its peers, against what their disks hold. */
+/** Checks a leader's replication progress against each peer's durable log. */
 export function checkProgress(
   leader: NodeView,
   status: RaftStatus,
@@ -77,7 +77,7 @@ export function checkProgress(
   for (const id of leader.offered.keys()) if (!isMember(id)) leader.offered.delete(id);
   for (const { node: id, match, next, state, inflightCount } of status.progress) {
     insist(
-      '15 what a leader knows of a peer is sane',
+      '15 match and next indexes are consistent',
       match < next && match <= status.lastIndex,
       () => `leader ${leader.id}: node ${id} match ${match}, next ${next}, last ${status.lastIndex}`,
     );
@@ -93,7 +93,7 @@ export function checkProgress(
     const peer = viewOf(id);
     if (term === undefined || peer === undefined) continue;
     insist(
-      '15 a peer has durably what its leader counts on',
+      '15 a peer\'s match index is durable',
       peer.durable.term > status.term || peer.durable.holds(match, term),
       () => `leader ${leader.id}: node ${id} match ${match} (term ${term}), its disk ends at ${peer.durable.lastIndex}`,
     );

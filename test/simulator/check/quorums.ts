@@ -3,7 +3,10 @@ import type { Voting } from './membership-model.ts';
 
 type Counted = (node: NodeId) => boolean;
 
-/** The checker's own arithmetic, so that a mistake in the core's can't hide itself. */
+/**
+ * Returns true if the counted nodes form a quorum. Independent of the core's implementation, so that it can detect bugs
+ * there.
+ */
 export function hasQuorum(membership: Voting, isCounted: Counted): boolean {
   const { voters, votersOutgoing } = membership;
   return hasMajority(voters, isCounted) && (votersOutgoing.length === 0 || hasMajority(votersOutgoing, isCounted));
@@ -13,7 +16,7 @@ function hasMajority(voters: readonly NodeId[], isCounted: Counted): boolean {
   return voters.filter(isCounted).length * 2 > voters.length;
 }
 
-/** Whether every quorum of one membership shares a node with every quorum of the other, by trying all of them. */
+/** Checks exhaustively that every quorum of one configuration intersects every quorum of the other. */
 export function quorumsMeet(one: Voting, other: Voting): boolean {
   const nodes = [...new Set([...votersOf(one), ...votersOf(other)])];
   for (let set = 0; set < 2 ** nodes.length; set++) {

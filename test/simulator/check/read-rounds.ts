@@ -5,19 +5,19 @@ import type { Voting } from './membership-model.ts';
 import { hasQuorum } from './quorums.ts';
 
 /**
- * The reads of one run of one node, as its peers see them: which heartbeats left after which reads were taken up, and which of those
- * were echoed. A count of events stands for time.
+ * Checks that a node confirms a read only after a quorum acknowledges a heartbeat sent after the request. Uses an event
+ * counter as a logical clock.
  */
 export class ReadRounds {
   #now = 0;
   #term = 0;
   readonly #takenUp = new Map<number, number>();
-  /** When a position was in a heartbeat of this term for the first time. */
+  /** Logical time at which each read position was first sent in a heartbeat of this term. */
   readonly #sent = new Map<number, number>();
-  /** For each peer, when the newest heartbeat that it certainly heard was sent. */
+  /** Send time of the latest heartbeat that each peer acknowledged. */
   readonly #heard = new Map<NodeId, number>();
 
-  /** The core is asked to confirm a read. */
+  /** Records a ReadIndex request. */
   asked(id: number): void {
     this.#takenUp.set(id, this.#now++);
   }
@@ -35,17 +35,17 @@ export class ReadRounds {
     this.#heard.set(message.from, Math.max(sent, this.#heard.get(message.from) ?? 0));
   }
 
-  /** The core says that a quorum has confirmed a read. */
+  /** Asserts that a read confirmed by the core was acknowledged by a quorum. */
   confirmed(id: number, by: { readonly self: NodeId; readonly voting: Voting }): void {
     const takenUp = this.#takenUp.get(id);
     this.#takenUp.delete(id);
-    insist('21 only a read that was asked is confirmed', takenUp !== undefined, () => `read ${id} on node ${by.self}`);
+    insist('21 only requested reads are confirmed', takenUp !== undefined, () => `read ${id} on node ${by.self}`);
     const hasHeard = (voter: NodeId): boolean => voter === by.self || (this.#heard.get(voter) ?? -1) > (takenUp ?? 0);
     insist(
-      '21 a quorum heard the leader after the read was asked',
+      '21 a quorum acknowledged the leader after the read was requested',
       hasQuorum(by.voting, hasHeard),
       () =>
-        `read ${id} on node ${by.self}, term ${this.#term}: heard by ${[...this.#heard.keys()].filter(hasHeard).join(', ')}`,
+        `read ${id} on node ${by.self}, term ${this.#term}: acknowledged by ${[...this.#heard.keys()].filter(hasHeard).join(', ')}`,
     );
   }
 

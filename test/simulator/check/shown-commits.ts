@@ -2,14 +2,13 @@ import type { Message, Role } from '@lockstep/core/raft/types';
 import { insist } from '../violation.ts';
 
 /**
- * How far one run of one node has been shown that what it holds is committed. A follower that commits more takes entries for the
- * leader's that no message has compared (Raft figure 2: the least of the leader's commit and the last *new* entry), even where chance
- * has made them the same.
+ * Tracks the highest index that received messages allow a follower to commit: the minimum of the leader's commit index
+ * and the last new entry (Raft figure 2). Committing further is a bug even if the entries happen to match.
  */
 export class ShownCommits {
   #most: number;
 
-  /** `most`: what its disk said when it started. */
+  /** @param initialCommit - Commit index recovered from disk at startup. */
   constructor(most: number) {
     this.#most = most;
   }
@@ -18,13 +17,13 @@ export class ShownCommits {
     this.#most = Math.max(this.#most, shownBy(message));
   }
 
-  /** `begin`: the log begins after it, so that a snapshot has shown it. */
+  /** Asserts that a follower's commit index is justified by a received message or by its snapshot. */
   requireShown(node: number, of: { readonly role: Role; readonly commit: number; readonly begin: number }): void {
     const { role, commit, begin } = of;
     insist(
-      '13 a follower commits only what it was shown to hold',
+      '13 a follower commits only entries known to match the leader',
       role === 'leader' || commit <= Math.max(this.#most, begin),
-      () => `node ${node} committed ${commit}, it was shown ${this.#most}`,
+      () => `node ${node} committed ${commit}, but received messages allow only ${this.#most}`,
     );
   }
 }

@@ -5,12 +5,12 @@ export function valueOf(args: readonly Arg[], key: string): string | undefined {
   return args.find((arg) => arg.key === key)?.values[0];
 }
 
-/** The numbers among the arguments without values: the nodes that a command names. Anything else there is refused. */
+/** Parses the positional arguments as node IDs. Throws if one is not a number. */
 export function nodesNamed(args: readonly Arg[]): readonly number[] {
   return args.filter((arg) => arg.values.length === 0).map((arg) => idIn(arg.key));
 }
 
-/** The argument at a place, which must be a number. */
+/** Parses the argument at position `at` as a number. */
 export function numberAt(args: readonly Arg[], at: number): number {
   return idIn(args[at]?.key ?? '');
 }
@@ -30,14 +30,14 @@ export function flagOf(args: readonly Arg[], key: string): boolean {
   return value === 'true';
 }
 
-/** What an option does decides what follows: one that is not known is refused, never skipped. */
+/** Throws on an unknown option, because ignoring it could change the meaning of the test. */
 export function requireKnown(args: readonly Arg[], known: readonly string[]): void {
   const stranger = args.find(({ key, values }) => values.length > 0 && !known.includes(key));
   if (stranger !== undefined)
-    throw unreadable(`option "${stranger.key}" is not known; there are ${known.join(', ') || 'none'}`);
+    throw unreadable(`unknown option "${stranger.key}"; supported options: ${known.join(', ') || 'none'}`);
 }
 
-/** A file that asks for what is not known here. The message is completed with the line and the command. */
+/** Creates the error for an invalid or unsupported test file. The runner adds the line number and command. */
 export function unreadable(rule: string): LockstepError {
   return new LockstepError('invalid-input', rule);
 }

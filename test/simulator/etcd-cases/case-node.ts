@@ -19,45 +19,45 @@ import * as text from './observation.ts';
 
 export interface CaseNodeOptions {
   readonly id: number;
-  /** The snapshot that the node begins with; index 0 for an empty node. */
+  /** The node's initial snapshot; index 0 for an empty node. */
   readonly snapshot: SnapshotMeta;
   readonly isAsync: boolean;
   readonly preVote: boolean;
   readonly checkQuorum: boolean;
   readonly stepDownOnRemoval: boolean;
   readonly inflightMax: number;
-  /** Entries that one Ready hands out, in bytes of etcd's encoding; at least one. */
+  /** Maximum size of the committed entries in one Ready, in etcd's encoding. At least one entry is always returned. */
   readonly committedBytesMax: number;
-  /** A leader appends changes that it would refuse: those that can't be made are nothing when they are applied. */
+  /** Disables validation of proposed membership changes. Invalid changes become no-ops when applied. */
   readonly isChangeUnchecked: boolean;
-  /** etcd's reads by lease. No command reads; a follower does not forget its leader then. */
+  /** Emulates etcd's lease-based read mode. Its only effect in these tests is that `forgetLeader` does nothing. */
   readonly isLeaseBased: boolean;
 }
 
-/** What a follower passes on to its leader. Our core leaves that to its host. */
+/** A request that a follower forwards to the leader. Unlike etcd, our Raft core leaves forwarding to the caller. */
 export type Request =
   | { readonly kind: 'propose'; readonly data: Uint8Array }
   | { readonly kind: 'change'; readonly change: MembershipChange }
   | { readonly kind: 'transfer'; readonly transferee: number };
 
-/** On the wire, or, for a node with asynchronous storage, on its way back from its storage. */
+/** A message in transit between nodes, or a response from a node's asynchronous storage. */
 export type Envelope =
   | { readonly kind: 'raft'; readonly to: number; readonly message: Message }
   | { readonly kind: 'request'; readonly to: number; readonly request: Request }
   | { readonly kind: 'persisted'; readonly to: number; readonly term: number; readonly sequence: number }
   | { readonly kind: 'applied'; readonly to: number; readonly index: LogIndex; readonly bytes: number };
 
-/** What etcd answers where it takes nothing. */
+/** etcd's error message for a dropped proposal. */
 export const droppedText = 'raft proposal dropped';
 
 interface AppendWork {
   readonly batches: readonly PersistBatch[];
   readonly replies: readonly Message[];
-  /** The term in which it was asked for. */
+  /** The term in which the write was requested. */
   readonly term: number;
 }
 
-/** What the core gave out since the last Ready was handled: etcd's Ready is what these are together. */
+/** Output accumulated since the last handled Ready. It corresponds to a single Ready in etcd. */
 interface Pending {
   readonly batches: PersistBatch[];
   readonly replies: Message[];
@@ -68,7 +68,7 @@ function nothingPending(): Pending {
   return { batches: [], replies: [], messages: [] };
 }
 
-/** etcd's test node: a core with storage and a state machine in memory, driven one Ready at a time. */
+/** Emulates etcd's test node: a Raft core with in-memory storage and state machine, driven one Ready at a time. */
 export class CaseNode {
   readonly raft: Raft;
   readonly core: Core;
@@ -77,14 +77,14 @@ export class CaseNode {
   stored: Entry[] = [];
   readonly appendWork: AppendWork[] = [];
   readonly applyWork: (readonly Entry[])[] = [];
-  /** Of the state machine: always as new as what is applied. */
+  /** Snapshot of the state machine at the last applied entry. */
   snapshot: SnapshotMeta;
   #firstStored: LogIndex;
   #pending: Pending = nothingPending();
   #committed: Entry[] = [];
-  /** Handed out and not yet applied, in bytes of etcd's encoding. */
+  /** Size of the entries currently being applied, in etcd's encoding. */
   #applyingBytes = 0;
-  /** Not everything could be handed out at once: no more is before some of it was applied. */
+  /** True if further committed entries are withheld until some outstanding ones have been applied. */
   #isApplyPaused = false;
   #soft: string;
   #hardState: string;
@@ -120,7 +120,7 @@ export class CaseNode {
     return this.options.id;
   }
 
-  /** Takes what the core has, so that each event has its effect at once, as in etcd. */
+  /** Collects all output of the Raft core, so that each event takes effect immediately, as in etcd. */
   pump(): void {
     while (this.raft.hasReady()) {
       const ready = this.raft.ready();
@@ -131,7 +131,7 @@ export class CaseNode {
       this.#pending.replies.push(...ready.messagesAfterPersist);
       this.#committed.push(...ready.committed);
       for (const { to } of ready.snapshotsWanted) this.raft.snapshotOffered(to, this.snapshot);
-      for (const { id } of ready.fetches) throw new Error(`fetch ${id}: everything is in memory here`);
+      for (const { id } of ready.fetches) throw new Error(`unexpected fetch ${id}: all entries should be in memory`);
     }
   }
 
@@ -142,11 +142,11 @@ export class CaseNode {
     return isNews || replies.length > 0 || messages.length > 0 || (this.#committed.length > 0 && !this.#isApplyPaused);
   }
 
-  /** Handles one Ready: everything that is pending now. Returns what goes on the wire. */
+  /** Handles all pending work as one Ready and returns the messages to send. */
   handleReady(): readonly Envelope[] {
     this.pump();
     const pending = this.#takePending();
-    // What this Ready shows as committed; what is committed because of its own writes is for the next one.
+    // Capture the commit index now. Entries committed by this Ready's own writes belong to the next Ready.
     const commit = this.raft.commit;
     if (this.options.isAsync) {
       if (pending.batches.length > 0 || pending.replies.length > 0)
@@ -166,7 +166,10 @@ export class CaseNode {
     return [...pending.messages, ...pending.replies.map(onWire)];
   }
 
-  /** What etcd does with a request on any node: a leader takes it, a follower passes it on, the rest drop it. Returns what it prints. */
+  /**
+   * Handles a request as etcd does: a leader accepts it, a follower forwards it, and a node without a leader drops it.
+   * Returns the output line, if any.
+   */
   request(request: Request): string | undefined {
     if (this.raft.role === 'leader') return this.#lead(request);
     if (this.raft.role === 'follower' && this.raft.leader !== 0) {
@@ -180,7 +183,10 @@ export class CaseNode {
     if (!this.options.isLeaseBased) this.raft.forgetLeader();
   }
 
-  /** The storage has written up to `sequence`. What it was given in an earlier term is counted with what it is given in this one, as in etcd. */
+  /**
+   * Acknowledges writes up to `sequence`. As in etcd, an acknowledgement from an earlier term is ignored; a later one
+   * covers its writes.
+   */
   persisted({ term, sequence }: { readonly term: number; readonly sequence: number }): void {
     if (term >= this.raft.term) this.raft.persisted(sequence);
   }
@@ -211,7 +217,7 @@ export class CaseNode {
     this.snapshot = { id: '', index: entry.index, term: entry.term, membership };
   }
 
-  /** Applies what one hand-out of an asynchronous node gave. Returns what its core is to be told. */
+  /** Applies one batch of entries on an asynchronous node. Returns the index and size to pass to `applied`. */
   applyAll(entries: readonly Entry[]): { readonly index: LogIndex; readonly bytes: number } {
     let bytes = 0;
     for (const entry of entries) {
@@ -221,7 +227,7 @@ export class CaseNode {
     return { index: this.snapshot.index, bytes };
   }
 
-  /** Forgets the log up to and including `index`. */
+  /** Discards the log up to and including `index`. */
   compact(index: LogIndex): void {
     const entry = this.stored.find((stored) => stored.index === index);
     if (entry === undefined) throw unreadable(`there is no entry ${index} to compact at`);
@@ -249,7 +255,7 @@ export class CaseNode {
     }
   }
 
-  /** etcd puts an empty entry in the place of a change that it refuses; we refuse it by type, and append nothing. */
+  /** Proposes a membership change. If the core rejects it, appends an empty entry instead, as etcd does. */
   #leadChange(change: MembershipChange): string | undefined {
     if (this.options.isChangeUnchecked) return this.#leadUnchecked(change);
     const proposed = this.raft.proposeMembership(change);
@@ -307,7 +313,7 @@ export class CaseNode {
   }
 }
 
-/** What our nodes tell besides, etcd's don't: the commit index of one that refuses its vote. */
+/** Wraps a message for delivery. Strips the commit index from vote replies, because etcd does not send it. */
 export function onWire(message: Message): Envelope {
   const { to } = message;
   if (message.type !== 'vote-reply' && message.type !== 'pre-vote-reply') return { kind: 'raft', to, message };

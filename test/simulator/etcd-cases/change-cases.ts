@@ -8,11 +8,11 @@ import { membershipText } from './observation.ts';
 import { lineDifference } from './line-difference.ts';
 import type { Case } from './parse.ts';
 
-/** What a file of membership changes has made so far. */
+/** State accumulated while running a file of configuration change tests. */
 export interface ChangeState {
   membership: Membership;
   progress: Map<NodeId, Progress>;
-  /** etcd's harness counts every command, refused or not, as one more entry of the log. */
+  /** Last log index. etcd's harness increments it for every command, including rejected ones. */
   lastIndex: number;
 }
 
@@ -21,14 +21,16 @@ export function newChangeState(): ChangeState {
   return { membership, progress: new Map(), lastIndex: 0 };
 }
 
-/** Makes a change, and says how its outcome is another than the file's. A refusal's wording is not compared. */
+/**
+ * Applies a configuration change and describes any mismatch with the expected output. Error messages are not compared.
+ */
 export function changeDifference(directive: Case, state: ChangeState): string | undefined {
   const outcome = changed(directive, state.membership);
   const { expected } = directive;
   const next = LogIndex(Math.max(state.lastIndex, 1));
   state.lastIndex += 1;
   const isRefusalExpected = !(expected[0] ?? '').startsWith('voters=');
-  if (outcome.kind === 'refused') return isRefusalExpected ? undefined : `it is refused: ${outcome.rule}`;
+  if (outcome.kind === 'refused') return isRefusalExpected ? undefined : `change was rejected: ${outcome.rule}`;
   state.membership = outcome.membership;
   state.progress = progressOf(outcome.membership, {
     known: state.progress,
@@ -47,10 +49,10 @@ function changed({ command, args, input }: Case, membership: Membership): Member
     case 'enter-joint':
       return enterJoint(membership, stepsIn(input), flagOf(args, 'autoleave'));
     case 'leave-joint':
-      if (input.length > 0) throw unreadable('a joint configuration is left without steps');
+      if (input.length > 0) throw unreadable('leave-joint takes no input');
       return leaveJoint(membership);
     default:
-      throw unreadable('the command is not known');
+      throw unreadable('unknown command');
   }
 }
 

@@ -17,28 +17,28 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 const etcdCases = (...args: readonly string[]): ReturnType<typeof runProgram> => runProgram('etcd-cases/main.ts', args);
 
-test.each([[[]], [['nonesuch']], [['a', 'b']]])('%j is refused with the usage and exit code 2', async (args) => {
+test.each([[[]], [['nonesuch']], [['a', 'b']]])('rejects %j with the usage and exit code 2', async (args) => {
   const { code, stderr } = await etcdCases(...args);
   expect(code).toBe(2);
   expect(stderr).toContain('usage: npm run test:system -- etcd-cases');
 });
 
-test('a folder without a case is refused', async () => {
+test('rejects a folder without test cases', async () => {
   const { code, stderr } = await etcdCases(join(folder, 'empty'));
   expect([code, stderr]).toEqual([2, expect.stringContaining('there is no .txt file below')]);
 });
 
-test('a file that holds is told to pass, and what is no case is left alone', async () => {
+test('reports a passing case and ignores other files', async () => {
   const { code, stdout } = await etcdCases(join(folder, 'good'));
   expect([code, stdout]).toEqual([0, 'vote.txt: passed, 1 directives\n1 passed, 0 failed\n']);
 });
 
-test('a state that differs is told with its line, a command that is not known with its name, and both fail', async () => {
+test('reports state mismatches by line and unknown commands by name', async () => {
   const { code, stdout } = await etcdCases(join(folder, 'bad'));
   expect(code).toBe(1);
   expect(stdout.split('\n')).toEqual([
-    'change.txt: differs at line 2, simple: it shows voters=(1), the file voters=(2)',
-    'deep/strange.txt: cannot be run: line 1: fly: the command is not known',
+    'change.txt: differs at line 2, simple: got voters=(1), expected voters=(2)',
+    'deep/strange.txt: cannot be run: line 1: fly: unknown command',
     '0 passed, 2 failed',
     '',
   ]);

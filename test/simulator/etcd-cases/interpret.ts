@@ -6,10 +6,10 @@ import { newObservation, stepKind } from './observation.ts';
 import { type Arg, type Case, parseDirective } from './parse.ts';
 import { raftStateLine, statusLines } from './status-lines.ts';
 
-/** From all that there is to say to nothing at all. Configurations are told at `info`. */
+/** Log levels, most verbose first. Configuration changes are logged at `info`. */
 const logLevels = ['debug', 'info', 'warn', 'error', 'fatal', 'none'];
 
-/** What one command printed that is a state by itself (status, raft-state, raft-log) or a refusal. */
+/** A command's direct output: a state dump (status, raft-state, raft-log) or an error. */
 type Printed = readonly string[];
 const nothing: Printed = [];
 
@@ -19,25 +19,25 @@ interface Command {
 }
 
 /**
- * Runs the directives of one interaction file: etcd's `rafttest` environment, on our core. A command, an option or a value that it
- * does not know is refused by an `invalid-input`: what a file asks for is never left out.
+ * Runs the directives of an etcd `rafttest` interaction file against our Raft core. Throws `invalid-input` on an
+ * unknown command, option or value rather than skipping it.
  */
 export class Interpreter {
   readonly nodes: CaseNode[] = [];
   #wire: Envelope[] = [];
   #logLevel = 0;
 
-  /** Nothing is printed, but for refusals. */
+  /** True if only errors are printed. */
   get isQuiet(): boolean {
     return this.#logLevel === logLevels.indexOf('none');
   }
 
-  /** Switches of configuration are printed. */
+  /** True if the log level includes configuration changes. */
   get areConfigurationsTold(): boolean {
     return this.#logLevel <= logLevels.indexOf('info');
   }
 
-  /** Runs a directive and the commands that follow it, a line each. What the nodes show meanwhile is in their observations. */
+  /** Runs a directive and any commands on its input lines. Each node records its state changes in its `observation`. */
   run(directive: Case): Printed {
     for (const node of this.nodes) node.observation = newObservation();
     const { command, args, input } = directive;
@@ -80,7 +80,7 @@ export class Interpreter {
     }
   }
 
-  /** The commands that show a state. */
+  /** Handles the commands that print node state. */
   #state(directive: Command): Printed {
     const { command, args } = directive;
     switch (command) {
@@ -98,7 +98,7 @@ export class Interpreter {
     }
   }
 
-  /** The commands that go straight to one core. */
+  /** Handles the commands that act directly on one node. */
   #step({ command, args }: Command): Printed {
     switch (command) {
       case 'campaign':
@@ -127,7 +127,7 @@ export class Interpreter {
         this.#first(args).core.electionTimeout = idIn(valueOf(args, 'timeout') ?? '');
         return nothing;
       default:
-        throw unreadable('the command is not known');
+        throw unreadable('unknown command');
     }
   }
 
@@ -167,7 +167,7 @@ export class Interpreter {
     return nothing;
   }
 
-  /** Until nothing is left: each node's Ready, each node's messages, each node's storage work. */
+  /** Processes each node's Ready, messages and storage work until all nodes are idle. */
   #stabilize(nodes: readonly CaseNode[]): void {
     for (let round = 0; round < stabilizeRoundsMax; round += 1) {
       let isBusy = false;
@@ -181,7 +181,7 @@ export class Interpreter {
       for (const node of nodes) while (this.#apply(node)) isBusy = true;
       if (!isBusy) return;
     }
-    throw unreadable(`nothing is stable after ${stabilizeRoundsMax} rounds`);
+    throw unreadable(`nodes did not stabilize within ${stabilizeRoundsMax} rounds`);
   }
 
   #handleReady(node: CaseNode): void {
@@ -208,7 +208,7 @@ export class Interpreter {
   #deliverTo(args: readonly Arg[]): void {
     requireKnown(args, ['type', 'drop']);
     const type = valueOf(args, 'type');
-    if (type !== undefined && !messageTypes.has(type)) throw unreadable(`message type "${type}" is not known`);
+    if (type !== undefined && !messageTypes.has(type)) throw unreadable(`unknown message type "${type}"`);
     const isWanted = (envelope: Envelope): boolean => type === undefined || type === typeOf(envelope);
     for (const arg of args) {
       if (arg.values.length === 0) this.#deliver(idIn(arg.key), isWanted);
@@ -216,7 +216,7 @@ export class Interpreter {
     }
   }
 
-  /** A node's own storage is never cut off from it. */
+  /** Drops the matching messages to node `id`, except responses from its local storage. */
   #drop(id: number, isWanted: (envelope: Envelope) => boolean): void {
     const isOwn = ({ kind }: Envelope): boolean => kind === 'persisted' || kind === 'applied';
     this.#wire = this.#wire.filter((envelope) => envelope.to !== id || isOwn(envelope) || !isWanted(envelope));
@@ -269,10 +269,10 @@ export class Interpreter {
   }
 }
 
-/** Of every node of these cases. */
+/** Election timeout of all test nodes, in ticks. */
 const electionTicks = 3;
 
-/** Each round handles all that there is; a hundred nodes that elect, replicate and apply need fewer than this. */
+/** Maximum rounds of `stabilize`. Enough for a hundred nodes to elect a leader, replicate and apply. */
 const stabilizeRoundsMax = 1_000;
 
 const nodeOptions: readonly string[] = [
@@ -325,7 +325,7 @@ function typeOf(envelope: Envelope): string {
   }
 }
 
-/** A refusal on the way is printed, and nothing else comes of it. */
+/** Delivers an envelope to a node. A forwarded request that the node drops is not reported. */
 function arrive(node: CaseNode, envelope: Envelope): void {
   if (envelope.kind === 'raft') node.raft.step(envelope.message);
   else if (envelope.kind === 'request') node.request(envelope.request);
@@ -348,7 +348,7 @@ function lines(printed: string | undefined): Printed {
 
 function levelOf(name: string): number {
   const level = logLevels.indexOf(name.toLowerCase());
-  if (level === -1) throw unreadable(`log level "${name}" is not known; there are ${logLevels.join(', ')}`);
+  if (level === -1) throw unreadable(`unknown log level "${name}"; supported levels: ${logLevels.join(', ')}`);
   return level;
 }
 
@@ -356,10 +356,10 @@ function transitionIn(name: string): MembershipChange['transition'] {
   if (name === 'auto') return 'auto';
   if (name === 'implicit') return 'joint-implicit';
   if (name === 'explicit') return 'joint-explicit';
-  throw unreadable(`transition "${name}" is not known`);
+  throw unreadable(`unknown transition "${name}"`);
 }
 
-/** Node 0 stands for "nobody" in etcd's changes, and is skipped there; our codec refuses it. */
+/** Parses membership steps such as `v1 l2 r3`. Skips node 0, which etcd ignores and our codec rejects. */
 export function stepsIn(input: readonly string[]): MembershipChange['steps'] {
   const tokens = input.flatMap((line) => line.split(/\s+/)).filter((token) => token !== '');
   return tokens

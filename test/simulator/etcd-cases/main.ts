@@ -5,8 +5,8 @@ import { type FileResult, runCaseFile } from './run-file.ts';
 const usage = `usage: npm run test:system -- etcd-cases FOLDER
 
 Runs every file of etcd-raft's data-driven cases (*.txt) below FOLDER against the consensus core, and compares states: interactions of
-whole nodes, changes of membership, quorums. Prints a line for each file. Exits with 1 where a state differs or a file asks for what is
-not known, 2 where there is no such folder or no such file.
+whole nodes, changes of membership, quorums. Prints a line for each file. Exits with 1 if a state differs or a directive is
+unknown, and with 2 if the folder is missing or has no cases.
 `;
 
 function describe(result: FileResult): string {
@@ -33,7 +33,7 @@ function main(args: readonly string[]): number {
     process.stdout.write(usage);
     return 0;
   }
-  if (folder === undefined || rest.length > 0) return refuse('one folder must be named');
+  if (folder === undefined || rest.length > 0) return refuse('expected exactly one folder');
   if (!(statSync(folder, { throwIfNoEntry: false })?.isDirectory() ?? false))
     return refuse(`"${folder}" is not a folder`);
   const files = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.txt'));

@@ -2,7 +2,10 @@ import { decodeMembershipChange } from '@lockstep/core/raft/membership-codec';
 import { unreadable } from './arguments.ts';
 import type { Entry, HardState, Membership, MembershipStep, Role } from '@lockstep/core/raft/types';
 
-/** What one directive showed of one node, in etcd's words; entries and configurations in order, the rest as it was last. */
+/**
+ * A node's state changes during one directive, in etcd's output format. Lists are in order; other fields hold the
+ * latest value.
+ */
 export interface Observation {
   soft: string | undefined;
   hardState: string | undefined;
@@ -18,12 +21,12 @@ export function newObservation(): Observation {
 
 type Section = 'entries' | 'committed' | undefined;
 
-/** Reads the states out of a directive's printed output. `node` is whose output it is where no header says so. */
+/** Parses each node's state changes from a directive's output. Lines before the first node header belong to `node`. */
 export function observationsIn(output: readonly string[], node: number): ReadonlyMap<number, Observation> {
   const found = new Map<number, Observation>();
   let current = node;
   let section: Section;
-  const of = (id: number): Observation => {
+  const getObservation = (id: number): Observation => {
     const known = found.get(id) ?? newObservation();
     found.set(id, known);
     return known;
@@ -36,21 +39,21 @@ export function observationsIn(output: readonly string[], node: number): Readonl
       current = Number(header[1]);
       section = undefined;
     } else if (configuration !== null) {
-      of(Number(configuration[1])).configurations.push(configuration[2] ?? '');
+      getObservation(Number(configuration[1])).configurations.push(configuration[2] ?? '');
     } else if (line === 'Entries:') section = 'entries';
     else if (line === 'CommittedEntries:') section = 'committed';
-    else if (section !== undefined && /^\d+\/\d+ Entry/.test(line)) of(current)[section].push(sameChangeName(line));
+    else if (section !== undefined && /^\d+\/\d+ Entry/.test(line)) getObservation(current)[section].push(sameChangeName(line));
     else {
       section = undefined;
-      if (line.startsWith('HardState ')) of(current).hardState = line.slice('HardState '.length);
-      else if (line.startsWith('Lead:')) of(current).soft = line;
-      else if (line.startsWith('Snapshot Index:')) of(current).snapshot = line.slice('Snapshot '.length);
+      if (line.startsWith('HardState ')) getObservation(current).hardState = line.slice('HardState '.length);
+      else if (line.startsWith('Lead:')) getObservation(current).soft = line;
+      else if (line.startsWith('Snapshot Index:')) getObservation(current).snapshot = line.slice('Snapshot '.length);
     }
   }
   return found;
 }
 
-/** etcd has two encodings of a membership change; one is enough here. */
+/** Maps etcd's two configuration change entry types to one name, since Lockstep has only one. */
 function sameChangeName(line: string): string {
   return line.replace('EntryConfChangeV2', 'EntryConfChange').trim();
 }
@@ -77,7 +80,7 @@ export function entryText(entry: Entry): string {
   return `${place} EntryConfChange ${steps.join(' ')}`.trim();
 }
 
-/** What an entry takes in etcd's encoding: a byte of key for each field, and numbers in seven bits a byte. */
+/** Returns an entry's size in etcd's protobuf encoding: one tag byte per field, plus varints and data. */
 export function etcdBytesOf({ index, term, type, data }: Entry): number {
   const dataBytes = type === 'membership' ? 2 + 6 * decodeMembershipChange(data).steps.length : data.length;
   const head = 3 + 1 + varintBytes(term) + varintBytes(index);
@@ -98,7 +101,7 @@ const stepLetters: { readonly [kind in MembershipStep['kind']]: string } = {
 export function stepKind(letter: string): MembershipStep['kind'] {
   for (const kind of ['add-voter', 'add-learner', 'remove', 'update'] as const)
     if (stepLetters[kind] === letter) return kind;
-  throw unreadable(`step "${letter}" is not known; there are v, l, r, u`);
+  throw unreadable(`unknown step "${letter}"; supported steps: v, l, r, u`);
 }
 
 export function membershipText(membership: Membership): string {

@@ -1,8 +1,8 @@
 import { LockstepError } from '@lockstep/contract/errors';
 
-/** One directive of a data-driven file: a command with arguments and input, and what it printed. */
+/** One directive of a data-driven test file: a command with its arguments, input and expected output. */
 export interface Case {
-  /** Where the command stands in its file, from 1. */
+  /** Line number of the command, starting at 1. */
   readonly line: number;
   readonly command: string;
   readonly args: readonly Arg[];
@@ -10,7 +10,7 @@ export interface Case {
   readonly expected: readonly string[];
 }
 
-/** `key`, `key=value` or `key=(value,value)`. */
+/** A directive argument: `key`, `key=value` or `key=(value,value)`. */
 export interface Arg {
   readonly key: string;
   readonly values: readonly string[];

@@ -5,25 +5,28 @@ import type { Arg, Case } from './parse.ts';
 
 const voteNames = { won: 'VoteWon', lost: 'VoteLost', pending: 'VotePending' } as const;
 
-/** Asks a quorum, and says how its answer is another than the file's, whose drawing of the voters is not compared. */
+/**
+ * Evaluates a quorum directive and describes any mismatch with the expected result. etcd's diagram of the voters is not
+ * compared.
+ */
 export function quorumDifference(directive: Case): string | undefined {
   const answer = quorumAnswer(directive);
-  // An empty half is described on the line of the answer; a refusal names the voters.
+  // etcd prints an empty voter set on the result line and appends the voters to errors. Neither is compared.
   const expected = (directive.expected.at(-1) ?? '').replace('<empty majority quorum>', '');
   const isSame = answer === mismatched ? expected.startsWith(mismatched) : expected === answer;
-  return isSame ? undefined : `it answers ${answer}, the file ${expected}`;
+  return isSame ? undefined : `got ${answer}, expected ${expected}`;
 }
 
-/** Each voter has one value. */
+/** Prefix of etcd's error for input that does not have exactly one value per voter. */
 const mismatched = 'error: mismatched input';
 
 function quorumAnswer({ command, args }: Case): string {
   const key = command === 'vote' ? 'votes' : 'idx';
-  if (command !== 'vote' && command !== 'committed') throw unreadable('the command is not known');
+  if (command !== 'vote' && command !== 'committed') throw unreadable('unknown command');
   requireKnown(args, ['cfg', 'cfgj', key]);
   const voters: Voters = { incoming: nodesIn(args, 'cfg'), outgoing: nodesIn(args, 'cfgj') };
   const given = args.filter((arg) => arg.key === key).flatMap((arg) => arg.values);
-  // Values are given for the voters in their order; one that is in both halves is given once.
+  // Values are listed in voter order. A voter in both halves of a joint configuration appears once.
   const nodes = [...new Set([...voters.incoming, ...voters.outgoing])];
   if (given.length !== nodes.length) return mismatched;
   const values = new Map(nodes.map((node, at) => [node, given[at] ?? '_']));

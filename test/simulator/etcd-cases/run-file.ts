@@ -9,9 +9,9 @@ import { quorumDifference } from './quorum-cases.ts';
 
 export type FileResult =
   | { readonly kind: 'passed'; readonly directives: number }
-  /** The first directive after which a state is another than the file says. */
+  /** The first directive whose result differs from the expected output. */
   | { readonly kind: 'differs'; readonly line: number; readonly command: string; readonly how: string }
-  /** It asks for something that is not known here, or is not in the format. */
+  /** The file is malformed or uses an unsupported feature. */
   | { readonly kind: 'unreadable'; readonly why: string };
 
 type Run = (directive: Case) => string | undefined;
@@ -20,8 +20,8 @@ const changeCommands: readonly string[] = ['simple', 'enter-joint', 'leave-joint
 const quorumCommands: readonly string[] = ['committed', 'vote'];
 
 /**
- * Runs one file of etcd-raft's data-driven cases: interactions of whole nodes, changes of membership, or quorums, told apart by
- * their commands. States are compared, not the wording of messages and log lines.
+ * Runs one of etcd-raft's data-driven test files. The first command determines its kind: interaction, configuration
+ * change or quorum. Only state is compared, not the text of messages and log lines.
  */
 export function runCaseFile(text: string): FileResult {
   let at: Case | undefined;
@@ -41,9 +41,9 @@ export function runCaseFile(text: string): FileResult {
       return { kind: 'unreadable', why: `${where}${error.message}` };
     }
     if (at === undefined) throw error;
-    // The core itself gave up: no case asks for that.
+    // The Raft core threw an error, which no test case expects.
     const how = error instanceof Error ? error.message : String(error);
-    return { kind: 'differs', line: at.line, command: at.command, how: `it throws: ${how}` };
+    return { kind: 'differs', line: at.line, command: at.command, how: `unexpected error: ${how}` };
   }
 }
 
@@ -57,7 +57,7 @@ function runnerOf(command: string): Run {
   return (directive) => interactionDifference(interpreter, directive);
 }
 
-/** Commands that show a state and nothing else: what they print is compared line by line. */
+/** Commands that only print state. Their output is compared line by line. */
 const stateCommands: readonly string[] = ['status', 'raft-state', 'raft-log', 'compact'];
 
 function interactionDifference(interpreter: Interpreter, directive: Case): string | undefined {
@@ -69,7 +69,7 @@ function interactionDifference(interpreter: Interpreter, directive: Case): strin
   if (stateCommands.includes(command) && input.length === 0)
     return lineDifference(printed.length === 0 ? ['ok'] : printed, expected);
   const statesDiffer = lineDifference(stateLinesOf(printed), stateLinesOf(expected));
-  // Nodes are made as they are told to be; what a log says of that is not compared.
+  // The log output of `add-nodes` only repeats its arguments, so it is not compared.
   if (statesDiffer !== undefined || command === 'add-nodes') return statesDiffer;
   return observedDifference(interpreter, directive);
 }
@@ -83,7 +83,10 @@ function refusalsOf(lines: readonly string[]): readonly string[] {
   return lines.filter((line) => refusals.includes(line));
 }
 
-/** Lines that only a command for a state prints (`status`, `raft-state`), and refusals. Those of `raft-log` look like a Ready's. */
+/**
+ * Returns errors and the lines printed by `status` and `raft-state`. Entries printed by `raft-log` are excluded because
+ * they look like those of a Ready.
+ */
 function stateLinesOf(lines: readonly string[]): readonly string[] {
   return lines.filter((line) => /^\d+: State|^log is empty/.test(line) || refusals.includes(line));
 }
@@ -99,7 +102,7 @@ function observedDifference(interpreter: Interpreter, directive: Case): string |
   return undefined;
 }
 
-/** One line for each thing that was shown, in a fixed order of kinds. */
+/** Formats an observation with one line per item, in a fixed order. */
 function shownOf(observation: Observation, areConfigurationsTold: boolean): readonly string[] {
   const { soft, hardState, snapshot, entries, committed, configurations } = observation;
   return [

@@ -4,7 +4,7 @@ import { roleText } from './observation.ts';
 
 const stateNames = { probe: 'StateProbe', replicate: 'StateReplicate', snapshot: 'StateSnapshot' } as const;
 
-/** What the leader knows of each member, in etcd's words. */
+/** Formats the leader's progress for each member as etcd does. */
 export function statusLines(node: CaseNode): readonly string[] {
   return node.raft.status().progress.map((peer) => {
     let line = `${peer.node}: ${stateNames[peer.state]} match=${peer.match} next=${peer.next}`;

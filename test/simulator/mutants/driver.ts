@@ -1,10 +1,10 @@
 import type { Mutant } from './mutant.ts';
 
-/** Mistakes in what the driver does with proposals. */
+/** Mutants of the driver's proposal handling. */
 export const driverMutants: readonly Mutant[] = [
   {
     name: 'resend-unknown',
-    what: 'sends a transaction again though its outcome is unknown',
+    what: 'resends a transaction whose outcome is unknown',
     edits: [
       {
         file: 'packages/core/src/proposals/proposals.ts',
@@ -15,7 +15,7 @@ export const driverMutants: readonly Mutant[] = [
   },
   {
     name: 'refuse-unknown',
-    what: 'says that nothing was appended when a stream broke',
+    what: 'reports a proposal as refused when its stream fails',
     edits: [
       {
         file: 'packages/core/src/proposals/proposals.ts',
@@ -26,7 +26,7 @@ export const driverMutants: readonly Mutant[] = [
   },
   {
     name: 'ordinals-by-batch',
-    what: 'tells the transactions of a turn the same ordinal',
+    what: 'assigns overlapping ordinals to the transactions of a turn',
     edits: [
       {
         file: 'packages/core/src/proposals/proposals.ts',
@@ -37,7 +37,7 @@ export const driverMutants: readonly Mutant[] = [
   },
   {
     name: 'order-before-ready',
-    what: 'a new leader orders transactions before it has applied what came before its term',
+    what: 'a new leader orders transactions before applying the entries of earlier terms',
     edits: [
       {
         file: 'packages/core/src/driver/leadership.ts',

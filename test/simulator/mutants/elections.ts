@@ -1,11 +1,11 @@
 import type { Mutant } from './mutant.ts';
 
-/** Mistakes in elections. */
+/** Mutants of leader election. */
 export const electionMutants: readonly Mutant[] = [
   {
     name: 'vote-without-log-check',
     listed: 2,
-    what: 'gives its vote whatever the candidate holds (Raft §5.4.1)',
+    what: 'grants a vote without checking the candidate\'s log (Raft §5.4.1)',
     edits: [
       {
         file: 'packages/core/src/raft/election.ts',
@@ -29,7 +29,7 @@ export const electionMutants: readonly Mutant[] = [
   {
     name: 'vote-before-durable',
     listed: 4,
-    what: 'gives its vote before it is on the disk',
+    what: 'sends a vote before persisting it',
     edits: [
       {
         file: 'packages/core/src/raft/election.ts',
@@ -40,7 +40,7 @@ export const electionMutants: readonly Mutant[] = [
   },
   {
     name: 'vote-twice',
-    what: 'votes for whoever asks, though it has voted in that term (Raft §5.2)',
+    what: 'votes for several candidates in one term (Raft §5.2)',
     edits: [
       {
         file: 'packages/core/src/raft/election.ts',
@@ -51,7 +51,7 @@ export const electionMutants: readonly Mutant[] = [
   },
   {
     name: 'own-vote-uncounted-disk',
-    what: 'leads by the votes of others before its own is on the disk',
+    what: 'becomes leader before persisting its own vote',
     edits: [
       {
         file: 'packages/core/src/raft/election.ts',
@@ -62,13 +62,13 @@ export const electionMutants: readonly Mutant[] = [
   },
   {
     name: 'forget-vote-at-restart',
-    what: 'forgets at start whom it voted for',
+    what: 'loses its vote on restart',
     edits: [{ file: 'packages/core/src/raft/core.ts', from: '    vote: hardState.vote,', to: '    vote: noNode,' }],
   },
   {
     name: 'pre-vote-bumps-term',
     listed: 20,
-    what: 'a pre-vote raises the term of whoever hears it (thesis §9.6)',
+    what: 'a pre-vote raises the receiver\'s term (thesis §9.6)',
     edits: [
       {
         file: 'packages/core/src/raft/raft.ts',
@@ -80,7 +80,7 @@ export const electionMutants: readonly Mutant[] = [
   {
     name: 'duplicate-votes',
     listed: 21,
-    what: 'counts a vote again for each time that it arrives',
+    what: 'counts duplicate votes',
     edits: [
       {
         file: 'packages/core/src/raft/election.ts',

@@ -1,11 +1,11 @@
 import type { Mutant } from './mutant.ts';
 
-/** Mistakes on the way to the disk and back, snapshots and compaction included. */
+/** Mutants of log persistence, recovery, snapshots and compaction. */
 export const logMutants: readonly Mutant[] = [
   {
     name: 'stable-without-sequence',
     listed: 24,
-    what: 'entries that replaced others count as durable when those are (ABA)',
+    what: 'marks new entries durable when the entries that they replaced are synced (ABA)',
     edits: [
       {
         file: 'packages/core/src/raft/raft-log.ts',
@@ -17,7 +17,7 @@ export const logMutants: readonly Mutant[] = [
   {
     name: 'keep-suffix',
     listed: 28,
-    what: 'leaves what it cut from its log on the disk',
+    what: 'leaves truncated entries on disk',
     edits: [
       {
         file: 'packages/core/src/raft/raft-log.ts',
@@ -28,7 +28,7 @@ export const logMutants: readonly Mutant[] = [
   },
   {
     name: 'promise-before-write',
-    what: 'says what a write promises when the write begins',
+    what: 'sends acknowledgements when a write starts instead of when it completes',
     edits: [
       {
         file: 'packages/core/src/proposals/group-commit.ts',
@@ -39,7 +39,7 @@ export const logMutants: readonly Mutant[] = [
   },
   {
     name: 'log-before-state',
-    what: 'resets the log to a snapshot before the state is there',
+    what: 'resets the log before the snapshot is installed',
     edits: [
       {
         file: 'packages/core/src/snapshot/snapshot-install.ts',
@@ -50,7 +50,7 @@ export const logMutants: readonly Mutant[] = [
   },
   {
     name: 'install-unfinished',
-    what: 'forgets at start that a snapshot was switched to and the log not reset',
+    what: 'does not complete an interrupted snapshot install on restart',
     edits: [
       {
         file: 'packages/core/src/driver/recover-start.ts',
@@ -61,7 +61,7 @@ export const logMutants: readonly Mutant[] = [
   },
   {
     name: 'compact-unsynced',
-    what: 'compacts what the state has applied but not fsynced',
+    what: 'compacts entries that the state machine has applied but not fsynced',
     edits: [
       {
         file: 'packages/core/src/state/compaction.ts',
@@ -72,7 +72,7 @@ export const logMutants: readonly Mutant[] = [
   },
   {
     name: 'skip-while-sealed',
-    what: 'forgets what was committed while the state could not apply',
+    what: 'skips entries committed while the state machine was blocked',
     edits: [
       {
         file: 'packages/core/src/state/apply-feed.ts',
@@ -83,7 +83,7 @@ export const logMutants: readonly Mutant[] = [
   },
   {
     name: 'apply-twice',
-    what: 'begins at start with the entry that was applied last',
+    what: 'reapplies the last applied entry on restart',
     edits: [
       {
         file: 'packages/core/src/state/apply-feed.ts',
@@ -95,7 +95,7 @@ export const logMutants: readonly Mutant[] = [
   {
     name: 'snapshot-behind-commit',
     listed: 22,
-    what: 'goes back to a snapshot that is older than what it has committed',
+    what: 'installs a snapshot older than its commit index',
     edits: [
       {
         file: 'packages/core/src/raft/following.ts',
@@ -107,7 +107,7 @@ export const logMutants: readonly Mutant[] = [
         from: '    if (snapshot.index <= this.#commit)',
         to: '    if (snapshot.index < 0)',
       },
-      // The driver looks before it offers one to the core, and so does the state machine.
+      // The driver and the state machine also reject stale snapshots, so disable their checks too.
       {
         file: 'packages/core/src/snapshot/snapshot-install.ts',
         from: '    if (core.commit < meta.index) {',
@@ -145,7 +145,7 @@ export const logMutants: readonly Mutant[] = [
   {
     name: 'sessions-not-in-snapshot',
     listed: 26,
-    what: 'a snapshot has the values and not the requests that made them, so that a repeat takes effect again',
+    what: 'omits client sessions from snapshots, so that retries are applied twice',
     edits: [
       {
         file: 'test/simulator/key-value.ts',
@@ -174,7 +174,7 @@ export const logMutants: readonly Mutant[] = [
   {
     name: 'go-on-after-failed-write',
     listed: 29,
-    what: 'goes on writing after a write has failed (LevelDB acknowledges, and loses it all)',
+    what: 'continues after a failed write (LevelDB acknowledges later writes but loses them)',
     edits: [
       {
         file: 'packages/core/src/log/memory-log.fixture.ts',

@@ -11,12 +11,12 @@ import { mutants } from './mutants.ts';
 
 const usage = `usage: npm run test:system -- mutants [NAME … | --listed] [--seed N] [--seeds K] [--seconds S] [--threads T] [--json]
 
-Puts one classic mistake after the other into a copy of the source while it is loaded, and simulates seeds until it is noticed, or
-plays the scenario that shows it. Those with a number are the thirty of the list; exits with 0 if all that were asked for, or at
-least ${mutantScoreMin} of the thirty, were noticed.
-  --listed       the thirty alone
+Injects known Raft bugs into the source at load time, one at a time. Simulates seeds until each bug is detected, or
+runs its dedicated scenario. The 30 numbered mutants are scored. Exits with 0 if all selected mutants, or at
+least ${mutantScoreMin} of the 30, are detected.
+  --listed       run only the 30 numbered mutants
   --seed N       the first seed; default: a fresh one, which is printed
-  --seeds K      how many each may take; default ${mutantSeedsMax}
+  --seeds K      maximum seeds per mutant; default ${mutantSeedsMax}
   --seconds S    simulated seconds with faults for each seed; default ${mutantSeconds}
   --threads T    default: one for each core
   --json         the result as one JSON object, and nothing else
@@ -35,11 +35,11 @@ interface Arguments {
 interface Row {
   readonly name: string;
   readonly listed: number | undefined;
-  /** Seeds that it took, or that were tried in vain; 0 for a scenario. */
+  /** Number of seeds tried, or 0 for a scenario. */
   readonly seeds: number;
-  /** The rule that was broken; undefined: it was not noticed. */
+  /** The violated rule, or undefined if the mutant was not detected. */
   readonly caught: string | undefined;
-  /** The seed that shows it. */
+  /** The seed that detected the mutant. */
   readonly seed: number | undefined;
 }
 
@@ -58,7 +58,7 @@ function readArguments(): Arguments | 'help' {
     },
   });
   if (values.help) return 'help';
-  if (values.listed && positionals.length > 0) throw new LockstepError('invalid-input', '--listed is without names');
+  if (values.listed && positionals.length > 0) throw new LockstepError('invalid-input', '--listed cannot be combined with names');
   const all = values.listed ? mutants.filter(({ listed }) => listed !== undefined) : mutants;
   return {
     mutants: positionals.length === 0 ? all : positionals.map(mutantOf),
@@ -78,7 +78,7 @@ async function rowOf(mutant: Mutant, args: Arguments): Promise<Row> {
   for (let first = args.seed; first < args.seed + args.seeds; ) {
     const lowest = await lowestFailing(mutant.name, first, args);
     if (lowest === undefined) break;
-    // What fails without the mistake as well says nothing of it.
+    // Ignore seeds that also fail without the mutant.
     if (!(await isFailing(lowest.seed, args)))
       return { name, listed, seeds: lowest.seed - args.seed + 1, caught: lowest.failure?.rule, seed: lowest.seed };
     first = lowest.seed + 1;
@@ -86,7 +86,7 @@ async function rowOf(mutant: Mutant, args: Arguments): Promise<Row> {
   return { name, listed, seeds: args.seeds, caught: undefined, seed: undefined };
 }
 
-/** The first seed from `first` on that fails with this mistake. */
+/** Returns the result of the lowest seed, starting at `first`, that fails with the mutant. */
 async function lowestFailing(mutant: string, first: number, args: Arguments): Promise<SimulationResult | undefined> {
   const { seed, seeds, seconds, threads } = args;
   const failed: SimulationResult[] = [];
@@ -96,7 +96,7 @@ async function lowestFailing(mutant: string, first: number, args: Arguments): Pr
   };
   const left = Array.from({ length: seed + seeds - first }, (_, at) => first + at).values();
   await simulateSeeds({ left, seconds, threads, nodes: undefined, mutant, onResult });
-  // Seeds are begun in order, so that all below the lowest that failed have passed, whichever thread was faster.
+  // Seeds start in order, so the lowest failing seed does not depend on thread timing.
   return failed.toSorted((a, b) => a.seed - b.seed)[0];
 }
 
@@ -115,8 +115,8 @@ function lineOf({ name, listed, seeds, caught, seed }: Row, what: string): strin
   const took = seeds === 0 ? 'by its scenario' : `after ${seeds} seed${seeds === 1 ? '' : 's'}`;
   const outcome =
     caught === undefined
-      ? `NOT noticed in ${seeds} seeds`
-      : `noticed ${took}${seed === undefined ? '' : ` (${seed})`}: ${caught}`;
+      ? `NOT detected in ${seeds} seeds`
+      : `detected ${took}${seed === undefined ? '' : ` (${seed})`}: ${caught}`;
   return `${number}${name.padEnd(26)}${outcome}\n      ${what}\n`;
 }
 

@@ -1,6 +1,6 @@
 import type { Mutant } from './mutant.ts';
 
-/** Mistakes in changes of the membership, and in whose word counts. */
+/** Mutants of membership changes and quorum calculation. */
 export const membershipMutants: readonly Mutant[] = [
   {
     name: 'learners-counted',
@@ -17,7 +17,7 @@ export const membershipMutants: readonly Mutant[] = [
   {
     name: 'joint-incoming-only',
     listed: 11,
-    what: 'asks only the incoming half of a joint configuration (thesis §4.3)',
+    what: 'counts only the incoming half of a joint configuration (thesis §4.3)',
     edits: [
       {
         file: 'packages/core/src/raft/quorum.ts',
@@ -34,7 +34,7 @@ export const membershipMutants: readonly Mutant[] = [
   {
     name: 'joint-either-half',
     listed: 12,
-    what: 'takes either half of a joint configuration for both',
+    what: 'accepts a majority of either half of a joint configuration',
     edits: [
       {
         file: 'packages/core/src/raft/quorum.ts',
@@ -51,7 +51,7 @@ export const membershipMutants: readonly Mutant[] = [
   {
     name: 'removed-leader-counts',
     listed: 13,
-    what: 'a leader that was removed goes on, and counts itself',
+    what: 'a removed leader keeps leading and counts itself in the quorum',
     edits: [
       {
         file: 'packages/core/src/raft/reconfiguration.ts',
@@ -79,7 +79,7 @@ export const membershipMutants: readonly Mutant[] = [
   },
   {
     name: 'change-at-append',
-    what: 'tells that a change is in force when it is appended',
+    what: 'reports a membership change as complete when it is appended',
     edits: [
       {
         file: 'packages/core/src/members/membership-changes.ts',
@@ -90,7 +90,7 @@ export const membershipMutants: readonly Mutant[] = [
   },
   {
     name: 'membership-unsaved',
-    what: 'forgets at start which changes took effect',
+    what: 'loses applied membership changes on restart',
     edits: [
       {
         file: 'packages/core/src/log/memory-log.fixture.ts',

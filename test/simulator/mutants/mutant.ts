@@ -1,4 +1,4 @@
-/** One line of the source, or a few, and the mistake that takes its place. It must be there, exactly once. */
+/** A replacement of source text. `from` must occur exactly once in the file. */
 export interface Edit {
   /** Relative to the repository root. */
   readonly file: string;
@@ -6,13 +6,13 @@ export interface Edit {
   readonly to: string;
 }
 
-/** A classic mistake, put into a copy of the source while it is loaded: it must be noticed. */
+/** A deliberate bug, injected at load time, that the simulator must detect. */
 export interface Mutant {
   readonly name: string;
-  /** Its number in the list of thirty that the score is counted by; the others are ours. */
+  /** Position in the list of 30 scored mutants. Absent for additional mutants. */
   readonly listed?: number;
   readonly what: string;
   readonly edits: readonly Edit[];
-  /** What shows it where no simulated cluster can: a scenario of scenarios.ts. Default: seeds. */
+  /** Name of a scenario in scenarios/leases.ts to run instead of random seeds. */
   readonly scenario?: string;
 }

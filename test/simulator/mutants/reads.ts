@@ -1,11 +1,11 @@
 import type { Mutant } from './mutant.ts';
 
-/** Mistakes in reads and in time. */
+/** Mutants of linearizable reads, leases and log time. */
 export const readMutants: readonly Mutant[] = [
   {
     name: 'echoes-outlive-term',
     listed: 17,
-    what: 'what peers echoed in an earlier term confirms reads in a later one',
+    what: 'confirms reads with heartbeat replies from an earlier term',
     edits: [{ file: 'packages/core/src/raft/reads.ts', from: '    this.#echoed.clear();', to: '    // kept' }],
   },
   {
@@ -21,7 +21,7 @@ export const readMutants: readonly Mutant[] = [
   },
   {
     name: 'join-read-under-way',
-    what: 'a read takes the answer to an earlier question',
+    what: 'adds a read to a ReadIndex round that is already in flight',
     edits: [
       {
         file: 'packages/core/src/proposals/reads.ts',
@@ -61,15 +61,15 @@ export const readMutants: readonly Mutant[] = [
   {
     name: 'lease-through-transfer',
     listed: 18,
-    what: 'keeps its lease though it has asked another to take over',
-    scenario: 'a late hand-over ends the lease',
+    what: 'keeps its lease after starting a leadership transfer',
+    scenario: 'a delayed leadership transfer invalidates the lease',
     edits: [{ file: 'packages/core/src/raft/replication.ts', from: '  core.lease?.giveUp();', to: '  // kept' }],
   },
   {
     name: 'lease-from-echo',
     listed: 19,
-    what: 'counts its lease from when the echo came, not from when the heartbeat left',
-    scenario: 'a late echo gives no new lease',
+    what: 'measures its lease from the heartbeat reply instead of the send time',
+    scenario: 'a delayed heartbeat reply does not extend the lease',
     edits: [
       {
         file: 'packages/core/src/raft/lease.ts',

@@ -1,11 +1,11 @@
 import type { Mutant } from './mutant.ts';
 
-/** Mistakes in replication and commit. */
+/** Mutants of log replication and commit. */
 export const replicationMutants: readonly Mutant[] = [
   {
     name: 'commit-old-term',
     listed: 1,
-    what: 'commits an entry of an earlier term by counting who has it (Raft §5.4.2, figure 8)',
+    what: 'commits an entry of an earlier term by counting replicas (Raft §5.4.2, figure 8)',
     edits: [
       {
         file: 'packages/core/src/raft/replication.ts',
@@ -29,7 +29,7 @@ export const replicationMutants: readonly Mutant[] = [
   {
     name: 'apply-before-stable',
     listed: 6,
-    what: 'applies what is committed before it is on its own disk (etcd #14370)',
+    what: 'applies committed entries before they are locally durable (etcd #14370)',
     edits: [
       {
         file: 'packages/core/src/raft/raft-log.ts',
@@ -41,7 +41,7 @@ export const replicationMutants: readonly Mutant[] = [
   {
     name: 'truncate-always',
     listed: 7,
-    what: 'cuts its log after every append, though the entries are there already (openraft, skiff)',
+    what: 'truncates its log on every append, even without a conflict (openraft, skiff)',
     edits: [
       {
         file: 'packages/core/src/raft/raft-log.ts',
@@ -76,7 +76,7 @@ export const replicationMutants: readonly Mutant[] = [
   },
   {
     name: 'append-without-match',
-    what: 'takes entries though the one before them is another (Raft §5.3)',
+    what: 'accepts entries without checking the preceding entry\'s term (Raft §5.3)',
     edits: [
       {
         file: 'packages/core/src/raft/following.ts',
@@ -88,7 +88,7 @@ export const replicationMutants: readonly Mutant[] = [
   {
     name: 'commit-what-is-told',
     listed: 8,
-    what: 'a follower commits as far as its leader has, whatever of its log the message has shown to match (Raft figure 2)',
+    what: 'a follower commits beyond the last entry known to match the leader (Raft figure 2)',
     edits: [
       {
         file: 'packages/core/src/raft/following.ts',
@@ -100,7 +100,7 @@ export const replicationMutants: readonly Mutant[] = [
   {
     name: 'inflights-kept',
     listed: 25,
-    what: 'keeps what was on its way to a peer that has refused it',
+    what: 'does not clear in-flight messages after a peer rejects an append',
     edits: [{ file: 'packages/core/src/raft/progress.ts', from: '    this.inflights.clear();', to: '    // kept' }],
   },
 ];

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { Stage } from './stage.fixture.ts';
 
 describe('a client', () => {
-  test('whose leader crashes after the commit and before the answer repeats its request, and gets the first outcome', () => {
+  test('gets the original outcome on retry if the leader crashes between commit and response', () => {
     using stage = new Stage(3);
     const leader = stage.leader();
     const [asked] = stage.followers();
@@ -22,8 +22,8 @@ describe('a client', () => {
     stage.end();
   });
 
-  test('whose transaction was passed on to a leader that dies learns that its outcome is unknown, never that nothing happened', () => {
-    // At each instant on the way: before it arrives, before it is on a disk, before it is committed, before it is told.
+  test('never gets a false refusal if the leader crashes during a forwarded write', () => {
+    // Crash at each stage: before delivery, before the fsync, before the commit and before the response.
     for (let delayMs = 0.05; delayMs < 8; delayMs += 0.4) {
       using stage = new Stage(3);
       const leader = stage.leader();
@@ -36,7 +36,7 @@ describe('a client', () => {
       const answer = stage.answered(write);
       const { value } = stage.answered(stage.read(stage.leader())).kind === 'read' ? { value: true } : { value: false };
       expect(value).toBe(true);
-      // `refused` is held by the checker to mean that it never comes.
+      // The checker verifies that a refused write is never committed.
       expect(['applied', 'unknown', 'refused']).toContain(answer.kind);
       leader.start();
       stage.end();

@@ -3,10 +3,10 @@ import { TestCluster } from '@lockstep/core/raft/test-cluster.fixture';
 import type { Message } from '@lockstep/core/raft/types';
 import { insist } from '../violation.ts';
 
-/** Ten ticks of ten milliseconds; a member that has just ticked counts nine of them. */
+/** The lease lasts nine ticks, because the first of a follower's ten election ticks may come immediately. */
 const [electionTicks, tickMs, lengthMs] = [10, 10, 90];
 
-/** Three pure cores with leases, of which one has led for a while. Time passes as a scenario says. */
+/** Three Raft cores with read leases, an established leader and a manual clock. */
 class Leased {
   nowMs = 0;
   readonly cluster: TestCluster;
@@ -29,10 +29,10 @@ class Leased {
     }
   }
 
-  /** Another leads by now and has committed: the first must not take its lease for good. */
+  /** Commits an entry on the new leader and asserts that the old leader cannot serve a stale lease read. */
   insistNoStaleLease(): void {
     const next = this.#leader();
-    insist('a scenario comes to its point', next !== this.leader, () => `node ${this.leader} leads still`);
+    insist('the scenario reaches its expected state', next !== this.leader, () => `node ${this.leader} is still the leader`);
     this.cluster.raft(next).propose([new TextEncoder().encode('newer')]);
     this.cluster.settle(this.others);
     const leased = this.cluster.raft(this.leader).leaseIndex();
@@ -47,17 +47,17 @@ class Leased {
   #leader(): number {
     const leaders = [...this.cluster.nodes.values()].filter(({ raft }) => raft.role === 'leader');
     const [latest] = leaders.toSorted((a, b) => b.raft.term - a.raft.term);
-    insist('a scenario comes to its point', latest !== undefined, () => 'nobody leads');
+    insist('the scenario reaches its expected state', latest !== undefined, () => 'no leader');
     return latest?.id ?? 0;
   }
 }
 
 /**
- * What no simulated cluster comes to, since only the core has leases so far: each scenario throws a `Violation` when the core is wrong.
- * They are tests, and they hold the mutants of what they are about.
+ * Lease scenarios that random simulation does not reach, used as tests and to detect lease mutants. Each throws
+ * `InvariantViolation` on failure.
  */
 export const scenarios: { readonly [name: string]: () => void } = {
-  'a late hand-over ends the lease': () => {
+  'a delayed leadership transfer invalidates the lease': () => {
     const leased = new Leased();
     const { cluster, leader, others } = leased;
     const [to = 0] = others;
@@ -65,7 +65,7 @@ export const scenarios: { readonly [name: string]: () => void } = {
     cluster.drops = (message) => message.type === 'timeout-now' && held.push(message) > 0;
     cluster.raft(leader).transferLeader(NodeId(to));
     cluster.settle();
-    // It has given up handing over, and is heard by all: a lease of its own would hold now.
+    // Let the transfer time out while heartbeats succeed, which would normally renew the lease.
     leased.tick(electionTicks + 3);
     cluster.partition([leader], others);
     for (const message of held) cluster.raft(to).step(message);
@@ -73,14 +73,14 @@ export const scenarios: { readonly [name: string]: () => void } = {
     leased.insistNoStaleLease();
   },
 
-  'a late echo gives no new lease': () => {
+  'a delayed heartbeat reply does not extend the lease': () => {
     const leased = new Leased();
     const { cluster, leader, others } = leased;
     const held: Message[] = [];
     cluster.drops = (message) => message.type === 'heartbeat-reply' && held.push(message) > 0;
     leased.tick(3);
     cluster.partition([leader], others);
-    // The leader's process stands still; the others wait for an election timeout, and go on.
+    // Pause the leader while the other nodes time out and elect a new one.
     leased.tick(3 * electionTicks, others);
     for (const message of held) cluster.raft(leader).step(message);
     leased.insistNoStaleLease();

@@ -8,7 +8,7 @@ const add = (node: number): MembershipStep => ({ kind: 'add-voter', node: NodeId
 const learn = (node: number): MembershipStep => ({ kind: 'add-learner', node: NodeId(node) });
 const remove = (node: number): MembershipStep => ({ kind: 'remove', node: NodeId(node) });
 
-/** Nodes 4 and 5 join the three, and have everything. */
+/** Adds nodes 4 and 5 as learners and waits for them to catch up. */
 function withLearners(stage: Stage): void {
   stage.leader();
   for (const id of [4, 5]) {
@@ -16,7 +16,7 @@ function withLearners(stage: Stage): void {
     stage.changed({ steps: [learn(id)], members: [memberOf(node)] });
     stage.until(() => (node.machine?.state.index ?? 0) >= stage.cluster.checker.committed.lastIndex);
   }
-  // The leader records what disks they have, which is a change as well.
+  // Wait for the leader to record their disk incarnations, which is also a membership change.
   stage.pass(1_000);
 }
 
@@ -25,8 +25,8 @@ function memberOf({ id, address, incarnation }: SimulatedNode): Member {
   return { node: id, incarnation, ...texts };
 }
 
-describe('two voters that come for two that go, at once', () => {
-  test('end in one membership by themselves, wherever on the way their leader crashes', () => {
+describe('replacing two voters at once', () => {
+  test('leaves joint consensus regardless of when the leader crashes', () => {
     for (let count = 1; count <= 40; count++) {
       using stage = new Stage(3);
       withLearners(stage);
@@ -44,7 +44,7 @@ describe('two voters that come for two that go, at once', () => {
     }
   });
 
-  test('make no progress while the majority of those who go is dead, and end when it is back', () => {
+  test('stalls without a majority of the outgoing voters and completes when they return', () => {
     using stage = new Stage(3);
     withLearners(stage);
     const leader = stage.leader();

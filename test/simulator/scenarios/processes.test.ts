@@ -3,8 +3,8 @@ import { simulate } from '../simulate.ts';
 import type { SimulatedNode } from '../simulated-node.ts';
 import { calmSwarm, roleOf, Stage } from './stage.fixture.ts';
 
-describe('a leader that stands still for three seconds', () => {
-  test('costs one election at the most, and on waking serves nobody before it has stepped down', () => {
+describe('a leader paused for three seconds', () => {
+  test('causes at most one election and steps down before serving requests', () => {
     using stage = new Stage(3);
     const old = stage.leader();
     stage.written(old, 'before');
@@ -19,7 +19,7 @@ describe('a leader that stands still for three seconds', () => {
     expect(roleOf(old)).toBe('follower');
     const answer = stage.answered(read);
     if (answer.kind === 'read') expect(answer.found?.value).not.toBe('before');
-    // Its transaction waits for the next leader, or is refused: never lost and told to be done.
+    // The write is either forwarded to the new leader or refused. It is never acknowledged and then lost.
     if (stage.answered(write).kind === 'applied')
       expect(stage.answered(stage.read(next))).toMatchObject({ kind: 'read' });
     stage.pass(2_000);
@@ -28,7 +28,7 @@ describe('a leader that stands still for three seconds', () => {
   });
 });
 
-test('nodes that stand still for up to three seconds each, for ten minutes, lose and repeat nothing, and go on', () => {
+test('stays linearizable and makes progress through ten minutes of random pauses', () => {
   const calm = calmSwarm(3);
   const swarm = {
     ...calm,
@@ -49,9 +49,9 @@ test('nodes that stand still for up to three seconds each, for ten minutes, lose
 }, 120_000);
 
 test.each([
-  ['is gone', () => undefined],
-  ['was started anew', (node: SimulatedNode) => node.start()],
-])('what waited for a process that dies as it goes on never happens: the node %s', (_what, then) => {
+  ['stays down', () => undefined],
+  ['restarts', (node: SimulatedNode) => node.start()],
+])('drops queued events if a node crashes while resuming and then %s', (_what, then) => {
   using stage = new Stage(3);
   const node = stage.leader();
   const happened: string[] = [];

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { electionMs, roleOf, Stage } from './stage.fixture.ts';
 
 describe('reads', () => {
-  test('that were asked of a leader before it stood still, while another wrote, are not answered from before', () => {
+  test('queued on a paused leader do not return stale data', () => {
     using stage = new Stage(3);
     const old = stage.leader();
     stage.written(old, 'before');
@@ -16,13 +16,13 @@ describe('reads', () => {
     old.resume();
     for (const read of asked) {
       const answer = stage.answered(read);
-      // It may be that nobody answers; whoever does answers with the newer value.
+      // The read may fail, but if it succeeds it must return the newer value.
       if (answer.kind === 'read') expect(answer.found).toMatchObject({ value: 'after' });
     }
     stage.end();
   });
 
-  test('of a follower that is behind, and then installs a snapshot from after the read, are answered once, from no earlier', () => {
+  test('on a follower that installs a newer snapshot complete once with current data', () => {
     using stage = new Stage(3, { compaction: { everyEntries: 5_000, tailEntries: 0 } });
     const leader = stage.leader();
     const behind = stage.followers()[0] ?? leader;
@@ -30,7 +30,7 @@ describe('reads', () => {
     const rest = stage.nodes.filter((node) => node !== behind);
     stage.cut(rest, [behind]);
     for (let count = 0; count < 20; count++) stage.written(leader, `${count}`);
-    // Everything is in the state's own database by now.
+    // Wait for the state machine to sync, so that the log can be compacted.
     stage.pass(1_000);
     for (const node of rest) node.consensus?.compactNow();
     stage.pass(100);

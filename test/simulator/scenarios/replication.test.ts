@@ -7,13 +7,13 @@ import { Stage } from './stage.fixture.ts';
 
 type Append = Extract<Message, { type: 'append' }>;
 
-/** Terms of a log, each with how many entries it has. */
+/** Expands `[term, count]` pairs into one term per log entry. */
 function terms(...runs: readonly (readonly [term: number, count: number])[]): readonly number[] {
   return runs.flatMap(([term, count]) => Array.from({ length: count }, () => term));
 }
 
 describe('replication', () => {
-  test('with tails of ten thousand entries that differ as in figure 7 finds where logs agree in few probes', () => {
+  test('needs few probes to repair figure 7 logs with 10,000 divergent entries', () => {
     const tail = 10_000;
     const logs = [
       terms([1, 3], [4, 2], [5, 2], [6, 3]),
@@ -35,7 +35,7 @@ describe('replication', () => {
         hardState: { term, vote: NodeId(0), commit: LogIndex(0) },
       });
     });
-    // Whoever has the longer log of a later term would win; the leader of the figure has the votes of the rest.
+    // Nodes with more up-to-date logs reject node 1, but the rest elect it, as in figure 7 of the Raft paper.
     cluster.raft(1).campaign();
     cluster.settle();
     expect(cluster.raft(1).role).toBe('leader');
@@ -49,7 +49,7 @@ describe('replication', () => {
     }
   });
 
-  test('of other entries below the commit index cuts nothing, and is answered with what is committed', () => {
+  test('ignores conflicting entries below the commit index and replies with that index', () => {
     const cluster = new TestCluster([]);
     const hardState = { term: Term(1), vote: NodeId(0), commit: LogIndex(3) };
     cluster.add(1, { membership: membershipOf([1, 2, 3]), log: logOf(1, 1, 1), hardState });
@@ -61,7 +61,7 @@ describe('replication', () => {
     expect(cluster.sent.at(-1)).toMatchObject({ type: 'append-reply', index: 3, rejected: false });
   });
 
-  test('of an entry of exactly the largest append goes in one message, and one byte more goes alone', () => {
+  test('sends an entry at or above the append size limit in its own message', () => {
     const limits = { appendBytesMax: 200 };
     const cluster = new TestCluster([1, 2, 3], { limits });
     cluster.elect(1);
@@ -77,7 +77,7 @@ describe('replication', () => {
     }
   });
 
-  test('that waits for entries from the disk is forgotten when leadership was lost and came back with another log', () => {
+  test('discards entries fetched from disk for an earlier leadership term', () => {
     const cluster = new TestCluster([1, 2, 3], { limits: { tailBytesMax: 0 } });
     cluster.elect(1);
     for (const item of ['a', 'b', 'c']) {
@@ -87,7 +87,7 @@ describe('replication', () => {
     cluster.partition([1], [2, 3]);
     cluster.raft(1).propose([dataOf('lost')]);
     cluster.settle();
-    // It asks its disk for what a peer lacks, and the answer is held until it leads again.
+    // Simulate a log read that completes only after the node has lost and regained leadership.
     const { raft } = cluster.node(1);
     const before = raft.term;
     cluster.tick(25, [2, 3]);
@@ -105,7 +105,7 @@ describe('replication', () => {
     expect(new Set([1, 2, 3].map((id) => cluster.node(id).values.join())).size).toBe(1);
   });
 
-  test('on a single node acknowledges only what a power cut right after leaves', () => {
+  test('on a single node preserves acknowledged writes across an immediate crash', () => {
     using stage = new Stage(1);
     const node = stage.leader();
     for (let count = 0; count < 20; count++) {

@@ -5,15 +5,12 @@ import { Cluster, swarmOf } from '../simulate.ts';
 import type { SimulatedNode } from '../simulated-node.ts';
 import { healed, type Swarm } from '../swarm.ts';
 
-/** Something that is asked and, in time, answered. */
+/** Holds the result of a request once it completes. */
 export interface Asked<Answer> {
   readonly answer: Answer | undefined;
 }
 
-/**
- * A simulated cluster in which nothing goes wrong but what a scenario does. Every invariant is checked all the while, and at the
- * end, as in any other run.
- */
+/** A simulated cluster with scripted faults only. All invariants are checked, as in a random run. */
 export class Stage {
   readonly cluster: Cluster;
   readonly #unobserve: () => void;
@@ -48,10 +45,10 @@ export class Stage {
   }
 
   until(claim: () => boolean, ms: number = 60_000): void {
-    if (!this.cluster.pass(ms, claim)) throw new Error(`not so within ${ms} ms`);
+    if (!this.cluster.pass(ms, claim)) throw new Error(`condition not met within ${ms} ms`);
   }
 
-  /** The one that leads in the latest term, of those that run. */
+  /** Waits for a leader and returns the one with the highest term. */
   leader(): SimulatedNode {
     this.until(() => this.#leader() !== undefined);
     const leader = this.#leader();
@@ -70,7 +67,7 @@ export class Stage {
     return this.nodes.filter((node) => node !== leader && node.isUp);
   }
 
-  /** Every wire between the groups, both ways. */
+  /** Cuts all links between the groups, in both directions. */
   cut(...groups: readonly (readonly SimulatedNode[])[]): void {
     for (const from of this.nodes)
       for (const to of this.nodes)
@@ -81,7 +78,7 @@ export class Stage {
     this.cluster.wires.mendAll();
   }
 
-  /** `request` names the write over its attempts; 0: it is asked once. */
+  /** Starts a write. Retries share a `request` number; 0 disables deduplication. */
   write(
     node: SimulatedNode,
     value: string,
@@ -112,7 +109,7 @@ export class Stage {
     return asked;
   }
 
-  /** Asks until it is done: a new leader takes no change at once. */
+  /** Retries a membership change until it succeeds, because a new leader rejects changes at first. */
   changed(request: Partial<MembershipRequest>): void {
     for (let attempt = 0; attempt < 100; attempt++) {
       if (this.answered(this.change(this.leader(), request)).kind === 'changed') return;
@@ -123,11 +120,11 @@ export class Stage {
 
   answered<Answer>(asked: Asked<Answer>): Answer {
     this.until(() => asked.answer !== undefined);
-    if (asked.answer === undefined) throw new Error('there is no answer');
+    if (asked.answer === undefined) throw new Error('the request did not complete');
     return asked.answer;
   }
 
-  /** Writes until it is done. */
+  /** Retries a write until it is applied. */
   written(node: SimulatedNode, value: string, key = 'k'): void {
     for (let attempt = 0; attempt < 100; attempt++) {
       if (this.answered(this.write(node, value, { key })).kind === 'applied') return;
@@ -136,13 +133,13 @@ export class Stage {
     throw new Error(`"${value}" could not be written`);
   }
 
-  /** Heals everything, and holds the cluster to it. */
+  /** Removes all faults and asserts that the cluster converges. */
   end(): void {
     this.cluster.finish();
   }
 }
 
-/** Nothing goes wrong, and nobody asks for anything. */
+/** Returns a configuration without faults or client load. */
 export function calmSwarm(nodes: number): Swarm {
   return { ...healed(swarmOf({ seed: nodes, nodes })), ...timings, hasLeases: true, clients: 0 };
 }
@@ -151,6 +148,6 @@ export function roleOf(node: SimulatedNode): string | undefined {
   return node.consensus?.status().raft.role;
 }
 
-/** An election timeout is 200 to 400 ms. */
+/** Minimum election timeout. The randomized timeout is 200 to 400 ms. */
 export const electionMs = 200;
 const timings = { tickMs: 20, heartbeatTicks: 2, electionTicks: 10 };

@@ -7,11 +7,11 @@ const rows = [...table.matchAll(/^\| (.+) \| `(.+)` \| (.+) \|$/gm)].map(([, sce
   return { scenario, file, name };
 });
 
-test('the table has the scenarios of every chapter', () => {
+test('SCENARIOS.md lists more than 50 scenarios', () => {
   expect(rows.length).toBeGreaterThan(50);
 });
 
-test('every row of a table was read', () => {
+test('parses every table row', () => {
   const lines = table.split('\n').filter((line) => line.startsWith('| ') && !/^\| (scenario|---) \|/.test(line));
   expect(rows).toHaveLength(lines.length);
 });
@@ -20,7 +20,7 @@ test.each(rows)('$scenario: $name', ({ file, name }) => {
   expect(testsIn(readFileSync(new URL(file, root), 'utf8')).filter((test) => test.endsWith(name))).toHaveLength(1);
 });
 
-/** The names of the tests in a file, also of those in a table, and of the scenarios of leases. None that is skipped. */
+/** Extracts the names of tests, table cases and lease scenarios from a source file, excluding skipped tests. */
 function testsIn(source: string): readonly string[] {
   const calls = /^ *(?:(?:test|it|describe)(?:\.each\([\s\S]*?\))?\(\s*|)(['"`])(.+?)\1(?:,| ?: \(\) =>|\])/gm;
   return [...source.matchAll(calls)].map(([, , name = '']) => name);

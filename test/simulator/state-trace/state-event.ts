@@ -2,7 +2,7 @@ import type { NodeId } from '@lockstep/contract/ids';
 import type { Core } from '@lockstep/core/raft/core';
 import type { Membership, MembershipStep, Message } from '@lockstep/core/raft/types';
 
-/** What a line of the trace says of a node: before what happened where it received something, after it otherwise. */
+/** Node state in a trace event. Captured before a receive event and after any other event. */
 export interface StateSeen {
   readonly term: number;
   readonly vote: NodeId;
@@ -12,7 +12,7 @@ export interface StateSeen {
   readonly membership: Membership;
 }
 
-/** As etcd's `TracingEvent` is written (etcd-io/raft, state_trace.go). */
+/** JSON format of etcd's `TracingEvent` (etcd-io/raft, state_trace.go). */
 export interface StateEvent {
   readonly name: string;
   readonly nid: string;
@@ -43,7 +43,7 @@ interface ConfChange {
   readonly newconf?: readonly string[];
 }
 
-/** The specification knows of no pre-vote: who asks for one has not left its term, and follows. */
+/** Captures a core's state. Pre-candidates appear as followers, because the TLA+ specification has no pre-vote. */
 export function stateOf(core: Core): StateSeen {
   const { term, vote, log, membership } = core;
   const role = core.role === 'leader' ? 'StateLeader' : core.role === 'candidate' ? 'StateCandidate' : 'StateFollower';
@@ -69,7 +69,7 @@ export function eventOf(
 
 const nothingElse = { entries: 0, logTerm: 0, index: 0, commit: 0, vote: '0', reject: false, rejectHint: 0 };
 
-/** What a traced message says, and what its sending and receiving are called; undefined for those that the specification does not know. */
+/** Converts a message to etcd's trace format. Returns undefined for types that the specification does not model. */
 export function messageOf(message: Message): { readonly kind: string; readonly msg: StateMessage } | undefined {
   const { term } = message;
   const base = { term, from: String(message.from), to: String(message.to), ...nothingElse };
@@ -103,7 +103,7 @@ export function messageOf(message: Message): { readonly kind: string; readonly m
   }
 }
 
-/** A node's answer to itself, which etcd sends as a message and this core counts without one. */
+/** Builds a node's response to itself, which etcd sends as a message but this core handles internally. */
 export function ownAnswer(
   node: NodeId,
   type: 'MsgAppResp' | 'MsgVoteResp',

@@ -4,7 +4,7 @@ import type { StateEvent } from './state-event.ts';
 
 const run = { seed: 12, nodes: 3, seconds: 6 };
 const troubles = ['partition', 'crash', 'loss', 'duplicates'];
-// Nothing that the specification does not know.
+// Disable all faults, to stay within the behavior that the TLA+ specification models.
 const calm = { without: ['all'], clients: 1 };
 
 function traced(options: Parameters<typeof simulate>[0]): {
@@ -22,14 +22,14 @@ function traced(options: Parameters<typeof simulate>[0]): {
   return { events, hash: traceHash };
 }
 
-test('a cluster does the same whether its steps are told or not', () => {
+test('tracing does not change the run', () => {
   for (const simplified of [calm, {}]) {
     const { hash } = traced({ ...run, simplified });
     expect(hash).toBe(simulate({ ...run, simplified }).traceHash);
   }
 });
 
-test('nothing is received that was not sent before, and no more often where nothing is sent twice', () => {
+test('every received message matches one earlier send', () => {
   const { events } = traced({ ...run, simplified: calm });
   const onTheWay = new Map<string, number>();
   let received = 0;
@@ -47,7 +47,7 @@ test('nothing is received that was not sent before, and no more often where noth
   expect(received).toBeGreaterThan(100);
 });
 
-test('a leader has a quorum of votes of its term, replicates what it commits, and commits what its term began', () => {
+test('leaders have a quorum of votes and commit only entries in their log', () => {
   const { events } = traced({ ...run, simplified: { without: troubles, clients: 2 } });
   const votes = new Map<string, Set<string>>();
   let [leaders, commits] = [0, 0];
@@ -71,7 +71,7 @@ test('a leader has a quorum of votes of its term, replicates what it commits, an
   expect(commits).toBeGreaterThan(0);
 });
 
-test('what is told after the same message is told as etcd names it', () => {
+test('emits the events after an election with the names and order used by etcd', () => {
   const { events } = traced({ ...run, seconds: 1, simplified: calm });
   const leader = events.find(({ name }) => name === 'BecomeLeader')?.nid;
   const from = events.findIndex(({ name }) => name === 'BecomeLeader');

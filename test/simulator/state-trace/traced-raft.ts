@@ -6,11 +6,11 @@ import type { Membership, Message, Ready } from '@lockstep/core/raft/types';
 import { changesOf, eventOf, messageOf, ownAnswer, type StateEvent, type StateSeen, stateOf } from './state-event.ts';
 
 /**
- * A core that tells each step in the terms of etcd's specification (etcd-io/raft, tla/etcdraft.tla), by what it was before a call
- * and what it is after: receiving, a change of role, what the leader appends and commits, what is sent, and `Ready`. The
- * specification is of less than this core: it knows no joint membership, no disk that keeps part of a write, and no answer that
- * tells of a later term without refusing, as etcd's own to an earlier leader does; a trace with those in it is one that it need not
- * admit. Pre-votes and reads are left out.
+ * Creates a Raft core that emits events for etcd's TLA+ specification (etcd-io/raft, tla/etcdraft.tla) by comparing its
+ * state before and after each call. Pre-votes and reads are omitted.
+ *
+ * The specification may reject traces with behavior that it does not model: joint consensus, partial writes, and
+ * non-rejecting responses that carry a later term (which etcd also sends to stale leaders).
  */
 export function tracedRaft(options: RaftOptions, tell: (event: StateEvent) => void): Raft {
   const core = createCore(options);
@@ -47,11 +47,11 @@ export function tracedRaft(options: RaftOptions, tell: (event: StateEvent) => vo
   return raft;
 }
 
-/** Tells what each call of a core came to. */
+/** Derives trace events from calls to a Raft core. */
 class CoreSteps {
   readonly #core: Core;
   readonly #tell: (event: StateEvent) => void;
-  /** This node's answers to itself that are on their way, as text. */
+  /** The node's in-flight responses to itself, as JSON. */
   readonly #toItself = new Set<string>();
 
   constructor(core: Core, tell: (event: StateEvent) => void) {
@@ -66,7 +66,7 @@ class CoreSteps {
     const hadVoted = core.votes.has(core.id);
     this.traced(run, undefined, () => {
       if (before.role === 'StateLeader') this.#heardItself('MsgAppResp', before, core.log.stable);
-      // A candidate that has just won has forgotten who voted.
+      // A candidate's votes are cleared when it wins, so also check the role.
       const isOwnVote =
         before.role === 'StateCandidate' && !hadVoted && (core.votes.has(core.id) || core.role === 'leader');
       if (isOwnVote) this.#heardItself('MsgVoteResp', before, LogIndex(0));
@@ -92,7 +92,7 @@ class CoreSteps {
     return ready;
   }
 
-  /** `first`: what comes before whatever follows from it. */
+  /** Runs a call and emits its events. `emitCause` runs before the resulting state changes are emitted. */
   traced<Result>(run: () => Result, received?: Message, first: () => void = () => undefined): Result {
     const core = this.#core;
     const before = stateOf(core);
@@ -100,7 +100,7 @@ class CoreSteps {
     const result = run();
     const after = stateOf(core);
     const sent = [...core.messages.slice(told.now), ...core.messagesAfterPersist.slice(told.later)];
-    // A vote that this node hears of too early is as good as lost on the way.
+    // Treat a vote request that the node ignores as lost in transit.
     const isLost = received?.type === 'vote' && !sent.some(({ to }) => to === received.from);
     if (received !== undefined && !isLost) this.#received(received, before);
     first();
@@ -116,7 +116,7 @@ class CoreSteps {
     if (traced !== undefined) this.#say(`Receive${traced.kind}`, before, { msg: traced.msg });
   }
 
-  /** Before anything was appended in the new role. */
+  /** Emits a role change, with the log as it was before any append in the new role. */
   #changedRole(before: StateSeen, { term, vote, role, membership }: StateSeen): void {
     if (before.term === term && before.role === role) return;
     const seen = { ...before, term, vote, role, membership };
@@ -128,7 +128,7 @@ class CoreSteps {
     if (role === 'StateCandidate') this.#toldItself('MsgVoteResp', seen, 0);
   }
 
-  /** What a leader appended. */
+  /** Emits an event for each entry that the leader appended. */
   #appended(before: StateSeen, after: StateSeen): void {
     if (after.role !== 'StateLeader' || after.lastIndex === before.lastIndex) return;
     const seen = { ...after, commit: before.commit };
@@ -165,7 +165,7 @@ class CoreSteps {
   }
 }
 
-/** Who votes and learns, not what else is known of them. */
+/** Returns true if the voters or learners differ, ignoring member metadata. */
 function isOtherConf(a: Membership, b: Membership): boolean {
   const conf = ({ voters, votersOutgoing, learners }: Membership): string =>
     JSON.stringify([voters, votersOutgoing, learners]);

@@ -4,12 +4,12 @@ import { isObject } from '@lockstep/contract/fields';
 import { HttpConnection } from './http-connection.ts';
 import type { Target, VaultRequest } from './target.ts';
 
-/** The first start of a cluster on a busy machine: an answer that was given up would be lost, with the token in it. */
+/** Long enough for initialization on a busy machine. A timeout there would lose the root token. */
 const answerWithinMs = 120_000;
 const triesMax = 100;
 const restMs = 50;
 
-/** Sets a target up, one request after the other; throws where one is refused. */
+/** Sends sequential setup requests to a benchmark target. Failed requests throw. */
 export class Administrator {
   readonly #target: Target;
   readonly #connection: HttpConnection;
@@ -24,10 +24,10 @@ export class Administrator {
       const connection = await HttpConnection.open(address, target.ca, answerWithinMs);
       if (connection !== undefined) return new Administrator(target, connection);
     }
-    throw new Error(`${target.name}: nobody answers at ${target.addresses.join(' or ')}`);
+    throw new Error(`${target.name}: cannot connect to ${target.addresses.join(' or ')}`);
   }
 
-  /** What was answered: `auth` or `data`, or all of it where there is neither. */
+  /** Sends a request and returns the response's `auth` or `data`, or the whole body if it has neither. */
   async ask(
     method: VaultRequest['method'],
     path: string,
@@ -38,13 +38,13 @@ export class Administrator {
       `${method} /v1/${path} HTTP/1.1\r\nHost: vault\r\nX-Vault-Token: ${this.#target.token}\r\nContent-Length: ${Buffer.byteLength(body)}\r\n\r\n${body}`,
     );
     if (answer === undefined || answer.status >= 400)
-      throw new Error(`${this.#target.name}: ${path}: ${answer?.status ?? 'no answer'} ${answer?.body ?? ''}`);
+      throw new Error(`${this.#target.name}: ${path}: ${answer?.status ?? 'no response'} ${answer?.body ?? ''}`);
     const parsed: unknown = answer.body === '' ? {} : JSON.parse(answer.body);
     const found = isObject(parsed) ? (parsed['auth'] ?? parsed['data'] ?? parsed) : undefined;
     return isObject(found) ? found : {};
   }
 
-  /** The same for as long as it is refused, a bounded number of times: a mount may still be getting ready. */
+  /** Retries a request a bounded number of times, for mounts that are still initializing. */
   async askUntilTaken(...request: Parameters<Administrator['ask']>): Promise<void> {
     for (let left = triesMax; ; left--) {
       try {
@@ -57,7 +57,7 @@ export class Administrator {
     }
   }
 
-  /** The same for one field that is a text. */
+  /** Sends a request and returns one string field of the response. */
   async askFor(
     field: string,
     method: VaultRequest['method'],
@@ -65,7 +65,7 @@ export class Administrator {
     data: { readonly [field: string]: Json } = {},
   ): Promise<string> {
     const value = (await this.ask(method, path, method === 'GET' ? undefined : data))[field];
-    if (typeof value !== 'string') throw new Error(`${this.#target.name}: ${path} answers no ${field}`);
+    if (typeof value !== 'string') throw new Error(`${this.#target.name}: ${path} returned no ${field}`);
     return value;
   }
 

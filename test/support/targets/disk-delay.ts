@@ -1,4 +1,4 @@
-// Loaded into a node by `node --import`: every sync takes `ms` longer, as with a disk that is reached over a network.
+// Loaded into a node with `node --import`. Delays every fsync by `ms` to simulate a network disk.
 import { setTimeout as pause } from 'node:timers/promises';
 import { isMainThread } from 'node:worker_threads';
 import { patchSyncs } from '../patch-syncs.ts';

@@ -6,11 +6,11 @@ const answers: readonly (readonly [what: string, text: string, status: number, b
   ['chunks', 'HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nhel\r\n2\r\nlo\r\n0\r\n\r\n', 200, 'hello'],
   ['no body', 'HTTP/1.1 204 No Content\r\n\r\n', 204, ''],
 ];
-test.each(answers)('an answer with %s is whole only with its last byte', (_, text, status, body) => {
+test.each(answers)('parses a response with %s only once it is complete', (_, text, status, body) => {
   for (let length = 0; length < text.length; length++) expect(readAnswer(text.slice(0, length))).toBeUndefined();
-  expect(readAnswer(text)).toEqual({ status, body, isKept: true });
+  expect(readAnswer(text)).toEqual({ status, body, isKeepAlive: true });
 });
 
-test('a server that closes the connection says so', () => {
-  expect(readAnswer('HTTP/1.1 503 x\r\nConnection: close\r\nContent-Length: 0\r\n\r\n')?.isKept).toBe(false);
+test('detects Connection: close', () => {
+  expect(readAnswer('HTTP/1.1 503 x\r\nConnection: close\r\nContent-Length: 0\r\n\r\n')?.isKeepAlive).toBe(false);
 });

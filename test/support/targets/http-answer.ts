@@ -1,12 +1,12 @@
 export interface HttpAnswer {
   readonly status: number;
-  /** One byte a character. */
+  /** Response body, decoded as Latin-1. */
   readonly body: string;
-  /** Whether the server goes on with this connection. */
+  /** Whether the server keeps the connection open. */
   readonly isKept: boolean;
 }
 
-/** Reads one answer from what a connection has brought so far, one byte a character; undefined while it isn't whole. */
+/** Parses one response from Latin-1 text. Returns undefined if it is incomplete. */
 export function readAnswer(text: string): HttpAnswer | undefined {
   const headEnd = text.indexOf('\r\n\r\n');
   if (headEnd < 0) return undefined;
@@ -24,14 +24,17 @@ export function readAnswer(text: string): HttpAnswer | undefined {
   return text.length < rest + length ? undefined : whole(text.slice(rest, rest + length));
 }
 
-/** The body that starts at `from` in chunks (RFC 9112 §7.1), without trailers; undefined while the last one is missing. */
+/**
+ * Decodes a chunked body without trailers, starting at `from` (RFC 9112, section 7.1). Returns undefined if it is
+ * incomplete.
+ */
 function joinedChunks(text: string, from: number): string | undefined {
   let body = '';
   for (let at = from; ; ) {
     const lineEnd = text.indexOf('\r\n', at);
     if (lineEnd < 0) return undefined;
     const size = Number.parseInt(text.slice(at, lineEnd), 16);
-    if (!(size >= 0)) throw new Error(`not the size of a chunk: ${text.slice(at, lineEnd)}`);
+    if (!(size >= 0)) throw new Error(`invalid chunk size: ${text.slice(at, lineEnd)}`);
     const next = lineEnd + 2 + size + 2;
     if (text.length < next) return undefined;
     if (size === 0) return body;

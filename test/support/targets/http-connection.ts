@@ -2,10 +2,12 @@ import { connect as connectPlain, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { type HttpAnswer, readAnswer } from './http-answer.ts';
 
-/** Longer than two elections: who has no answer by then counts as lost. */
+/** Time after which a response counts as lost. Longer than two elections. */
 const answerWithinMs = 10_000;
 
-/** A connection for one request at a time: Node's own client would take more of the processor than a node takes for a read. */
+/**
+ * Minimal HTTP/1.1 client for one request at a time. `node:http` would use more CPU than the server needs for a read.
+ */
 export class HttpConnection {
   readonly #socket: Socket;
   #text = '';
@@ -23,7 +25,7 @@ export class HttpConnection {
     });
   }
 
-  /** Undefined where nobody answers there. */
+  /** Connects to `address`. Returns undefined if the connection fails. */
   static async open(
     address: string,
     ca: string | undefined,
@@ -35,7 +37,7 @@ export class HttpConnection {
     const socket = isTls ? connectTls({ ...to, ca }) : connectPlain(to);
     return await new Promise((resolve) => {
       const tooLate = setTimeout(() => socket.destroy(), withinMs);
-      // An error closes the socket, and that is all there is to know.
+      // Errors close the socket, so the close handler covers them.
       socket.on('error', () => undefined);
       socket.once('close', () => {
         clearTimeout(tooLate);
@@ -52,7 +54,7 @@ export class HttpConnection {
     return this.#isOpen;
   }
 
-  /** Undefined when the connection broke before the whole answer came. */
+  /** Sends a raw request. Returns undefined if the connection closes before the response is complete. */
   async send(request: string): Promise<HttpAnswer | undefined> {
     return await new Promise((resolve) => {
       if (!this.#isOpen) {

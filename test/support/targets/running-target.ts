@@ -3,12 +3,12 @@ import type { Target } from './target.ts';
 
 /** A target whose processes the benchmark has started. */
 export interface RunningTarget extends Target {
-  /** Ends the leader's process at once; resolves with its name. */
+  /** Kills the leader's process and returns its name. */
   readonly killLeader: () => Promise<string>;
   readonly stop: () => Promise<void>;
-  /** There for Lockstep, whose nodes tell what a load cost. */
+  /** The underlying cluster, for reading resource usage. Set only for Lockstep. */
   readonly cluster?: DevCluster;
 }
 
-/** Ports of the first of two clusters that run side by side, and of the second. */
+/** Base ports for two clusters that run at the same time. */
 export const basePorts: { readonly first: number; readonly second: number } = { first: 18_200, second: 18_300 };

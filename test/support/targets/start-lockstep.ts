@@ -6,13 +6,13 @@ export interface LockstepChoice {
   readonly directory: string;
   readonly nodes: number;
   readonly basePort: number;
-  /** What each node's process is started with, besides. */
+  /** Additional Node.js arguments for each node process. */
   readonly nodeArguments?: readonly string[];
-  /** How much longer each sync of a disk takes. */
+  /** Delay added to each fsync. */
   readonly diskDelayMs?: number | undefined;
 }
 
-/** Starts a cluster of Lockstep on this machine: TLS, audit file, a static seal. */
+/** Starts a local Lockstep cluster with TLS, a file audit device and a static seal. */
 export async function startLockstep(
   { nodeArguments = [], diskDelayMs, ...choice }: LockstepChoice,
   report: (line: string) => void,

@@ -10,7 +10,7 @@ import { Administrator } from './administrator.ts';
 import type { RunningTarget } from './running-target.ts';
 
 export interface OpenBaoChoice {
-  /** The program. */
+  /** Path of the `bao` executable. */
   readonly bao: string;
   readonly directory: string;
   readonly nodes: number;
@@ -28,7 +28,9 @@ const host = '127.0.0.1';
 const readyWithinMs = 120_000;
 const askEveryMs = 100;
 
-/** Starts a cluster of OpenBao on this machine, set up as Lockstep's is: TLS, audit file, raft storage, a static seal. */
+/**
+ * Starts a local OpenBao cluster configured like Lockstep: TLS, a file audit device, Raft storage and a static seal.
+ */
 export async function startOpenBao(choice: OpenBaoChoice, report: (line: string) => void): Promise<RunningTarget> {
   const { directory, authority } = choice;
   mkdirSync(directory, { recursive: true, mode: 0o700 });
@@ -64,14 +66,14 @@ async function startNodes({ bao, directory, nodes, basePort, authority }: OpenBa
     const folder = join(directory, name);
     mkdirSync(join(folder, 'data'), { recursive: true, mode: 0o700 });
     const { certificatePem, privateKeyPem } = await authority.issue({ name, host });
-    writeFileSync(join(folder, 'door.pem'), certificatePem);
-    writeFileSync(join(folder, 'door.key'), privateKeyPem, { mode: 0o600 });
+    writeFileSync(join(folder, 'listener.pem'), certificatePem);
+    writeFileSync(join(folder, 'listener.key'), privateKeyPem, { mode: 0o600 });
     const address = `https://${host}:${port.http}`;
     const config = configOf({ name, folder, address, peer: `${host}:${port.peer}`, first, directory });
     writeFileSync(join(folder, 'config.json'), JSON.stringify(config, null, 2));
     const log = openSync(join(folder, 'node.log'), 'a', 0o600);
     const process = spawn(bao, ['server', '-config', join(folder, 'config.json')], {
-      // The nodes must agree on the audit file's path, and each has its own.
+      // All nodes share one relative audit path, so each needs its own working directory.
       cwd: folder,
       stdio: ['ignore', log, log],
     });
@@ -86,12 +88,12 @@ function configOf(node: {
   readonly folder: string;
   readonly address: string;
   readonly peer: string;
-  /** Whom a new node asks to be let in. */
+  /** Address of the first node, which the others join. */
   readonly first: string;
   readonly directory: string;
 }): object {
   const { name, folder, address, peer, first, directory } = node;
-  const tls = { tls_cert_file: join(folder, 'door.pem'), tls_key_file: join(folder, 'door.key') };
+  const tls = { tls_cert_file: join(folder, 'listener.pem'), tls_key_file: join(folder, 'listener.key') };
   const toJoin = { leader_api_addr: first, leader_ca_cert_file: join(directory, 'ca.pem') };
   return {
     api_addr: address,
@@ -136,7 +138,7 @@ async function killLeader(target: Cluster, nodes: readonly BaoNode[]): Promise<s
   const admin = await Administrator.open(target);
   const leader = await admin.askFor('leader_address', 'GET', 'sys/leader').finally(() => admin.close());
   const node = nodes.find(({ address }) => address === leader);
-  if (node === undefined) throw new Error(`${leader} leads, and is none of the nodes`);
+  if (node === undefined) throw new Error(`leader ${leader} is not one of the started nodes`);
   node.process.kill('SIGKILL');
   return node.name;
 }
@@ -149,7 +151,7 @@ async function ended(child: ChildProcess): Promise<void> {
   });
 }
 
-/** Asks again and again, also after an error, for as long as a start may take. */
+/** Retries `attempt`, even if it throws, until it returns a value or the startup timeout expires. */
 async function until<T>(what: string, ask: () => Promise<T | undefined>): Promise<T> {
   const deadline = performance.now() + readyWithinMs;
   for (;;) {

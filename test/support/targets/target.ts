@@ -1,20 +1,20 @@
 import type { Json } from '@lockstep/client/client';
 
-/** A cluster that speaks Vault's HTTP API, whoever wrote it. */
+/** Any cluster that implements Vault's HTTP API. */
 export interface Target {
   readonly name: string;
-  /** One for each node, with `https://` or `http://`. */
+  /** Base URL of each node, including the scheme. */
   readonly addresses: readonly string[];
-  /** Who signed their certificates, in PEM; undefined for authorities that the system knows. */
+  /** PEM CA certificate, or undefined to use the default trust store. */
   readonly ca: string | undefined;
   readonly token: string;
 }
 
 export interface VaultRequest {
   readonly method: 'GET' | 'POST' | 'DELETE';
-  /** Without `/v1/`. */
+  /** API path without the `/v1/` prefix. */
   readonly path: string;
   readonly data?: { readonly [field: string]: Json };
-  /** Empty for a login. */
+  /** Client token, or an empty string for a login. */
   readonly token: string;
 }

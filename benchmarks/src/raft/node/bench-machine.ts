@@ -7,12 +7,12 @@ import { PendingWrites } from '@lockstep/server/apply/pending-writes';
 import { emptyState, type KeptState, StateFiles } from './state-files.ts';
 
 const headBytes = 12;
-/** More than one entry can hold. */
+/** Preallocated outcomes, more than the maximum number of transactions in an entry. */
 const applied = Array.from({ length: 4096 }, () => ({ kind: 'applied', results: [] }) as const);
 
 /**
- * A state machine that counts: what is measured is consensus and not what it is for. It keeps a count and a checksum of all that
- * it applied, durably every second, as compaction needs it, and its snapshots are as large as one is told to make them.
+ * Minimal state machine for measuring consensus alone. It keeps a transaction count and a checksum, persisted every
+ * second to allow compaction. Snapshots are padded to a configurable size.
  */
 export class BenchMachine implements StateMachine {
   readonly pendingWrites: PendingWrites;
@@ -123,7 +123,7 @@ export class BenchMachine implements StateMachine {
   }
 }
 
-/** As entries are, what followers send is left unsealed: it is consensus that is measured. */
+/** Leaves forwarded proposals unencrypted, like log entries, so that only consensus is measured. */
 const memberSealer: MemberSealer = {
   seal: (_place, words) => words,
   open: (_place, sealed) => sealed,
@@ -132,13 +132,13 @@ const memberSealer: MemberSealer = {
 
 const encoder: EntryEncoder = { encode: (_place, timeMs, transactions) => packed(timeMs, transactions) };
 
-/** A benchmark whose files fail measures nothing. */
+/** Exits the process, because an I/O error invalidates the benchmark. */
 function stop(error: unknown): void {
   process.stderr.write(`bench machine: ${error instanceof Error ? error.stack : String(error)}\n`);
   process.exit(1);
 }
 
-/** time:f64 count:u32 (length:u32 bytes)* */
+/** Encodes an entry as a timestamp (f64), a count (u32) and length-prefixed (u32) transactions, all little-endian. */
 function packed(timeMs: number, transactions: readonly Uint8Array[]): Uint8Array {
   let length = headBytes;
   for (const transaction of transactions) length += 4 + transaction.length;

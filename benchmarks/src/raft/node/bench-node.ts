@@ -13,10 +13,10 @@ import { BenchMachine } from './bench-machine.ts';
 import { appendControlEntries } from './control-entries.ts';
 import { Load } from './load.ts';
 
-/** How often the state is made durable, after which the log before it may be compacted. */
+/** Interval between state syncs, each of which allows the log to be compacted. */
 const stateSyncMs = 1_000;
 
-/** A leader whose disk hung hands over within its next few ticks, or hears of another's term. */
+/** Losing leadership within this time after a disk stall is attributed to the stall. */
 const stallShowsMs = 5_000;
 
 const expectedEvents: readonly string[] = ['leader', 'snapshot-installed'];
@@ -29,14 +29,14 @@ interface Parts {
   readonly events: PeerInbox;
 }
 
-/** What the peers bring before the driver runs is not expected, and Raft repeats what matters. */
+/** Drops peer events until the driver starts. Raft retransmits any messages that it needs. */
 class PeerInbox implements PeerEvents {
   to: PeerEvents | undefined;
   readonly onMessages: PeerEvents['onMessages'] = (from, messages) => this.to?.onMessages(from, messages);
   readonly onDisconnected: PeerEvents['onDisconnected'] = (from) => this.to?.onDisconnected(from);
 }
 
-/** The real driver, peers over mutual TLS, the log in LevelDB; and a state that counts. */
+/** A node with the production Raft driver, mutual TLS and LevelDB log, and a minimal state machine. */
 export class BenchNode {
   readonly #parts: Parts;
   #node: ConsensusNode | undefined;
@@ -127,7 +127,7 @@ export class BenchNode {
     return node;
   }
 
-  /** What a quiet cluster would not have, and a figure is worth less for. */
+  /** Logs unexpected events that may distort the results, and counts stalls that cost leadership. */
   #tell(event: string, fields: object): void {
     if (event === 'disk-stalled') this.#stalledMs = performance.now();
     if (event === 'not-leader' && performance.now() - this.#stalledMs < stallShowsMs) this.#stallsThatCostLeadership++;

@@ -1,13 +1,13 @@
 import type { ConsensusNode } from '@lockstep/core/node-options';
 
-/** Proposed in one go before other work has its turn. */
+/** Maximum proposals before yielding to the event loop. */
 const perTurn = 256;
-/** As many may be on their way: a flood would say more about queues than about logs. */
+/** Maximum unapplied entries, so that the benchmark measures the log rather than queues. */
 const underWayMax = 4_096;
 
 /**
- * Appends control entries, each an entry of the log by itself, until `count` have been taken or this node no longer orders any;
- * resolves with how many it took.
+ * Appends up to `count` control entries, stopping early if one is refused or leadership is lost. Returns the number
+ * appended.
  */
 export async function appendControlEntries(
   node: ConsensusNode,
@@ -18,7 +18,7 @@ export async function appendControlEntries(
   let isRefused = false;
   while (taken < of.count && !isRefused) {
     const { raft, appliedIndex } = node.status();
-    // Only a leader says at once whether it took an entry.
+    // Only the leader reports a proposal's outcome synchronously.
     if (raft.role !== 'leader') break;
     const room = Math.min(of.count - taken, perTurn, underWayMax - (raft.lastIndex - appliedIndex));
     for (let slot = 0; slot < room && !isRefused; slot++)

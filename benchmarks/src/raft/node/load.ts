@@ -4,17 +4,17 @@ import { Histogram } from '@lockstep/test/support/histogram';
 import { type LoadChoice, type LoadSeen, machineMs } from '../question.ts';
 import type { BenchMachine } from './bench-machine.ts';
 
-/** A time without an acknowledgement that is worth telling. */
+/** Minimum gap between acknowledgements that is reported. */
 const gapMsMin = 50;
-/** A caller that was refused waits so long before it tries again. */
+/** Delay before retrying a failed operation. */
 const refusedRestMs = 5;
 
-/** What comes at a rate is looked for so often: a timer's own grain. */
+/** Minimum scheduling interval of an open loop, equal to the timer resolution. */
 const offerMs = 1;
 
 /**
- * Operations of callers in this process, where the port's users are, at the pace that was chosen. A write has ended when the state of
- * this node has it; a read when this node may answer it.
+ * Generates load inside the node's process. A write completes when it is applied locally, and a read when its read
+ * index is applied.
  */
 export class Load {
   readonly #parts: { readonly node: ConsensusNode; readonly machine: BenchMachine };
@@ -45,7 +45,7 @@ export class Load {
     return { ...this.#counts, warmMs, histogram: this.#histogram.counts, gaps: this.#gaps };
   }
 
-  /** Begins what is due since `fromMs`, of which `begun` were begun before. */
+  /** Starts the operations that are due since `fromMs`, except for the `begun` already started. */
   #offer(perSecond: number, fromMs: number, begun: number): void {
     if (this.#isOver) return;
     const due = Math.floor(((performance.now() - fromMs) * perSecond) / 1000);
@@ -53,7 +53,7 @@ export class Load {
     setTimeout(() => this.#offer(perSecond, fromMs, due), Math.max(offerMs, 1000 / perSecond));
   }
 
-  /** A caller goes on; at a rate nobody waits for an end. */
+  /** Starts the next operation in a closed loop. An open loop is driven by its timer instead. */
   #next(): void {
     if ('inFlight' in this.#choice.pace) this.#begin();
   }

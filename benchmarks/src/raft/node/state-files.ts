@@ -4,7 +4,7 @@ import { type FileHandle, open, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
 
-/** All that the bench's state is. */
+/** Complete state of the benchmark's state machine. */
 export interface KeptState {
   readonly index: number;
   readonly transactions: number;
@@ -20,11 +20,11 @@ export const emptyState: KeptState = { index: 0, transactions: 0, digest: 0, tim
 const headBytes = 4096;
 const fillBytes = 1024 * 1024;
 
-/** The bench machine's files: the state, and one snapshot in each direction. */
+/** Stores the benchmark's state, and its outgoing and incoming snapshots. */
 export class StateFiles {
   readonly #directory: string;
   readonly #snapshotBytes: number;
-  /** One write of the state at a time, in the order they were asked for. */
+  /** Serializes state writes in call order. */
   #writing: Promise<void> = Promise.resolve();
   #receiving: { readonly id: string; readonly file: FileHandle; bytes: number } | undefined;
 
@@ -94,7 +94,7 @@ export class StateFiles {
     return existsSync(name) ? statSync(name).size : 0;
   }
 
-  /** The snapshot's state, durable, with the snapshot's place in it. */
+  /** Persists and returns the state from a received snapshot, including the snapshot's metadata. */
   async install(meta: SnapshotMeta): Promise<KeptState> {
     const name = this.#path(`received-${meta.id}`);
     const file = await open(name, 'r');

@@ -1,4 +1,4 @@
-# For clients: pods that answer.
+# Client-facing Service. Routes only to ready pods.
 apiVersion: v1
 kind: Service
 metadata:
@@ -17,7 +17,7 @@ spec:
       {{- end }}
     - { name: grpc, port: 8202, targetPort: grpc }
 ---
-# For the nodes among themselves, sealed or not.
+# Headless Service for traffic between nodes. Includes sealed pods.
 apiVersion: v1
 kind: Service
 metadata:

@@ -4,9 +4,12 @@ import { defineSink, type SinkKind } from '../sink-kind.ts';
 import { openFileSink } from './file-sink.ts';
 import { standardOutput } from './standard-output.ts';
 
-/** Octal, as Vault's. Nobody may run it, and none but its owner write it: what is written is chosen by callers. */
+/**
+ * Octal file mode, as in Vault. Clients influence the content, so the file must not be executable, and only its owner
+ * may write it.
+ */
 const mode: FieldSpec<number | undefined> = {
-  ...textField({ description: 'Who may read it: 0600, or 0640 for a group', default: '' }),
+  ...textField({ description: 'File permissions: 0600, or 0640 to allow group reads', default: '' }),
   initial: undefined,
   parse: (name, raw) => {
     const value = typeof raw === 'string' && /^0?[0-7]{3}$/.test(raw) ? Number.parseInt(raw, 8) : 0;
@@ -18,8 +21,8 @@ const mode: FieldSpec<number | undefined> = {
 export const fileDevice: SinkKind = defineSink({
   kind: 'file',
   options: {
-    file_path: textField({ description: 'The file, or stdout', default: '' }),
-    path: textField({ description: 'As file_path', default: '' }),
+    file_path: textField({ description: 'Path of the log file, or stdout', default: '' }),
+    path: textField({ description: 'Alias of file_path', default: '' }),
     mode,
   },
   target: (options) => {
@@ -37,6 +40,6 @@ function pathOf(options: { readonly file_path: string; readonly path: string }):
   const path = options.file_path === '' ? options.path : options.file_path;
   if (path === '') throw fieldError('file_path', 'is required');
   if (path === 'discard')
-    throw fieldError('file_path', 'can not be discard: a device that keeps nothing proves nothing');
+    throw fieldError('file_path', 'cannot be discard: an audit device must store its entries');
   return path;
 }

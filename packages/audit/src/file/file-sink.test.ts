@@ -28,7 +28,7 @@ const refusal = (message: RegExp): unknown =>
   expect.objectContaining({ code: 'invalid-input', message: expect.stringMatching(message) });
 
 describe('a file sink', () => {
-  it('refuses a missing directory, a directory, a symbolic link and a FIFO, each by name', async () => {
+  it('rejects a missing directory, a directory, a symbolic link and a FIFO with specific errors', async () => {
     await expect(openFileSink(join(folder, 'none', 'audit.log'))).rejects.toEqual(
       refusal(/none.* directory does not exist/),
     );
@@ -40,13 +40,13 @@ describe('a file sink', () => {
     await expect(openFileSink(join(folder, 'fifo'))).rejects.toEqual(refusal(/is not a regular file/));
   });
 
-  it.each([0o640, 0o604, 0o700, 0o602])('refuses a file of mode %o', async (mode) => {
+  it.each([0o640, 0o604, 0o700, 0o602])('rejects a file with mode %o', async (mode) => {
     writeFileSync(file, '');
     chmodSync(file, mode);
-    await expect(openFileSink(file)).rejects.toEqual(refusal(/open to its owner only/));
+    await expect(openFileSink(file)).rejects.toEqual(refusal(/accessible only by its owner/));
   });
 
-  it('makes a file for its owner only, and appends to one that is there', async () => {
+  it('creates the file with mode 0600 and appends to an existing file', async () => {
     const umask = process.umask(0);
     const sink = await openFileSink(file).finally(() => process.umask(umask));
     expect(statSync(file).mode & 0o777).toBe(0o600);
@@ -58,14 +58,14 @@ describe('a file sink', () => {
     expect(readFileSync(file, 'utf8')).toBe('one\ntwo\nthree\n');
   });
 
-  it('rejects what a full disk does not take, and goes on', async () => {
+  it('rejects each write while the disk is full', async () => {
     const sink = await openFileSink('/dev/full');
     await expect(sink.write('one\n')).rejects.toMatchObject({ code: 'unavailable' });
     await expect(sink.write('two\n')).rejects.toMatchObject({ code: 'unavailable' });
     await sink.close();
   });
 
-  it('closed with lines waiting holds them first, and takes none after', async () => {
+  it('flushes pending lines on close and rejects later writes', async () => {
     const sink = await openFileSink(file);
     const written = sink.write('one\n');
     await sink.close();
@@ -74,7 +74,7 @@ describe('a file sink', () => {
     await expect(sink.write('two\n')).rejects.toMatchObject({ code: 'unavailable' });
   });
 
-  it('after a reopen writes to the new file, and lines before it went to the old', async () => {
+  it('switches to the new file on reopen without losing lines', async () => {
     const sink = await openFileSink(file);
     const before = sink.write('before\n');
     renameSync(file, `${file}.1`);
@@ -86,14 +86,14 @@ describe('a file sink', () => {
     const moved = `${folder}-moved`;
     renameSync(folder, moved);
     await expect(sink.reopen()).rejects.toEqual(refusal(/directory does not exist/));
-    // What it had stays in use.
+    // After a failed reopen, the previous file stays in use.
     await sink.write('still\n');
     await sink.close();
     expect(readFileSync(join(moved, 'audit.log'), 'utf8')).toContain('still\n');
     rmSync(moved, { recursive: true });
   });
 
-  it('whose file was removed refuses what comes next, and goes on once the file can be made again', async () => {
+  it('rejects writes after its file is deleted, until it can recreate the file', async () => {
     let nowMs = 0;
     const sink = await openFileSink(file, { nowMs: () => nowMs });
     await sink.write('one\n');
@@ -110,7 +110,7 @@ describe('a file sink', () => {
     expect(readFileSync(file, 'utf8')).toBe('four\n');
   });
 
-  it('takes waitingCharsMax characters at once and refuses more', async () => {
+  it('rejects writes beyond waitingCharsMax pending characters', async () => {
     const sink = await openFileSink('/dev/null');
     const half = 'x'.repeat(waitingCharsMax / 2);
     const writes = [sink.write(half), sink.write(half)];
@@ -120,8 +120,8 @@ describe('a file sink', () => {
     await sink.close();
   });
 
-  it('that fails half-way through a line leaves no part of it behind', () => {
-    // A file size limit stands for a full disk: the kernel takes part of a write, then none.
+  it('leaves no partial line after a failed write', () => {
+    // A file size limit simulates a full disk: one write is partial, and later writes fail.
     const child = `
       import { openFileSink } from ${JSON.stringify(new URL('./file-sink.ts', import.meta.url).href)};
       const sink = await openFileSink(${JSON.stringify(file)});

@@ -6,20 +6,22 @@ import { removalCheckMs, waitingCharsMax, writeCharsMax } from '../limits.ts';
 import { Rotation, type RotationOptions, type RotationRules } from './rotation.ts';
 
 export interface FileSinkOptions {
-  /** Also fsync each group of lines before they count as held. */
+  /** Whether to fsync each batch of lines before acknowledging it. */
   readonly sync?: boolean;
-  /** Monotonic milliseconds. */
+  /** Monotonic clock, in milliseconds. */
   readonly nowMs?: () => number;
-  /** Undefined: the file grows until an outside tool moves it. */
+  /** Rotation settings. If undefined, the file grows until an external tool rotates it. */
   readonly rotation?: (RotationRules & RotationOptions) | undefined;
-  /** Who may read it: 0o600 unless others are to. */
+  /** File permissions. Defaults to 0o600. */
   readonly mode?: number | undefined;
 }
 
 /**
- * Appends lines to a file, mode 0600. Refuses with `invalid-input` a path in a directory that isn't there, a symbolic link,
- * what is neither a regular file nor a character device, and a file that others may read or write, or anyone run. A file that was
- * removed, and not merely renamed, takes lines that nobody will ever read: the next ones are refused, and it is made anew.
+ * Opens a sink that appends lines to a file. If the file is later deleted (not renamed), the write that detects this
+ * fails and the next write recreates the file.
+ *
+ * @throws {LockstepError} `invalid-input` if the directory is missing, the path is a symbolic link or is neither a
+ * regular file nor a character device, or no mode is given and the file's permissions exceed 0600.
  */
 export async function openFileSink(path: string, options: FileSinkOptions = {}): Promise<AuditSink> {
   const target = await openTarget(path, options.mode);
@@ -35,7 +37,7 @@ interface Target {
   readonly inode: number;
   readonly sinceMs: number;
   bytes: number;
-  /** It ends in a part of a line, which a power cut left: the next one begins after a newline. */
+  /** Whether the file ends in a partial line left by a power failure. If so, the next write starts with a newline. */
   endsTorn: boolean;
 }
 
@@ -45,7 +47,7 @@ interface Line {
   readonly reject: (error: unknown) => void;
 }
 
-/** Lines that come in one turn of the loop, or while a write is under way, are written by one call. */
+/** Appends to a file, batching the lines that arrive in one event loop iteration or during a write. */
 class FileSink implements AuditSink {
   readonly kind = 'file';
   readonly #path: string;
@@ -57,9 +59,9 @@ class FileSink implements AuditSink {
   #waiting: Line[] = [];
   #waitingChars = 0;
   #isScheduled = false;
-  /** What is under way: one write, reopen or close after the other. */
+  /** Promise chain that serializes writes, reopens and the close. */
   #underWay: Promise<unknown> = Promise.resolve();
-  /** After a write that failed half-way the file ends in part of a line: where it has to be cut. */
+  /** Offset at which to truncate the file after a partial write. */
   #tornAt: number | undefined;
   #lookedMs = Number.NEGATIVE_INFINITY;
   #isRemoved = false;
@@ -76,24 +78,24 @@ class FileSink implements AuditSink {
   write(line: string): Promise<void> {
     if (this.#waitingChars + line.length > waitingCharsMax)
       return Promise.reject(
-        new LockstepError('unavailable', `more than ${waitingCharsMax} characters wait for audit file ${this.#path}`),
+        new LockstepError('unavailable', `more than ${waitingCharsMax} characters are queued for audit file ${this.#path}`),
       );
     this.#waitingChars += line.length;
     return new Promise((resolve, reject) => {
       this.#waiting.push({ text: line, resolve, reject });
       if (this.#isScheduled) return;
       this.#isScheduled = true;
-      // At the end of this turn, so that its other lines come along.
+      // Defer the flush to batch all lines from this event loop iteration.
       setImmediate(() => {
         this.#underWay = this.#underWay.then(() => this.#writeWaiting());
       });
     });
   }
 
-  /** Beside the writing of lines. */
+  /** Syncs the file to disk without blocking writes. */
   async sync(): Promise<void> {
     const { file } = this.#target;
-    // What a rotation has closed meanwhile was synced by it.
+    // Ignore the error if a rotation closed the file in the meantime, because rotation syncs it.
     await file.datasync().catch((error: unknown) => {
       if (file === this.#target.file) throw error;
     });
@@ -114,7 +116,7 @@ class FileSink implements AuditSink {
     await this.#rotation?.close();
   }
 
-  /** Gives what was written until now, to be closed. */
+  /** Reopens the path and returns the previous handle, which the caller must close. */
   async #openAnew(): Promise<FileHandle> {
     const target = await openTarget(this.#path, this.#mode);
     const { file } = this.#target;
@@ -125,7 +127,7 @@ class FileSink implements AuditSink {
   }
 
   async #rotate(): Promise<void> {
-    // Where even that fails, another file may do better.
+    // Rotate even if truncation fails, because a new file may still be writable.
     await this.#cutTorn().catch(() => undefined);
     const openNew = (): Promise<FileHandle> => this.#openAnew();
     const before = await (this.#rotation?.rotate(this.#target.inode, openNew) ?? openNew());
@@ -133,16 +135,16 @@ class FileSink implements AuditSink {
     await before.close();
   }
 
-  /** A file that can't be put aside is written on: better too long than no line. */
+  /** Rotates the file if due. On failure, keeps the current file: an oversized file is better than lost lines. */
   async #rotateIfDue(bytes: number): Promise<void> {
     if (this.#rotation?.isDue(this.#target, bytes) !== true) return;
     await this.#rotate().catch((error: unknown) => this.#rotation?.failed(error));
   }
 
-  /** Runs after everything under way, and before what comes later. */
+  /** Runs `work` after all earlier file operations and before any later ones. */
   #exclusively(work: () => Promise<void>): Promise<void> {
     const done = this.#underWay.then(work);
-    // A failure is the caller's to hear; the next in line goes on.
+    // The caller receives the error; later operations must still run.
     this.#underWay = done.catch(() => undefined);
     return done;
   }
@@ -168,7 +170,7 @@ class FileSink implements AuditSink {
 
   async #append(lines: Buffer): Promise<void> {
     await this.#requireThere();
-    // Where the last attempt to do so failed: until it succeeds, nothing is written.
+    // Retry an earlier failed truncation. Nothing is appended until it succeeds.
     await this.#cutTorn();
     const { file, endsTorn } = this.#target;
     const bytes = endsTorn ? Buffer.concat([Buffer.from('\n'), lines]) : lines;
@@ -180,14 +182,14 @@ class FileSink implements AuditSink {
       this.#target.bytes += bytes.length;
     } catch (error) {
       const stat = await file.stat();
-      // None of the group counts as held, so none of it stays: what began in the middle of a line would spoil the next.
+      // The whole batch fails, so remove the part that was written. A partial line would corrupt the next one.
       if (written > 0 && stat.isFile()) this.#tornAt = Math.max(0, stat.size - written);
       await this.#cutTorn();
       throw error;
     }
   }
 
-  /** Looks now and then, since each look is a call to the system. */
+  /** Throws if the file was deleted. Checks only every `removalCheckMs`, to save system calls. */
   async #requireThere(): Promise<void> {
     if (this.#isRemoved) return await (await this.#openAnew()).close();
     const nowMs = this.#nowMs();
@@ -218,12 +220,12 @@ async function openTarget(path: string, mode: number | undefined): Promise<Targe
   const { O_APPEND, O_CREAT, O_RDWR, O_NOFOLLOW, O_NONBLOCK } = constants;
   let file: FileHandle;
   try {
-    // Non-blocking only so that opening a FIFO fails instead of waiting for its reader.
+    // O_NONBLOCK prevents the open from hanging on a FIFO that has no reader.
     file = await open(path, O_APPEND | O_CREAT | O_RDWR | O_NOFOLLOW | O_NONBLOCK, 0o600);
   } catch (cause) {
     throw new LockstepError('invalid-input', `audit file ${path}: ${whyNot(cause)}`, { cause });
   }
-  // The process's mask may have taken something of it.
+  // Set the mode explicitly, so that the umask does not affect it.
   if (mode !== undefined && (await file.stat()).isFile()) await file.chmod(mode);
   const stat = await file.stat();
   const refusal = refusalOf(stat, mode);
@@ -241,7 +243,7 @@ const newline = 10;
 function refusalOf(stat: Stats, mode: number | undefined): string | undefined {
   if (stat.isCharacterDevice()) return undefined;
   if (!stat.isFile()) return 'is not a regular file';
-  if (mode === undefined && (stat.mode & 0o177) !== 0) return 'must be open to its owner only (chmod 600)';
+  if (mode === undefined && (stat.mode & 0o177) !== 0) return 'must be accessible only by its owner (chmod 600)';
   return undefined;
 }
 
@@ -258,7 +260,7 @@ function whyNot(cause: unknown): string {
     case 'EACCES':
     case 'EPERM':
     case 'EROFS':
-      return 'this process may not write it';
+      return 'is not writable by this process';
     default:
       return `can't be opened (${String(code)})`;
   }

@@ -4,10 +4,10 @@ import { basename, dirname, join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
 
-/** What becomes of files that were put aside. */
+/** Compression and retention settings for rotated audit files. */
 export interface OldFileRules {
   readonly compress: boolean;
-  /** Older ones are deleted; undefined: none is. */
+  /** Maximum number of rotated files to retain. Unlimited if undefined. */
   readonly keepFiles: number | undefined;
   readonly keepMs: number | undefined;
 }
@@ -17,12 +17,12 @@ interface OldFile {
   readonly names: readonly string[];
 }
 
-/** The file at `path`, and those that were put aside from it, without the ending that compression adds. */
+/** Returns `path` followed by its rotated files, newest first and without the `.gz` suffix. */
 export async function filesNewestFirst(path: string): Promise<readonly string[]> {
   return [path, ...(await oldFilesOf(path)).toReversed().map(({ stamp }) => `${path}.${stamp}`)];
 }
 
-/** A free name to put the file at `path` aside under: `audit.log.20260301T120000000Z`. */
+/** Returns an unused name for a rotated file, such as `audit.log.20260301T120000000Z`. */
 export async function asideName(path: string, wallMs: number): Promise<string> {
   const taken = new Set((await oldFilesOf(path)).map(({ stamp }) => stamp));
   let ms = wallMs;
@@ -31,8 +31,8 @@ export async function asideName(path: string, wallMs: number): Promise<string> {
 }
 
 /**
- * Deletes and compresses the files that were put aside from `path`, and ends what an earlier process left half done. A line is at any
- * moment in a whole file: the plain one goes only once the compressed one is on the disk.
+ * Deletes and compresses rotated files according to `rules`, and completes work interrupted by a crash. An uncompressed
+ * file is removed only after its compressed copy is synced to disk.
  */
 export async function tendOldFiles(
   path: string,
@@ -42,7 +42,7 @@ export async function tendOldFiles(
   const folder = dirname(path);
   await rm(partOf(path), { force: true });
   const newestFirst = (await oldFilesOf(path)).toReversed();
-  // First, for it makes room.
+  // Delete before compressing, to free disk space.
   const kept: OldFile[] = [];
   for (const [at, file] of newestFirst.entries()) {
     const isTooMany = rules.keepFiles !== undefined && at >= rules.keepFiles;
@@ -76,12 +76,12 @@ async function compress(file: string, part: string, signal: AbortSignal): Promis
   await rm(file);
 }
 
-/** Hidden, so that `audit.log*` doesn't name it. */
+/** Returns the temporary path for compression. It is a dotfile, so that `audit.log*` does not match it. */
 function partOf(path: string): string {
   return join(dirname(path), `.${basename(path)}.gz.part`);
 }
 
-/** Oldest first. */
+/** Lists the rotated files of `path`, oldest first. */
 async function oldFilesOf(path: string): Promise<readonly OldFile[]> {
   const start = `${basename(path)}.`;
   const byStamp = new Map<string, string[]>();

@@ -38,12 +38,12 @@ function rules(changed: Partial<RotationRules> = {}): RotationRules & RotationOp
 const names = (): readonly string[] => readdirSync(folder).toSorted();
 const contents = (): readonly string[] => names().map((name) => readFileSync(join(folder, name), 'utf8'));
 
-test('under load no line is lost or torn, and the chain goes on over all files, compressed or not', async () => {
+test('keeps every line and the hash chain intact across rotation and compression under load', async () => {
   const sink = await openFileSink(file, { rotation: rules({ maxBytes: 20_000, compress: true }) });
   const trail = new Trail({ sink, wallMs: () => nowMs, run: 'r1' });
   for (let round = 0; round < 40; round++)
     await Promise.all(Array.from({ length: 50 }, (_, n) => trail.record('request', `"n":${round * 50 + n}`)));
-  // Files are compressed while lines are written, and after.
+  // Wait for background compression to finish.
   await expect.poll(() => names().filter((name) => !name.endsWith('.gz')), { timeout: 15_000 }).toEqual(['audit.log']);
   await trail.close();
   const files = names().map((name) => join(folder, name));
@@ -58,7 +58,7 @@ test('under load no line is lost or torn, and the chain goes on over all files, 
   expect(failures).toEqual([]);
 }, 30_000);
 
-test('a file is put aside by its age with the next line, and on request; an empty one never is', async () => {
+test('rotates by age and on reopen, but never rotates an empty file', async () => {
   const sink = await openFileSink(file, { rotation: rules({ maxAgeMs: 1000 }) });
   await sink.reopen();
   await sink.write('one\n');
@@ -70,8 +70,8 @@ test('a file is put aside by its age with the next line, and on request; an empt
   await sink.close();
 });
 
-test('a file that can’t be renamed is written on, and tried again later', async () => {
-  // There is room for this name, but for none with a time behind it.
+test('keeps writing and retries later if the rename fails', async () => {
+  // This name is valid, but exceeds the length limit once a timestamp is appended.
   file = join(folder, 'x'.repeat(240));
   const sink = await openFileSink(file, { rotation: rules({ maxBytes: 5 }) });
   for (const line of ['one\n', 'two\n', 'three\n']) await sink.write(line);
@@ -83,11 +83,11 @@ test('a file that can’t be renamed is written on, and tried again later', asyn
   await sink.close();
 });
 
-test('what is no file is never put aside', async () => {
+test('rejects rotation of a non-regular file', async () => {
   await expect(openFileSink('/dev/null', { rotation: rules() })).rejects.toThrow(/only a regular file can be rotated/);
 });
 
-test('where no new file can be made the old one gets its name back', async () => {
+test('restores the original name if the new file cannot be created', async () => {
   writeFileSync(file, 'one\n');
   const rotation = new Rotation(file, rules(), rules());
   const full = new Error('ENOSPC');
@@ -96,7 +96,7 @@ test('where no new file can be made the old one gets its name back', async () =>
   await rotation.close();
 });
 
-test('old files are deleted by number and by age, others are left alone', async () => {
+test('deletes rotated files by count and age, and ignores unrelated files', async () => {
   const at = (hoursAgo: number): string =>
     `audit.log.${new Date(nowMs - hoursAgo * 3_600_000).toISOString().replaceAll(/[-:.]/g, '')}`;
   for (const name of [at(1), `${at(2)}.gz`, at(3), `${at(30)}.gz`, 'audit.log.1', 'other.log'])
@@ -110,7 +110,7 @@ test('old files are deleted by number and by age, others are left alone', async 
   await byNumber.close();
 });
 
-test('what a killed process left half done is ended at the next start', async () => {
+test('completes an interrupted compression on startup', async () => {
   const old = `${file}.20260301T120000000Z`;
   const half = `${file}.20260301T130000000Z`;
   writeFileSync(old, 'one\n');
@@ -122,7 +122,7 @@ test('what a killed process left half done is ended at the next start', async ()
   await sink.write('five\n');
   await expect.poll(names).toEqual(['audit.log', ...[old, half].map((path) => `${path.slice(folder.length + 1)}.gz`)]);
   expect(gunzipSync(readFileSync(`${half}.gz`)).toString()).toBe('two\n');
-  // A torn line stays, by itself.
+  // The partial line is preserved on its own line.
   expect(readFileSync(file, 'utf8')).toBe('three\nfo\nfive\n');
   await sink.close();
 });

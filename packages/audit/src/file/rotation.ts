@@ -2,7 +2,7 @@ import { rename, stat } from 'node:fs/promises';
 import { rotationRetryMs } from '../limits.ts';
 import { asideName, type OldFileRules, tendOldFiles } from './old-files.ts';
 
-/** When an audit file is put aside, and what becomes of it then. */
+/** Size and age thresholds for rotating an audit file, plus retention settings. */
 export interface RotationRules extends OldFileRules {
   readonly maxBytes: number;
   readonly maxAgeMs: number | undefined;
@@ -10,11 +10,11 @@ export interface RotationRules extends OldFileRules {
 
 export interface RotationOptions {
   readonly wallMs: () => number;
-  /** A file could not be put aside, compressed or deleted: no line is lost by that, and it is tried again. */
+  /** Called if rotation, compression or deletion fails. No lines are lost, and the operation is retried later. */
   readonly onFailure: (error: unknown) => void;
 }
 
-/** Puts one audit file aside when it is time, and tends those that were. Nothing here ever fails a line. */
+/** Rotates one audit file and cleans up its rotated files. Failures here never fail an audit write. */
 export class Rotation {
   readonly #path: string;
   readonly #rules: RotationRules;
@@ -31,7 +31,7 @@ export class Rotation {
     this.tend();
   }
 
-  /** Whether a file of that size, begun then, is to be put aside before `more` bytes come. An empty one never is. */
+  /** Returns whether the file must be rotated before appending `addedBytes`. An empty file is never rotated. */
   isDue(file: { readonly bytes: number; readonly sinceMs: number }, more: number): boolean {
     const nowMs = this.#options.wallMs();
     if (file.bytes === 0 || nowMs < this.#retryMs) return false;
@@ -39,9 +39,12 @@ export class Rotation {
     return file.bytes + more > maxBytes || (maxAgeMs !== undefined && nowMs - file.sinceMs >= maxAgeMs);
   }
 
-  /** Renames the file `inode` and has `openNew` make another. Where either fails the old one stays in use, under its old name. */
+  /**
+   * Renames the current file and calls `openNew` to create its replacement. If either step fails, the current file
+   * stays in use under its original name.
+   */
   async rotate<T>(inode: number, openNew: () => Promise<T>): Promise<T> {
-    // An outside tool may have moved it already.
+    // An external tool may have rotated the file already.
     const found = await stat(this.#path).catch(() => undefined);
     if (found?.ino !== inode) return await openNew();
     const aside = await asideName(this.#path, this.#options.wallMs());
@@ -61,7 +64,7 @@ export class Rotation {
     this.#options.onFailure(error);
   }
 
-  /** Beside the writing of lines; once at a time. */
+  /** Starts cleaning up rotated files in the background. At most one cleanup runs at a time. */
   tend(): void {
     if (this.#tending !== undefined) {
       this.#isAskedAgain = true;
@@ -80,7 +83,7 @@ export class Rotation {
       });
   }
 
-  /** A compression that is under way is given up; the next start does it. */
+  /** Aborts any compression in progress. It is redone on the next startup. */
   async close(): Promise<void> {
     this.#closing.abort();
     await this.#tending;

@@ -7,13 +7,13 @@ import { QueuedSink } from '../queued-sink.ts';
 import { defineSink, type SinkKind } from '../sink-kind.ts';
 import { writeTimeout } from '../write-timeout.ts';
 
-/** A request for each line, which counts as held once the server has answered with a status of 2xx. */
+/** Audit device that sends each line in its own POST request. A 2xx response acknowledges the line. */
 export const httpDevice: SinkKind = defineSink({
   kind: 'http',
   options: {
-    uri: textField({ description: 'Where each line is sent by POST', required: true }),
+    uri: textField({ description: 'URL that receives each line in a POST request', required: true }),
     headers: textField({ description: 'JSON: {"Authorization": ["Bearer …"]}', default: '{}' }),
-    ca_cert: textField({ description: 'PEM of who signs the server; the public authorities otherwise', default: '' }),
+    ca_cert: textField({ description: 'PEM CA certificate for verifying the server; defaults to the public CAs', default: '' }),
     write_timeout: writeTimeout,
   },
   target: ({ uri }) => ({ kind: 'address', address: addressOf(urlOf(uri)) }),
@@ -77,10 +77,10 @@ function posting(
     const { status: statusCode } = await client
       .request(url, { method: 'POST', headers, body: line, ca, signal, responseBytesMax: 'headers-only' })
       .catch((error: unknown) => {
-        throw signal.aborted ? new Error('no answer in time') : error;
+        throw signal.aborted ? new Error('request timed out') : error;
       });
-    // A redirect would have the line go to somebody else.
-    if (statusCode >= 300) throw new Error(`it answers ${statusCode}`);
+    // Redirects are not followed, because they could send the line to another server.
+    if (statusCode >= 300) throw new Error(`server returned status ${statusCode}`);
   };
   return { send, drop: () => client.destroy() };
 }

@@ -2,9 +2,9 @@ import { createSocket, type Socket as DatagramSocket } from 'node:dgram';
 import { connect, type Socket } from 'node:net';
 import { fieldError } from '@lockstep/contract/errors';
 
-/** One way to bytes out of this machine, made when it is needed first. */
+/** An outbound connection that is opened on first use. */
 export interface Connection {
-  /** Resolves once the system has taken them; rejects after the timeout, and the next ones get a new connection. */
+  /** Resolves when the OS accepts the messages. Rejects on timeout, after which the next send reconnects. */
   readonly send: (messages: readonly Uint8Array[]) => Promise<void>;
   readonly drop: () => void;
 }
@@ -14,7 +14,7 @@ export interface HostAndPort {
   readonly port: number;
 }
 
-/** `host:port`, an IPv6 address in brackets. Refuses with `invalid-input` what is none. */
+/** Parses `host:port`, with IPv6 addresses in brackets. Throws `invalid-input` if it is malformed. */
 export function hostAndPortOf(option: string, address: string): HostAndPort {
   const found = /^(?:\[([0-9A-Fa-f:.%]+)\]|([^\s:/[\]]+)):(\d{1,5})$/.exec(address);
   const port = Number(found?.[3]);
@@ -24,7 +24,7 @@ export function hostAndPortOf(option: string, address: string): HostAndPort {
   return { host, port };
 }
 
-/** TCP, or a socket in the file system. */
+/** Creates a TCP or Unix socket connection. */
 export function streamConnection(to: HostAndPort | { readonly path: string }, timeoutMs: number): Connection {
   let current: { readonly socket: Socket; readonly isOpen: Promise<void> } | undefined;
   const drop = (): void => {
@@ -36,7 +36,7 @@ export function streamConnection(to: HostAndPort | { readonly path: string }, ti
     const isOpen = new Promise<void>((resolve, reject) => {
       socket.once('connect', resolve).once('error', reject);
     });
-    // Whoever waits for a write hears of it there. What the other side says is of no interest, but its end is.
+    // Errors surface through the write callback. Incoming data is discarded, but must be read to detect a close.
     socket
       .on('error', () => undefined)
       .on('close', () => {
@@ -58,7 +58,7 @@ export function streamConnection(to: HostAndPort | { readonly path: string }, ti
         await sendOnce(bytes);
       } catch (error) {
         drop();
-        // A connection that had been idle may have been given up by the other side: that is worth a second try.
+        // Retry once on a reused connection, because the peer may have closed it while idle.
         if (!isReused) throw error;
         await sendOnce(bytes).catch((second: unknown) => {
           drop();
@@ -70,7 +70,7 @@ export function streamConnection(to: HostAndPort | { readonly path: string }, ti
   };
 }
 
-/** UDP: that a datagram left is all that can be known. */
+/** Creates a UDP connection. A successful send does not confirm delivery. */
 export function datagramConnection({ host, port }: HostAndPort, timeoutMs: number): Connection {
   let current: DatagramSocket | undefined;
   const open = (): DatagramSocket => {
@@ -90,7 +90,10 @@ export function datagramConnection({ host, port }: HostAndPort, timeoutMs: numbe
   };
 }
 
-/** Node's errors name the address and what happened, as `connect ECONNREFUSED 127.0.0.1:1`. */
+/**
+ * Runs a callback-style operation with a timeout. Node's errors pass through, because they already name the address and
+ * cause.
+ */
 function within(timeoutMs: number, run: (done: (error?: Error) => void) => void): Promise<void> {
   return new Promise((resolve, reject) => {
     const timer = setTimeout(() => reject(new Error(`not accepted within ${timeoutMs} ms`)), timeoutMs);

@@ -5,12 +5,14 @@ import { defineSink, type SinkKind } from '../sink-kind.ts';
 import { writeTimeout } from '../write-timeout.ts';
 import { type Connection, datagramConnection, hostAndPortOf, streamConnection } from './connection.ts';
 
-/** Lines to a collector, as they are. That the system took them is all that is known: use `http` for more. */
+/**
+ * Audit device that writes lines to a socket. Delivery is not confirmed; use the `http` device for acknowledgements.
+ */
 export const socketDevice: SinkKind = defineSink({
   kind: 'socket',
   options: {
-    address: textField({ description: 'host:port, or the path of a socket', required: true }),
-    socket_type: textField({ description: 'What the address is', default: 'tcp', oneOf: ['tcp', 'udp', 'unix'] }),
+    address: textField({ description: 'host:port, or a Unix socket path', required: true }),
+    socket_type: textField({ description: 'Socket type', default: 'tcp', oneOf: ['tcp', 'udp', 'unix'] }),
     write_timeout: writeTimeout,
   },
   target: ({ address }) => ({ kind: 'address', address }),

@@ -8,8 +8,8 @@ type Logger = ChildProcessByStdio<Writable, null, Readable>;
 const systemSockets: readonly string[] = ['/dev/log', '/var/run/syslog', '/var/run/log'];
 
 /**
- * Sends by the system's `logger`, since Node knows no datagrams to a socket in the file system, which is what syslog listens at. `socket`
- * is another one than the system's own.
+ * Creates a sender that pipes lines to the `logger` command, because Node.js does not support the Unix datagram sockets
+ * that syslog uses. `socket` overrides the system's socket path.
  */
 export function localSyslog(
   of: { readonly facility: string; readonly tag: string; readonly socket?: string },
@@ -41,7 +41,7 @@ export function localSyslog(
     logger.on('close', () => {
       if (current === logger) current = undefined;
     });
-    // Whoever writes hears of it there.
+    // Errors surface through the write callback.
     logger.stdin.on('error', () => undefined);
     return logger;
   };
@@ -52,7 +52,7 @@ export function localSyslog(
     const isOver = new Promise<void>((resolve) => {
       logger.once('close', () => resolve());
     });
-    // It sends what it was given, and ends.
+    // At end of input, `logger` sends the remaining lines and exits.
     logger.stdin.end();
     const timer = setTimeout(() => logger.kill('SIGKILL'), timeoutMs);
     await isOver;
@@ -61,13 +61,13 @@ export function localSyslog(
   return {
     send: async (lines) => {
       const sockets = of.socket === undefined ? systemSockets : [of.socket];
-      if (!sockets.some((path) => existsSync(path))) throw new Error(`nobody listens at ${sockets.join(', ')}`);
+      if (!sockets.some((path) => existsSync(path))) throw new Error(`no syslog socket at ${sockets.join(', ')}`);
       const logger = (current ??= open());
       try {
         await written(logger, lines.join(''), timeoutMs);
       } catch (error) {
         await drop();
-        throw new Error(said === '' ? 'logger does not take them' : said, { cause: error });
+        throw new Error(said === '' ? 'logger did not accept the lines' : said, { cause: error });
       }
     },
     drop,

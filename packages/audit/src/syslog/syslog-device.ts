@@ -8,7 +8,7 @@ import { datagramConnection, hostAndPortOf, streamConnection } from '../socket/c
 import { writeTimeout } from '../write-timeout.ts';
 import { localSyslog } from './local-syslog.ts';
 
-/** By RFC 5424's numbers. */
+/** Syslog facilities, indexed by their RFC 5424 code. */
 const facilities = [
   'KERN',
   'USER',
@@ -38,7 +38,7 @@ const facilities = [
 const severityInfo = 6;
 
 const facility: FieldSpec<string> = {
-  ...textField({ description: 'As syslog has them: AUTH, DAEMON, LOCAL0', default: 'AUTH' }),
+  ...textField({ description: 'Syslog facility, such as AUTH, DAEMON or LOCAL0', default: 'AUTH' }),
   initial: 'AUTH',
   parse: (name, raw) => {
     const value = String(raw).toUpperCase();
@@ -48,7 +48,7 @@ const facility: FieldSpec<string> = {
 };
 
 const tag: FieldSpec<string> = {
-  ...textField({ description: 'The name that the lines come under', default: 'vault' }),
+  ...textField({ description: 'Syslog tag (application name)', default: 'vault' }),
   initial: 'vault',
   parse: (name, raw) => {
     if (typeof raw === 'string' && /^[\w.-]{1,48}$/.test(raw)) return raw;
@@ -56,13 +56,13 @@ const tag: FieldSpec<string> = {
   },
 };
 
-/** The machine's own syslog, or, with an address, another's by RFC 5424. */
+/** Audit device that writes to the local syslog or, given an address, to a remote RFC 5424 server. */
 export const syslogDevice: SinkKind = defineSink({
   kind: 'syslog',
   options: {
     facility,
     tag,
-    address: textField({ description: "Another machine's: udp://host:514 or tcp://host:601", default: '' }),
+    address: textField({ description: 'Remote syslog server: udp://host:514 or tcp://host:601', default: '' }),
     write_timeout: writeTimeout,
   },
   target: ({ address }) =>
@@ -73,7 +73,7 @@ export const syslogDevice: SinkKind = defineSink({
     const { address, write_timeout: timeoutSeconds } = options;
     const timeoutMs = timeoutSeconds * 1_000;
     const sender = address === '' ? localSyslog(options, timeoutMs) : remoteSyslog(options, { timeoutMs, wallMs });
-    const what = address === '' ? 'the syslog of this machine' : `syslog ${address}`;
+    const what = address === '' ? 'the local syslog' : `syslog ${address}`;
     const lineBytesMax = address.startsWith('tcp:') ? undefined : datagramLineBytesMax;
     return new QueuedSink({ kind: 'syslog', what, linesAtOnceMax: socketLinesAtOnce, lineBytesMax, ...sender });
   },
@@ -92,7 +92,7 @@ function remoteSyslog(
   const message = (line: string): Buffer => {
     const time = new Date(world.wallMs()).toISOString();
     const text = Buffer.from(`<${priority}>1 ${time} ${hostname()} ${of.tag} ${process.pid} - - ${line.trimEnd()}`);
-    // RFC 6587: in a stream each message is led by its length.
+    // Over TCP, each message is prefixed with its length (RFC 6587).
     return isStream ? Buffer.concat([Buffer.from(`${text.length} `), text]) : text;
   };
   return { send: async (lines) => await connection.send(lines.map(message)), drop: connection.drop };

@@ -13,13 +13,13 @@ import {
 import { accessorKey, goneRoleKey, roleIdKey, saltKey, secretIdKey, usesKey } from './keys.ts';
 
 /**
- * Returns what a repeat of the request needs: of an issued secret id, to supersede it; of one that a login has spent, to let that login in
- * again.
+ * Applies an AppRole fact. Returns the data that an idempotent retry needs: a reference to an issued secret ID, so that
+ * the retry can replace it, or the record of an exhausted secret ID, so that the same login can succeed again.
  */
 export function apply(state: WritableState, fact: AppRoleFact, at: AppliedAt): JsonObject | undefined {
   switch (fact.type) {
     case 'saltGenerated':
-      // The first one stays: with another, nothing would be found again.
+      // Never replace the salt: that would invalidate every stored hash.
       if (state.get(saltKey) === undefined) state.put(saltKey, fact.salt);
       return undefined;
     case 'roleWritten':

@@ -8,7 +8,7 @@ export function destroySecretId({ uid, hash }: IssuedSecretId): Decision<AppRole
   return { facts: [{ type: 'secretIdsDeleted', uid, hashes: [hash], hasMore: false }], reply: {} };
 }
 
-/** Forgets what nobody can use any more: a secret id that has expired, or some of those that a deleted role has left. */
+/** Deletes an expired secret ID, or the next batch of a deleted role's secret IDs. */
 export async function forgetSecretIds(call: Call, dueKey: string): Promise<Decision<AppRoleFact>> {
   if (!dueKey.startsWith(goneRolePrefix)) {
     const { value, unchanged } = observe(call.state, dueKey);

@@ -25,19 +25,19 @@ async function mountWith(role: Raw = {}, options: Partial<TryEngineOptions> = {}
 async function secretIdOf(mount: Tried, raw: Raw = {}): Promise<{ readonly id: string; readonly accessor: string }> {
   const { data } = await mount.write('role/web/secret-id', raw);
   const { secret_id: id, secret_id_accessor: accessor } = data ?? {};
-  if (typeof id !== 'string' || typeof accessor !== 'string') throw new Error('no secret id came');
+  if (typeof id !== 'string' || typeof accessor !== 'string') throw new Error('the response has no secret ID');
   return { id, accessor };
 }
 
 const wrong = 'invalid-input: invalid role or secret ID';
 
-describe('a login', () => {
+describe('AppRole login', () => {
   it.each([
-    ['an unknown role id', { role_id: 'db-id' }],
-    ['a role id with a newline', { role_id: 'web-id\n' }],
-    ['another secret id', { secret_id: 'guess' }],
-    ['a secret id in capitals', { secret_id: 'MINE' }],
-  ])('is refused in the same words for %s', async (_what, changed) => {
+    ['an unknown role ID', { role_id: 'db-id' }],
+    ['a role ID with a newline', { role_id: 'web-id\n' }],
+    ['a wrong secret ID', { secret_id: 'guess' }],
+    ['a secret ID in the wrong case', { secret_id: 'MINE' }],
+  ])('returns the generic error for %s', async (_what, changed) => {
     const mount = await mountWith();
     await mount.write('role/web/custom-secret-id', { secret_id: 'mine' });
     expect(await refusal(mount.logIn('login', { role_id: 'web-id', secret_id: 'mine', ...changed }))).toBe(wrong);
@@ -47,12 +47,12 @@ describe('a login', () => {
     ['no role id', { secret_id: 'mine' }, 'missing role_id'],
     ['no secret id', { role_id: 'web-id' }, 'missing secret_id'],
     ['no secret id and an unknown role id', { role_id: 'db-id' }, 'missing secret_id'],
-  ])('with %s says so', async (_what, given, message) => {
+  ])('names the missing field when given %s', async (_what, given, message) => {
     const mount = await mountWith();
     expect(await refusal(mount.logIn('login', given))).toBe(`invalid-input: ${message}`);
   });
 
-  it("is refused with another role's secret id", async () => {
+  it('rejects another role\'s secret ID', async () => {
     const mount = await mountWith();
     await mount.write('role/db', { role_id: 'db-id' });
     const { id } = await secretIdOf(mount);
@@ -62,13 +62,13 @@ describe('a login', () => {
   it.each([
     ['of the role', { secret_id_bound_cidrs: '10.0.0.0/8' }, {}],
     ['of the secret id', {}, { cidr_list: '10.0.0.0/8' }],
-  ])('from outside the networks %s is refused in the same words', async (_what, role, secretId) => {
+  ])('returns the generic error outside the bound CIDRs %s', async (_what, role, secretId) => {
     const mount = await mountWith(role);
     const { id } = await secretIdOf(mount, secretId);
     expect(await refusal(mount.logIn('login', { role_id: 'web-id', secret_id: id }))).toBe(wrong);
   });
 
-  it("is by the role's terms, and tells the secret id's metadata", async () => {
+  it('grants the role\'s token settings and the secret ID\'s metadata', async () => {
     const mount = await mountWith({ token_ttl: '20m', token_bound_cidrs: '127.0.0.0/8' });
     const { id } = await secretIdOf(mount, {
       metadata: '{"from":"ci","role_name":"root"}',
@@ -82,7 +82,7 @@ describe('a login', () => {
     });
   });
 
-  it('without a secret id needs a role that is bound otherwise', async () => {
+  it('requires another constraint if bind_secret_id is false', async () => {
     const mount = await mountWith();
     expect(await refusal(mount.write('role/web', { bind_secret_id: false }))).toContain('at least one constraint');
     await mount.write('role/web', { bind_secret_id: false, secret_id_bound_cidrs: '127.0.0.1' });
@@ -91,8 +91,8 @@ describe('a login', () => {
   });
 });
 
-describe('a secret id', () => {
-  it('is good for as many logins as it was given, however many try at once', async () => {
+describe('secret ID', () => {
+  it('enforces its use limit under concurrent logins', async () => {
     const mount = await mountWith({ secret_id_num_uses: 2 });
     const { id } = await secretIdOf(mount);
     const tries = await Promise.all(
@@ -112,7 +112,7 @@ describe('a secret id', () => {
   it.each([
     ['1m', 60_000],
     ['0', 600_000],
-  ])('that is spent, with the TTL %s, allows only retries of its last login, for %i ms', async (ttl, retryMs) => {
+  ])('with TTL %s and no uses left allows only retries of its last login, for %i ms', async (ttl, retryMs) => {
     const mount = await mountWith({ secret_id_num_uses: 1, secret_id_ttl: ttl });
     const { id } = await secretIdOf(mount);
     const other = await secretIdOf(mount);
@@ -143,7 +143,7 @@ describe('a secret id', () => {
     expect(await refusal(repeat())).toBe(wrong);
   });
 
-  it('from before a restore is good no more if it was for so many logins, since some may have been made since the snapshot', async () => {
+  it('is invalidated by a restore if it has a use limit', async () => {
     const mount = await mountWith({});
     const [once, always] = [await secretIdOf(mount, { num_uses: 1 }), await secretIdOf(mount)];
     mount.markRollback();
@@ -152,7 +152,7 @@ describe('a secret id', () => {
     await mount.logIn('login', { role_id: 'web-id', secret_id: (await secretIdOf(mount, { num_uses: 1 })).id });
   });
 
-  it('is refused from its last millisecond on, whether or not it was forgotten yet', async () => {
+  it('is rejected on expiry, even before it is purged', async () => {
     const mount = await mountWith({ secret_id_ttl: '2s' });
     const { id } = await secretIdOf(mount);
     mount.advance(1_999);
@@ -165,7 +165,7 @@ describe('a secret id', () => {
     expect(await mount.runDue()).toEqual([]);
   });
 
-  it('that expired can be registered anew, and lives on then', async () => {
+  it('can be registered again after it expires', async () => {
     const mount = await mountWith();
     await mount.write('role/web/custom-secret-id', { secret_id: 'mine', ttl: '1s' });
     expect(await refusal(mount.write('role/web/custom-secret-id', { secret_id: 'mine' }))).toContain(
@@ -177,7 +177,7 @@ describe('a secret id', () => {
     await mount.logIn('login', { role_id: 'web-id', secret_id: 'mine' });
   });
 
-  it('can be looked up and destroyed, by itself and by its accessor', async () => {
+  it('can be looked up and destroyed by value or by accessor', async () => {
     const mount = await mountWith({ secret_id_num_uses: 3, secret_id_ttl: '1h' });
     const [one, two] = [await secretIdOf(mount, { metadata: { from: 'ci' } }), await secretIdOf(mount)];
     const listed = (await mount.request('list', 'role/web/secret-id')).data;
@@ -212,17 +212,17 @@ describe('a secret id', () => {
     [{ num_uses: 3 }, "num_uses cannot be higher than the role's secret_id_num_uses"],
     [{ num_uses: 0 }, "num_uses cannot be higher than the role's secret_id_num_uses"],
     [{ cidr_list: '127.0.0.0/7' }, "cidr_list has 127.0.0.0/7, which is not within the role's networks"],
-    [{ cidr_list: 'web' }, 'cidr_list has "web", which is no address or network'],
+    [{ cidr_list: 'web' }, 'cidr_list has "web", which is not an IP address or CIDR block'],
     [{ metadata: '{"a":1}' }, 'metadata must contain only strings'],
     [{ metadata: 'a' }, 'metadata must be a JSON object'],
     [{ metadata: '{' }, 'metadata must be a JSON object'],
     [{ metadata: { a: 'x'.repeat(513) } }, 'metadata must have keys of 1 to 128 characters'],
-  ])('with %j is refused', async (raw, message) => {
+  ])('is not issued for %j', async (raw, message) => {
     const mount = await mountWith({ secret_id_ttl: '1h', secret_id_num_uses: 2, secret_id_bound_cidrs: '127.0.0.0/8' });
     expect(await refusal(mount.write('role/web/secret-id', raw))).toContain(`invalid-input: ${message}`);
   });
 
-  it('is nowhere in the state, nor is the role id in a key', async () => {
+  it('is never stored in plaintext, and no state key contains the role ID', async () => {
     const mount = await mountWith();
     const { id } = await secretIdOf(mount);
     const stored = mount.state.entries();
@@ -230,7 +230,7 @@ describe('a secret id', () => {
     expect(stored.filter(([, value]) => Buffer.from(value).includes(id))).toEqual([]);
   });
 
-  it('of a repeated request takes the place of the first', async () => {
+  it('is replaced by an idempotent retry', async () => {
     const mount = await mountWith();
     const first = await mount.decide('write', 'role/web/secret-id');
     expect(mount.record(first).kind).toBe('applied');
@@ -255,7 +255,7 @@ const uidOf = (mount: Tried): string | undefined => secretIdKeys(mount)[0]?.spli
 const hashOf = (mount: Tried): string | undefined => secretIdKeys(mount)[0]?.split('/')[2];
 
 describe('a role', () => {
-  it('is read as it was written, also under the old names', async () => {
+  it('returns the stored fields, including deprecated aliases', async () => {
     const mount = await mountWith({
       policies: 'a,b',
       token_policies: undefined,
@@ -303,7 +303,7 @@ describe('a role', () => {
     expect(await mount.read('role/web/role-id')).toEqual({ role_id: 'web-id' });
   });
 
-  it('gets another role id, by which alone it is known then', async () => {
+  it('accepts only the new role ID after a change', async () => {
     const mount = await mountWith();
     const { id } = await secretIdOf(mount);
     await mount.write('role/db', { role_id: 'db-id' });
@@ -323,12 +323,12 @@ describe('a role', () => {
     ['write', 'role/none/token-ttl', { token_ttl: 1 }, 'not-found: role "none" does not exist'],
     ['write', 'role/none/secret-id', {}, 'not-found: role "none" does not exist'],
     ['list', 'role/none/secret-id', {}, 'not-found: role "none" does not exist'],
-  ] as const)('%s %s %j is refused', async (operation, path, raw, message) => {
+  ] as const)('rejects %s %s %j', async (operation, path, raw, message) => {
     const mount = await mountWith();
     expect(await refusal(mount.request(operation, path, raw))).toContain(message);
   });
 
-  it('that is deleted takes its secret ids along, however many, and its tokens are not renewed', async () => {
+  it('purges all its secret IDs and blocks token renewal when deleted', async () => {
     const mount = await mountWith();
     const before = mount.state.size;
     const { id } = await secretIdOf(mount);

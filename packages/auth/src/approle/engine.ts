@@ -1,4 +1,5 @@
-// START HERE: one row for each route. Programs log in with a role id, which names them, and a secret id, which proves it.
+// Routes of the AppRole auth method. An application identifies itself with a role ID and authenticates with a secret
+// ID.
 import { type Call, type Decision, defineEngine, type Engine, type Route, routesOf } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
@@ -35,32 +36,32 @@ interface ByAccessor {
 
 // biome-ignore format: a table, one row for each route
 const roles: readonly Route<AppRoleFact>[] = [
-  route({ operation: 'list', path: 'role', summary: 'names of the roles', fields: pageFields, handle: async (call, page) => ({ reply: { data: { keys: await listNames(call, rolePrefix, page) } } }) }),
-  route({ operation: 'write', path: 'role/:role_name', summary: 'make or change a role', fields: { ...roleFields, ...named }, exists: (call, fields) => appRoles.find(call.state, fields.role_name) !== undefined, handle: writeRole }),
-  route({ operation: 'read', path: 'role/:role_name', summary: 'read a role', fields: named, handle: readRole }),
-  route({ operation: 'delete', path: 'role/:role_name', summary: 'delete a role and all its secret ids', fields: named, handle: (call, fields) => deleteRole(call, fields.role_name) }),
+  route({ operation: 'list', path: 'role', summary: 'List roles', fields: pageFields, handle: async (call, page) => ({ reply: { data: { keys: await listNames(call, rolePrefix, page) } } }) }),
+  route({ operation: 'write', path: 'role/:role_name', summary: 'Create or update a role', fields: { ...roleFields, ...named }, exists: (call, fields) => appRoles.find(call.state, fields.role_name) !== undefined, handle: writeRole }),
+  route({ operation: 'read', path: 'role/:role_name', summary: 'Read a role', fields: named, handle: readRole }),
+  route({ operation: 'delete', path: 'role/:role_name', summary: 'Delete a role and all its secret IDs', fields: named, handle: (call, fields) => deleteRole(call, fields.role_name) }),
 ];
 
 // biome-ignore format: a table, one row for each route
 const secretIds: readonly Route<AppRoleFact>[] = [
-  route({ operation: 'write', path: 'role/:role_name/secret-id', summary: 'draw a secret id', fields: { ...secretIdFields, ...named }, onRepeat: 'supersede', handle: issueSecretId }),
-  route({ operation: 'write', path: 'role/:role_name/custom-secret-id', summary: 'register a secret id of your own', fields: { ...secretIdFields, ...bySecretId }, onRepeat: 'supersede', handle: issueSecretId }),
-  route({ operation: 'list', path: 'role/:role_name/secret-id', summary: 'accessors of the secret ids', fields: { ...pageFields, ...named }, handle: async (call, fields) => ({ reply: { data: { keys: await listNames(call, accessorsOf(requireRole(call.state, fields.role_name).role.uid), fields) } } }) }),
-  route({ operation: 'write', path: 'role/:role_name/secret-id/lookup', summary: 'what is known of a secret id', fields: bySecretId, handle: (call, fields) => lookUp(call, bySecretIdOf(call, fields)) }),
-  route({ operation: 'write', path: 'role/:role_name/secret-id-accessor/lookup', summary: 'the same, by its accessor', fields: byAccessor, handle: (call, fields) => lookUp(call, requireByAccessor(call, fields)) }),
+  route({ operation: 'write', path: 'role/:role_name/secret-id', summary: 'Generate a secret ID', fields: { ...secretIdFields, ...named }, onRepeat: 'supersede', handle: issueSecretId }),
+  route({ operation: 'write', path: 'role/:role_name/custom-secret-id', summary: 'Register a custom secret ID', fields: { ...secretIdFields, ...bySecretId }, onRepeat: 'supersede', handle: issueSecretId }),
+  route({ operation: 'list', path: 'role/:role_name/secret-id', summary: 'List secret ID accessors', fields: { ...pageFields, ...named }, handle: async (call, fields) => ({ reply: { data: { keys: await listNames(call, accessorsOf(requireRole(call.state, fields.role_name).role.uid), fields) } } }) }),
+  route({ operation: 'write', path: 'role/:role_name/secret-id/lookup', summary: 'Look up a secret ID', fields: bySecretId, handle: (call, fields) => lookUp(call, bySecretIdOf(call, fields)) }),
+  route({ operation: 'write', path: 'role/:role_name/secret-id-accessor/lookup', summary: 'Look up a secret ID by accessor', fields: byAccessor, handle: (call, fields) => lookUp(call, requireByAccessor(call, fields)) }),
   ...(['write', 'delete'] as const).flatMap((operation) => [
-    route({ operation, path: 'role/:role_name/secret-id/destroy', summary: 'end a secret id', fields: bySecretId, allowedWhenDiskFull: true, handle: (call, fields) => destroy(bySecretIdOf(call, fields)) }),
-    route({ operation, path: 'role/:role_name/secret-id-accessor/destroy', summary: 'the same, by its accessor', fields: byAccessor, allowedWhenDiskFull: true, handle: (call, fields) => destroy(requireByAccessor(call, fields)) }),
+    route({ operation, path: 'role/:role_name/secret-id/destroy', summary: 'Destroy a secret ID', fields: bySecretId, allowedWhenDiskFull: true, handle: (call, fields) => destroy(bySecretIdOf(call, fields)) }),
+    route({ operation, path: 'role/:role_name/secret-id-accessor/destroy', summary: 'Destroy a secret ID by accessor', fields: byAccessor, allowedWhenDiskFull: true, handle: (call, fields) => destroy(requireByAccessor(call, fields)) }),
   ]),
-  route({ operation: 'write', path: 'tidy/secret-id', summary: 'nothing: secret ids that have ended are forgotten by themselves', fields: {}, handle: () => tidied }),
+  route({ operation: 'write', path: 'tidy/secret-id', summary: 'Do nothing; expired secret IDs are deleted automatically', fields: {}, handle: () => tidied }),
 ];
 
 const login: Route<AppRoleFact> = route({
   operation: 'write',
   path: 'login',
-  summary: 'log in',
+  summary: 'Log in with a role ID and secret ID',
   fields: {
-    role_id: textField({ description: 'The role id', default: '', max: idLengthMax }),
+    role_id: textField({ description: 'Role ID', default: '', max: idLengthMax }),
     secret_id: secretIdField,
   },
   isPublic: true,
@@ -79,7 +80,7 @@ function bySecretIdOf(call: Call, fields: BySecretId): FoundSecretId | undefined
   return findSecretId(call, { uid: role.uid, secretId: fields.secret_id });
 }
 
-/** Refuses in Vault's words, which clients look for. */
+/** Returns the accessor's secret ID, or throws `not-found` with Vault's message, which clients match on. */
 function requireByAccessor(call: Call, fields: ByAccessor): FoundSecretId {
   const { role } = requireRole(call.state, fields.role_name);
   if (fields.secret_id_accessor === '') throw new LockstepError('invalid-input', 'missing secret_id_accessor');
@@ -103,14 +104,14 @@ function destroy(found: FoundSecretId | undefined): Decision<AppRoleFact> {
 const tidied: Decision<AppRoleFact> = {
   reply: {
     http: { status: 202, headers: {} },
-    warnings: ['Secret ids that have ended are forgotten by themselves: there is nothing to tidy.'],
+    warnings: ['Expired secret IDs are deleted automatically; there is nothing to tidy.'],
   },
 };
 
 export const approle: Engine = defineEngine<AppRoleFact>({
   class: 'auth',
   kind: 'approle',
-  description: 'logins of programs by a role id and a secret id',
+  description: 'Application login with a role ID and secret ID',
   facts: appRoleFacts,
   routes: [...roles, ...settingRoutes, ...secretIds, login],
   apply,

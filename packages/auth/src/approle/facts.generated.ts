@@ -12,19 +12,19 @@ export const saltGeneratedCodec: wire.MessageCodec<SaltGenerated> = wire.message
 
 export interface AppRole {
   readonly name: string;
-  /** Names this very role for life. */
+  /** Unique ID that distinguishes this role from earlier roles with the same name. */
   readonly uid: string;
   readonly roleId: string;
   readonly roleIdHash: string;
   readonly needsSecretId: boolean;
   readonly secretIdBoundCidrs: readonly string[];
-  /** 0 is unlimited. */
+  /** Maximum uses per secret ID, or 0 for unlimited. */
   readonly secretIdNumUses: number;
-  /** 0 is for ever. */
+  /** TTL of secret IDs, or 0 if they never expire. */
   readonly secretIdTtlSeconds: number;
   readonly hasLocalSecretIds: boolean;
   readonly terms: StoredTokenTerms | undefined;
-  /** Fields that were last written under their old names. */
+  /** Fields that were last set through their deprecated API names. */
   readonly legacyFieldNames: readonly string[];
 }
 export const appRoleCodec: wire.MessageCodec<AppRole> = wire.message({
@@ -60,16 +60,16 @@ export const metadataPairCodec: wire.MessageCodec<MetadataPair> = wire.message({
 
 /** An issued secret ID. Only its hash is stored. */
 export interface IssuedSecretId {
-  /** Of its role. */
+  /** Unique ID of the secret ID's role. */
   readonly uid: string;
-  /** Keyed; the secret id itself is never written. */
+  /** Keyed hash of the secret ID, which is never stored itself. */
   readonly hash: string;
   readonly accessor: string;
   readonly createdMs: number;
   readonly ttlSeconds: number;
   /** Exclusive; 0 means no expiry. */
   readonly expiresMs: number;
-  /** 0 is unlimited. */
+  /** Maximum number of uses, or 0 for unlimited. */
   readonly numUses: number;
   /** Restricts logins to these networks. */
   readonly boundCidrs: readonly string[];

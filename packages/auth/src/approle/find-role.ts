@@ -15,7 +15,7 @@ export function findByRoleId(
   return key === undefined ? undefined : appRoles.at(state, Buffer.from(key).toString('utf8'));
 }
 
-/** By the name in a path. Refuses in Vault's words, which clients look for. */
+/** Returns the role with exactly this name, or throws `not-found` with Vault's message, which clients match on. */
 export function requireRole(state: ReadableState, name: string): FoundRole<AppRole> {
   const found = appRoles.find(state, name);
   if (found === undefined) throw new LockstepError('not-found', `role "${name}" does not exist`);

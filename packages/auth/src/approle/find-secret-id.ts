@@ -6,7 +6,7 @@ import { type AppRole, type IssuedSecretId, issuedSecretIdCodec } from './facts.
 import { idHash } from './id-hash.ts';
 import { accessorKey, saltKey, secretIdKey, usesKey } from './keys.ts';
 
-/** A secret id that is good now, with the expectation that it still is when the decision is applied. */
+/** A valid secret ID, with the expectation that it is unchanged when the decision is applied. */
 export interface FoundSecretId {
   readonly issued: IssuedSecretId;
   readonly unchanged: Expect;
@@ -14,7 +14,7 @@ export interface FoundSecretId {
 
 const decodeSecretId = memoise((bytes) => issuedSecretIdCodec.decode(bytes));
 
-/** Undefined for one that has expired, whether or not it was forgotten yet. */
+/** Looks up a secret ID. Returns undefined if it is unknown or expired, even if it has not been purged yet. */
 export function findSecretId(
   call: Call,
   { uid, secretId }: { readonly uid: string; readonly secretId: string },
@@ -24,8 +24,8 @@ export function findSecretId(
 }
 
 /**
- * One that this very login has spent, when it is repeated because its answer was lost. Otherwise whoever has a secret id for one login could
- * never come in after that.
+ * Returns the secret ID if an earlier attempt of the same idempotent login exhausted it. Otherwise a lost response
+ * would lock out a client with a single-use secret ID.
  */
 export function findSpentBefore(
   call: Call,
@@ -51,14 +51,14 @@ function secretIdAt(call: Call, name: { readonly uid: string; readonly hash: str
   return isGood(call, value) ? { issued: decodeSecretId(value), unchanged } : undefined;
 }
 
-/** Whether the record is there and has not expired. */
+/** Reports whether the secret ID record exists and has not expired. */
 export function isGood(call: Call, record: Uint8Array | undefined): record is Uint8Array {
   if (record === undefined) return false;
   const { expiresMs } = decodeSecretId(record);
   return expiresMs === 0 || call.now < expiresMs;
 }
 
-/** All but the secret id itself, which nobody knows. */
+/** Builds the lookup response for a secret ID. The secret ID itself is not stored, so it is omitted. */
 export function secretIdReply(call: Call, issued: IssuedSecretId): JsonObject {
   const uses = call.state.get(usesKey(issued));
   const usedMs = uses === undefined ? issued.createdMs : readCounter(uses.subarray(8));

@@ -10,7 +10,9 @@ import { saltKey, secretIdKey, usesKey } from './keys.ts';
 import { idBytes } from './limits.ts';
 import type { SecretIdValues } from './secret-id-fields.ts';
 
-/** Issues a secret id for a role: a drawn one, or `secret_id`. It is told once, and kept nowhere. */
+/**
+ * Issues a secret ID for a role, generating one unless `secret_id` is set. The value is returned once and never stored.
+ */
 export function issueSecretId(
   call: Call,
   fields: SecretIdValues & { readonly role_name: string; readonly secret_id?: string },
@@ -56,7 +58,7 @@ function issuedReply({ accessor, ttlSeconds, numUses }: IssuedSecretId, secretId
   };
 }
 
-/** Time and uses can be fewer than the role's, never more; 0 is without a bound, and so more than any. */
+/** Returns the requested TTL or use count, which defaults to the role's and must not exceed it. 0 means unlimited. */
 function allowed(
   name: string,
   { given, most, of }: { readonly given: number | undefined; readonly most: number; readonly of: string },
@@ -74,7 +76,7 @@ function withinRole(name: string, given: readonly string[], ofRole: readonly str
   return given;
 }
 
-/** The secret ids that the first request with this idempotency key issued. */
+/** Returns the hashes of the secret IDs issued by an earlier request with this idempotency key. */
 function supersededHashes(call: Call, { uid }: AppRole): readonly string[] {
   return (call.supersedes ?? []).flatMap((result) =>
     result?.['uid'] === uid && typeof result['hash'] === 'string' ? [result['hash']] : [],

@@ -1,17 +1,17 @@
 /**
- * Layout of an AppRole mount. `<uid>` names a role for life: one that is made anew under the same name has none of the former's secret
- * ids. `<hash>` is a keyed hash, never the id itself.
+ * State keys of an AppRole mount. `<uid>` is unique to each role, so a role recreated under the same name inherits no
+ * secret IDs. `<hash>` is a keyed hash, never the ID itself.
  */
 
-/** The secret key of those hashes. */
+/** State key of the HMAC key that hashes role IDs and secret IDs. */
 export const saltKey = 'salt';
 
-/** Holds the key of the role that has this role id. */
+/** Returns the index key that maps a role ID hash to the role's state key. */
 export function roleIdKey(hash: string): string {
   return `role-id/${hash}`;
 }
 
-/** A secret id's record. Falls due by the same key when it expires. */
+/** Returns the key of a secret ID's record. The same key schedules its expiry. */
 export function secretIdKey({ uid, hash }: { readonly uid: string; readonly hash: string }): string {
   return `${secretIdsOf(uid)}${hash}`;
 }
@@ -24,19 +24,19 @@ export function accessorsOf(uid: string): string {
   return `accessor/${uid}/`;
 }
 
-/** Holds the hash of the accessor's secret id. */
+/** Returns the index key that maps an accessor to its secret ID hash. */
 export function accessorKey(uid: string, accessor: string): string {
   return `${accessorsOf(uid)}${accessor}`;
 }
 
-/** A counter, and when it last counted; only for secret ids with a bounded number of uses. */
+/** Returns the key of a limited-use secret ID's use count and last-use time. */
 export function usesKey({ uid, hash }: { readonly uid: string; readonly hash: string }): string {
   return `uses/${uid}/${hash}`;
 }
 
 export const goneRolePrefix = 'gone/';
 
-/** Falls due at once when a role is deleted, and again until none of its secret ids is left. Nothing stands there. */
+/** Returns the key that schedules the cleanup of a deleted role's secret IDs. No value is stored under it. */
 export function goneRoleKey(uid: string): string {
   return `${goneRolePrefix}${uid}`;
 }

@@ -1,18 +1,21 @@
-/** Bytes of the secret salt: the key of HMAC-SHA256, as long as its output. */
+/** Size of the secret salt. It is an HMAC-SHA256 key, so it matches the hash output size. */
 export const saltBytes = 32;
-/** Random bytes of a role's or secret id, as in Vault: 128 bits can't be guessed. */
+/** Random bytes in a generated role ID or secret ID: 128 bits, as in Vault. */
 export const idBytes = 16;
-/** Characters of an id that somebody chose: what is longer than a key of 4096 bits in hex is none. */
+/** Maximum length of a custom ID, enough for a 4096-bit key in hex. */
 export const idLengthMax = 1024;
-/** Uses that may be counted: 2^31-1, as in Vault. */
+/** Maximum use limit of a secret ID, as in Vault. */
 export const usesMax: number = 2 ** 31 - 1;
-/** Pairs of a secret id's metadata: they go into each of its tokens, which take as many. */
+/** Maximum metadata entries per secret ID. Matches the limit for tokens, which inherit the metadata. */
 export const metadataPairsMax = 64;
-/** Characters of such a key. */
+/** Maximum length of a metadata key, in characters. */
 export const metadataKeyLengthMax = 128;
-/** Characters of such a value. */
+/** Maximum length of a metadata value, in characters. */
 export const metadataValueLengthMax = 512;
-/** Secret ids that one transaction forgets once their role is gone: a few kilobytes of log. */
+/** Maximum secret IDs of a deleted role purged per transaction, which keeps the log entry to a few kilobytes. */
 export const forgottenAtOnceMax = 100;
-/** How long after its first retry a login can be retried with a spent secret ID: the lifetime of an idempotency key. */
+/**
+ * Retry window for a login with an exhausted secret ID, counted from the first retry. Equals the lifetime of an
+ * idempotency key.
+ */
 export const spentRetryMsMax = 600_000;

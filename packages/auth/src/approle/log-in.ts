@@ -15,8 +15,8 @@ import { saltKey } from './keys.ts';
 import { spentRetryMsMax } from './limits.ts';
 
 /**
- * Whoever knows a role id and one of its secret ids is the role. Every refusal is the same, and the same look-ups come before it, so that
- * nobody learns which of the two was wrong, or that both were right but came from elsewhere.
+ * Authenticates a role ID and secret ID. All credential failures perform the same lookups and return the same error, so
+ * a client cannot tell whether the role ID, the secret ID or its source address was rejected.
  */
 export function logIn(
   call: Call,
@@ -40,7 +40,7 @@ export function logIn(
   if (issued !== undefined && isInDoubt(call, issued)) throw refused();
   return {
     facts: issued === undefined || issued.numUses === 0 ? [] : [...restored(call, issued, unspent), useOf(issued)],
-    // The last use ends the secret id, so of two logins that spend it the second finds it changed.
+    // The last use deletes the secret ID, so a concurrent login fails this expectation.
     expects: secretId === undefined ? [found.unchanged] : [found.unchanged, secretId.unchanged],
     reply: {},
     login: grantOf(role, {
@@ -61,7 +61,7 @@ function isInDoubt(call: Call, { numUses, createdMs }: IssuedSecretId): boolean 
   return numUses > 0 && createdMs < call.cluster.rollback().timeMs;
 }
 
-/** What a repeated login has spent before is spent again, so that the next repeat finds it too. */
+/** Restores an exhausted secret ID for one use during a retry. Consuming it again lets the next retry find it too. */
 function restored(call: Call, issued: IssuedSecretId, unspent: FoundSecretId | undefined): readonly AppRoleFact[] {
   // Each retry extends the idempotency record, so without an expiry the secret ID would work forever.
   const expiresMs = Math.min(issued.expiresMs || Number.POSITIVE_INFINITY, call.now + spentRetryMsMax);
@@ -72,7 +72,10 @@ function useOf({ uid, hash }: IssuedSecretId): AppRoleFact {
   return { type: 'secretIdUsed', uid, hash };
 }
 
-/** By the role's terms as they are now. The secret id need not be good any more, as in Vault; the role must be the same. */
+/**
+ * Renews a token with the role's current settings. The original role must still exist, but as in Vault, the secret ID
+ * need not be valid.
+ */
 export async function renewLogin(call: Call, held: Held): Promise<Decision<AppRoleFact>> {
   const login = appRoleLoginCodec.decode(held.payload);
   const found = appRoles.find(call.state, login.roleName);

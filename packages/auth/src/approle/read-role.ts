@@ -13,7 +13,7 @@ export function readRole(call: Call, { role_name }: Named): Decision<AppRoleFact
   return { reply: { data: roleReply(appRoles.require(call.state, role_name).role) } };
 }
 
-/** Some of a role's fields, for the paths below it that have one each. */
+/** Reads selected fields of a role, for the per-field endpoints. */
 export function readSettings(call: Call, { role_name }: Named, names: readonly string[]): Decision<AppRoleFact> {
   const { role } = appRoles.require(call.state, role_name);
   const all: JsonObject = {
@@ -36,7 +36,7 @@ function roleReply(role: AppRole): JsonObject {
   };
 }
 
-/** An empty list of networks is null to Vault's clients. */
+/** Converts an empty CIDR list to null, as Vault clients expect. */
 function listOrNull(list: readonly string[]): readonly string[] | null {
   return list.length === 0 ? null : list;
 }

@@ -12,7 +12,7 @@ import { aliasField } from '@lockstep/contract/canonical';
 import { oldTermFields } from '../roles/old-terms.ts';
 import { idLengthMax, usesMax } from './limits.ts';
 
-/** All that a role has, but for its name. What isn't given stays as it was. */
+/** Writable fields of a role, excluding its name. Omitted fields keep their values. */
 export const roleFields: typeof tokenTermFields &
   Pick<typeof oldTermFields, 'policies' | 'period'> & {
     readonly role_id: FieldSpec<string | undefined>;
@@ -26,14 +26,14 @@ export const roleFields: typeof tokenTermFields &
   ...tokenTermFields,
   policies: oldTermFields.policies,
   period: oldTermFields.period,
-  role_id: textField({ description: 'Names the role at logins; drawn when not given', max: idLengthMax }),
-  bind_secret_id: booleanField({ description: 'Whether a login needs a secret id; it does unless told otherwise' }),
-  secret_id_bound_cidrs: listField({ description: 'Logins may come from these networks only' }),
-  bound_cidr_list: aliasField('secret_id_bound_cidrs', listField({ description: 'Old name of secret_id_bound_cidrs' })),
-  secret_id_num_uses: integerField({ description: 'How often a secret id is good; 0 is always', max: usesMax }),
-  secret_id_ttl: durationField({ description: 'How long a secret id is good; 0 is for ever' }),
+  role_id: textField({ description: 'Identifier of the role at login; generated if omitted', max: idLengthMax }),
+  bind_secret_id: booleanField({ description: 'Require a secret ID at login; defaults to true' }),
+  secret_id_bound_cidrs: listField({ description: 'CIDR blocks from which logins are allowed' }),
+  bound_cidr_list: aliasField('secret_id_bound_cidrs', listField({ description: 'Deprecated alias of secret_id_bound_cidrs' })),
+  secret_id_num_uses: integerField({ description: 'Maximum logins per secret ID; 0 means unlimited', max: usesMax }),
+  secret_id_ttl: durationField({ description: 'Lifetime of a secret ID; 0 means no expiry' }),
   local_secret_ids: booleanField({
-    description: 'Whether secret ids stay in this cluster; they all do. Can be set only when the role is made',
+    description: 'Keep secret IDs local to this cluster, which is always the case. Can be set only when the role is created',
   }),
 };
 

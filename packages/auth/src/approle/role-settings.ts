@@ -10,7 +10,7 @@ import { changeRole } from './write-role.ts';
 
 type SettingName = keyof typeof roleFields;
 
-/** Paths below a role that read, write or reset one of its fields; the second name is an old one of the same field. */
+/** Role subpaths that read, write or reset a single field. A second field name is a deprecated alias. */
 const settings: readonly (readonly [path: string, ...names: readonly [SettingName, ...SettingName[]]])[] = [
   ['policies', 'token_policies', 'policies'],
   ['period', 'token_period', 'period'],
@@ -29,7 +29,6 @@ const route = routesOf<AppRoleFact>();
 const named = { role_name: roleNameField };
 const nothingGiven: RoleValues = parseFields(roleFields, {}).values;
 
-/** What a field is when nobody has set it. */
 function unset(name: SettingName): unknown {
   if (name === 'bind_secret_id') return true;
   return roleFields[name].type === 'list' ? [] : 0;
@@ -39,7 +38,7 @@ function readRoute(path: string, names: readonly SettingName[]): Route<AppRoleFa
   return route({
     operation: 'read',
     path: `role/:role_name/${path}`,
-    summary: `read ${names[0]} of a role`,
+    summary: `Read a role's ${names[0]}`,
     fields: named,
     handle: (call, fields) => readSettings(call, fields, names),
   });
@@ -50,7 +49,7 @@ function writeRoute(path: string, names: readonly SettingName[]): Route<AppRoleF
   return route({
     operation: 'write',
     path: `role/:role_name/${path}`,
-    summary: `change ${names[0]} of a role`,
+    summary: `Update a role's ${names[0]}`,
     fields: { ...own, ...named },
     handle: (call, fields: FieldValues<typeof named>) => {
       const given: RoleValues & FieldValues<typeof named> = { ...nothingGiven, ...fields };
@@ -65,7 +64,7 @@ function deleteRoute(path: string, names: readonly [SettingName, ...SettingName[
   return route({
     operation: 'delete',
     path: `role/:role_name/${path}`,
-    summary: `reset ${names[0]} of a role`,
+    summary: `Reset a role's ${names[0]}`,
     fields: named,
     handle: (call, fields) =>
       appRoles.find(call.state, fields.role_name) === undefined

@@ -20,30 +20,30 @@ export const secretIdFields: {
 } = {
   metadata: {
     type: 'string',
-    description: 'Shown with each token that the secret id gives: a JSON object of texts, or "key=value,key=value"',
+    description: 'Metadata for tokens issued with this secret ID: a JSON object of strings, or "key=value,key=value"',
     isRequired: false,
     initial: [],
     parse: parseMetadata,
   },
-  cidr_list: listField({ description: 'Logins with it may come from these networks only', default: [] }),
-  token_bound_cidrs: listField({ description: 'Its tokens may be used from these networks only', default: [] }),
-  num_uses: integerField({ description: "How often it is good; the role's number unless given", max: usesMax }),
-  ttl: durationField({ description: "How long it is good; the role's time unless given" }),
+  cidr_list: listField({ description: 'CIDR blocks from which this secret ID may log in', default: [] }),
+  token_bound_cidrs: listField({ description: 'CIDR blocks from which issued tokens may be used', default: [] }),
+  num_uses: integerField({ description: 'Maximum number of logins; defaults to the role\'s secret_id_num_uses', max: usesMax }),
+  ttl: durationField({ description: 'Lifetime of the secret ID; defaults to the role\'s secret_id_ttl' }),
 };
 export type SecretIdValues = FieldValues<typeof secretIdFields>;
 
 export const secretIdField: FieldSpec<string> = textField({
-  description: 'The secret id',
+  description: 'Secret ID',
   default: '',
   max: idLengthMax,
 });
 export const accessorField: FieldSpec<string> = textField({
-  description: "The secret id's accessor",
+  description: 'Accessor of the secret ID',
   default: '',
   max: idLengthMax,
 });
 
-/** Vault's clients send JSON in a text; an object is clear enough as well. */
+/** Parses secret ID metadata. Vault clients send a JSON string; a plain object is also accepted. */
 function parseMetadata(field: string, raw: unknown): readonly MetadataPair[] {
   const pairs = Object.entries(isObject(raw) ? raw : objectOf(field, raw)).map(([key, value]) => {
     if (typeof value !== 'string') throw fieldError(field, `must contain only strings; "${key}" is not a string`);

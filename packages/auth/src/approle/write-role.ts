@@ -11,7 +11,7 @@ import { roleIdKey, saltKey } from './keys.ts';
 import { idBytes, saltBytes } from './limits.ts';
 import type { RoleValues } from './role-fields.ts';
 
-/** Makes a role, or changes what is given of one. */
+/** Creates a role, or updates the supplied fields of an existing one. */
 export function writeRole(call: Call, fields: RoleValues & { readonly role_name: string }): Decision<AppRoleFact> {
   const name = fields.role_name;
   const found = appRoles.find(call.state, name);
@@ -50,7 +50,7 @@ export function writeRole(call: Call, fields: RoleValues & { readonly role_name:
   };
 }
 
-/** Changes a role that must be there already. */
+/** Updates an existing role. Throws `not-found` if it does not exist. */
 export function changeRole(call: Call, fields: RoleValues & { readonly role_name: string }): Decision<AppRoleFact> {
   requireRole(call.state, fields.role_name);
   return writeRole(call, fields);
@@ -67,7 +67,7 @@ function requireSalt(call: Call): {
   return { value: salt, facts: [{ type: 'saltGenerated', salt }], expects: [{ kind: 'absent', key: saltKey }] };
 }
 
-/** A role id names one role of the mount. */
+/** Throws if another role in the mount has this role ID. Returns the expectation that the ID is still unused. */
 function expectedFree(
   call: Call,
   { roleIdHash, before }: { readonly roleIdHash: string; readonly before: AppRole | undefined },

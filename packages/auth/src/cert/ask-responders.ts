@@ -17,18 +17,18 @@ import {
 import { readConfig } from './settings.ts';
 import { certificatesIn } from './trusted.ts';
 
-/** Whether responders (RFC 6960) say that the certificate is good, as far as the role wants to know. */
+/** Reports whether the certificate passes the OCSP check (RFC 6960) that the role requires, if any. */
 export async function isGoodByOcsp(
   call: Call,
   role: TrustedCertificate,
   holder: X509Certificate,
   [leaf, issuer]: Chain,
 ): Promise<boolean> {
-  // One that is trusted itself has no issuer that we know.
+  // A directly trusted leaf has no known issuer, so it cannot be checked.
   if (!role.ocspEnabled || leaf === undefined || issuer === undefined) return true;
   const question = { issuer, serial: leaf.serial };
   const known = call.keep('ocsp', () => new Answers());
-  // Each version of each role trusts its own responders.
+  // Cache per role version, because each version may trust different responders.
   const key = [role.name, call.state.version(roleKey(role.name)), issuer.fingerprint, leaf.serial].join(' ');
   const remembered = known.find(key, call.now);
   if (remembered !== undefined) return remembered;
@@ -42,7 +42,7 @@ export async function isGoodByOcsp(
   return isGood || (role.ocspFailOpen && !answers.some(({ status }) => status === 'unknown'));
 }
 
-/** One after the other until one answers, or all of them at once where the role says so. */
+/** Queries responders in order until one responds, or all in parallel if the role requires it. */
 async function askAll(
   call: Call,
   role: TrustedCertificate,
@@ -59,7 +59,7 @@ async function askAll(
   return [];
 }
 
-/** Undefined where the responder gives no answer that counts. */
+/** Queries one OCSP responder. Returns undefined if its response is missing, invalid or stale. */
 async function ask(
   call: Call,
   role: TrustedCertificate,
@@ -90,7 +90,7 @@ function respondersOf(holder: X509Certificate): readonly string[] {
   return [...urls].map(([, url = '']) => url).slice(0, ocspServersMax);
 }
 
-/** Certificates that were good when this node asked last, until their responder has news. Those that were not are asked about each time. */
+/** Per-node cache of `good` OCSP results, valid until their nextUpdate time. Other results are never cached. */
 class Answers {
   readonly #untilMs = new Map<string, number>();
 

@@ -14,17 +14,17 @@ import { verifyCrl } from './verify-crl.ts';
 
 const route = routesOf<CertFact>();
 
-/** A list as logins need it, read once for as long as it is the same. */
+/** Parses a stored CRL into its issuer and set of serials. The result is cached until the CRL changes. */
 const revokedIn = memoise((stored) => {
   const { issuer, entries } = readCrl(storedCrlCodec.decode(stored).der, 'crl');
   return { issuerName: canonicalName(issuer), serials: new Set(entries.map(({ serial }) => serial)) };
 });
 
-/** Tells of the mount's lists whether a certificate stands in one of its issuer, and what that relied on. */
+/** Loads the mount's CRLs. Returns a revocation check and the expectation that the CRLs are unchanged. */
 export async function revocations(
   call: Call,
 ): Promise<{ readonly isRevoked: (one: PathCertificate) => boolean; readonly unchanged: Expect }> {
-  // First: a list that comes while we read makes the decision void.
+  // Capture the version first, so that a CRL written during the read invalidates the decision.
   const edition = unchanged(call.state, crlEditionKey);
   const keys = await call.state.keys({ prefix: crlPrefix, limit: crlsMax });
   const lists = keys.flatMap((key) => {
@@ -38,7 +38,7 @@ export async function revocations(
   };
 }
 
-/** DER, or one PEM block. */
+/** Returns the DER bytes of a CRL supplied as DER or as one PEM block. */
 function crlDer(bytes: Uint8Array): Uint8Array {
   const text = Buffer.from(bytes).toString('latin1');
   const [block] = text.includes('-----BEGIN') ? pemBlocks(text, 'crl') : [];
@@ -53,11 +53,11 @@ async function fetched(call: Call, url: string): Promise<Uint8Array> {
     answerBytesMax: 2 * crlBytesMax,
     headers: { accept: 'application/pkix-crl' },
   });
-  if (!answer.ok) throw new LockstepError('unavailable', `${url} answers with status ${answer.status}`);
+  if (!answer.ok) throw new LockstepError('unavailable', `${url} returned status ${answer.status}`);
   return new Uint8Array(await answer.arrayBuffer());
 }
 
-function stored(
+function buildCrlFact(
   call: Call,
   of: Pick<StoredCrl, 'name' | 'url'> & { readonly bytes: Uint8Array },
 ): CertFact & StoredCrl {
@@ -82,7 +82,7 @@ async function writeCrl(
     if (others.length >= crlsMax) throw new LockstepError('invalid-input', `a mount has at most ${crlsMax} CRLs`);
   }
   const bytes = fields.crl === '' ? await fetched(call, url) : Buffer.from(fields.crl, 'latin1');
-  const fact = stored(call, { name, url, bytes });
+  const fact = buildCrlFact(call, { name, url, bytes });
   const warnings = fields.crl === '' ? await verifyCrl(call, fact.der) : [];
   return {
     facts: [fact],
@@ -91,13 +91,13 @@ async function writeCrl(
   };
 }
 
-/** Fetches a published list again. Until that works the former one holds. */
+/** Refetches a CRL from its URL. The previous CRL stays in effect until the fetch succeeds. */
 export async function refreshCrl(call: Call, key: string): Promise<Decision<CertFact>> {
   const present = call.state.get(key);
   if (present === undefined) return { reply: {} };
   const { name, url, der } = storedCrlCodec.decode(present);
   const expects = [unchanged(call.state, key)];
-  const fact = stored(call, { name, url, bytes: await fetched(call, url) });
+  const fact = buildCrlFact(call, { name, url, bytes: await fetched(call, url) });
   await verifyCrl(call, fact.der, der);
   return { facts: [fact], expects, reply: {} };
 }
@@ -114,7 +114,7 @@ export const crlRoutes: readonly Route<CertFact>[] = [
   route({
     operation: 'list',
     path: 'crls',
-    summary: 'List the revocation lists',
+    summary: 'List CRLs',
     fields: {},
     handle: async (call) => {
       const keys = await call.state.keys({ prefix: crlPrefix, limit: crlsMax });
@@ -125,18 +125,18 @@ export const crlRoutes: readonly Route<CertFact>[] = [
   route({
     operation: 'write',
     path: 'crls/:name',
-    summary: 'Refuse certificates that a list names: the list itself, or where it is published',
+    summary: 'Add or replace a CRL, inline or by URL',
     fields: {
       ...named,
-      crl: textField({ description: 'The list in PEM', default: '', max: 2 * crlBytesMax }),
-      url: textField({ description: 'Where it is fetched from, again and again', default: '' }),
+      crl: textField({ description: 'PEM-encoded CRL', default: '', max: 2 * crlBytesMax }),
+      url: textField({ description: 'URL from which the CRL is periodically fetched', default: '' }),
     },
     handle: writeCrl,
   }),
   route({
     operation: 'read',
     path: 'crls/:name',
-    summary: 'Show which serials a list has',
+    summary: 'Read the serial numbers in a CRL',
     fields: named,
     handle: (call, { name }) => {
       const { der, url, refreshMs } = requireCrl(call, name);
@@ -148,7 +148,7 @@ export const crlRoutes: readonly Route<CertFact>[] = [
   route({
     operation: 'delete',
     path: 'crls/:name',
-    summary: 'Forget a list',
+    summary: 'Delete a CRL',
     fields: named,
     handle: (call, { name }) => {
       requireCrl(call, name);

@@ -22,7 +22,7 @@ beforeAll(async () => {
 
 type Shown = { -readonly [K in keyof CallOrigin]: CallOrigin[K] };
 
-/** A mount with one role, and whoever shows the given certificates. */
+/** Creates a mount with one role, and a function that logs in with a certificate chain. */
 async function withRole(
   role: { readonly [field: string]: unknown } = {},
   fetch?: Call['fetch'],
@@ -56,7 +56,7 @@ describe('a role', () => {
     [{ allowed_metadata_extensions: 'a.b' }, 'allowed_metadata_extensions has "a.b"'],
     [{ ocsp_ca_certificates: 'x' }, 'ocsp_ca_certificates must hold certificates'],
     [{ ocsp_servers_override: 'file:///x' }, 'ocsp_servers_override must be addresses'],
-  ])('refuses %j', async (fields, message) => {
+  ])('rejects %j', async (fields, message) => {
     const { tried } = await withRole();
     const asked = tried.request('write', 'certs/web', fields);
     await expect(asked).rejects.toMatchObject({ code: 'invalid-input', message: expect.stringContaining(message) });
@@ -69,13 +69,13 @@ describe('a role', () => {
     [[`hex:1.2.3.4:0c04${Buffer.from('blue').toString('hex')}`], true],
     [['hex:1.2.3.4:0C04*'], true],
     [['hex:1.2.3.4:05*'], false],
-  ])('lets in who has the extensions %j: %s', async (required_extensions, isIn) => {
+  ])('with required_extensions %j allows the login: %s', async (required_extensions, isIn) => {
     const { as } = await withRole({ required_extensions });
     if (isIn) expect((await as(web)).alias?.name).toBe('web');
     else await expect(as(web)).rejects.toMatchObject(refused);
   });
 
-  it('tells of a certificate what it is asked to, and identity only where the mount says so', async () => {
+  it('copies the configured extensions to token metadata, and to alias metadata only if enabled', async () => {
     const { tried, as } = await withRole({ allowed_metadata_extensions: '1.2.3.4' });
     const told = {
       cert_name: 'web',
@@ -89,8 +89,8 @@ describe('a role', () => {
   });
 });
 
-describe('a way over authorities that the client has sent', () => {
-  it('leads to the root that is trusted, unless one of them may not stand there', async () => {
+describe('a chain with client-supplied intermediates', () => {
+  it('is accepted only if it reaches a trusted root and satisfies all CA constraints', async () => {
     const { as } = await withRole();
     const issuing = await root.issue({ commonName: 'issuing', isAuthority: true, pathLength: 0 });
     const below = await issuing.issue({ commonName: 'below' });
@@ -153,7 +153,7 @@ describe('a revocation list', () => {
     expect(warnings).toEqual([expect.stringContaining('not verified')]);
   });
 
-  it('keeps out whom it names, of its own issuer alone, until it is forgotten', async () => {
+  it('rejects only its own issuer\'s listed certificates, until it is deleted', async () => {
     const { tried, as } = await withRole();
     const foreign = await TrialAuthority.root('foreign', nowMs);
     await tried.request('write', 'crls/foreign', { crl: await foreign.crl([web], nowMs + 1) });
@@ -168,7 +168,7 @@ describe('a revocation list', () => {
     await expect(tried.request('read', 'crls/own')).rejects.toMatchObject({ code: 'invalid-input' });
   });
 
-  it('that is published is fetched again when it is due, and the former one holds until then', async () => {
+  it('is refetched from its URL when due, and stays in effect if the fetch fails', async () => {
     let published: string | undefined = await root.crl([], nowMs + 3_600_000);
     const { tried, as } = await withRole({}, (url) => {
       if (published === undefined) return Promise.reject(new LockstepError('unavailable', `no answer from ${url}`));
@@ -189,15 +189,15 @@ describe('a revocation list', () => {
   it.each<[{ readonly [field: string]: unknown }, string]>([
     [{}, "one of 'crl' or 'url' must be provided"],
     [{ crl: 'nonsense' }, 'crl: malformed DER'],
-  ])('is none: %j', async (fields, message) => {
+  ])('is rejected for invalid input %j', async (fields, message) => {
     const { tried } = await withRole();
     const asked = tried.request('write', 'crls/own', fields);
     await expect(asked).rejects.toMatchObject({ code: 'invalid-input', message: expect.stringContaining(message) });
   });
 });
 
-describe('a responder', () => {
-  type Says = 'good' | 'unknown' | 'revoked' | 'nothing' | 'nonsense' | 'of another';
+describe('an OCSP responder', () => {
+  type Says = 'good' | 'unknown' | 'revoked' | 'nothing' | 'nonsense' | 'other signer';
   const responder =
     (says: () => Says, other: TrialAuthority): Call['fetch'] =>
     (url, { body } = {}) => {
@@ -205,7 +205,7 @@ describe('a responder', () => {
       if (said === 'nothing') return Promise.reject(new LockstepError('unavailable', `no answer from ${url}`));
       if (said === 'nonsense') return Promise.resolve(new Response('nonsense'));
       const status = said === 'revoked' ? { revokedAtMs: nowMs - 1_000 } : said === 'unknown' ? said : 'good';
-      const signer = said === 'of another' ? other : root;
+      const signer = said === 'other signer' ? other : root;
       return Promise.resolve(new Response(new Uint8Array(signer.ocsp(Buffer.from(body ?? ''), status))));
     };
 
@@ -215,8 +215,8 @@ describe('a responder', () => {
     ['unknown', false, false],
     ['nothing', false, true],
     ['nonsense', false, true],
-    ['of another', false, true],
-  ])('that says %s lets in: %s; with ocsp_fail_open: %s', async (says, isIn, isInByFailure) => {
+    ['other signer', false, true],
+  ])('with outcome "%s" allows the login: %s; with ocsp_fail_open: %s', async (says, isIn, isInByFailure) => {
     const other = await TrialAuthority.root('root', nowMs);
     for (const [ocsp_fail_open, wanted] of [
       [false, isIn],
@@ -234,11 +234,11 @@ describe('a responder', () => {
     }
   });
 
-  it('vouches only for the role that trusts it, until that role is rewritten', async () => {
+  it('is trusted only by the role that configures it, until that role changes', async () => {
     const other = await TrialAuthority.root('other', nowMs);
     const { tried, as } = await withRole(
       { ocsp_enabled: true, ocsp_ca_certificates: other.pem },
-      responder(() => 'of another', other),
+      responder(() => 'other signer', other),
     );
     await as(web);
     await tried.request('write', 'certs/strict', { certificate: root.pem, ocsp_enabled: true });
@@ -247,7 +247,7 @@ describe('a responder', () => {
     await expect(as(web)).rejects.toMatchObject(refused);
   });
 
-  it('vouches for one day with a response that has no nextUpdate', async () => {
+  it('is trusted for one day if its response has no nextUpdate', async () => {
     const { tried, as } = await withRole({ ocsp_enabled: true }, (_url, { body } = {}) =>
       Promise.resolve(new Response(new Uint8Array(root.ocsp(Buffer.from(body ?? ''), 'good', false)))),
     );
@@ -266,7 +266,7 @@ describe('a responder', () => {
     await expect(as(web)).rejects.toMatchObject(refused);
   });
 
-  it('is asked again only once it has news, and every one of them where the role wants that', async () => {
+  it('is queried again only after nextUpdate, and ocsp_query_all_servers queries all responders', async () => {
     let says: Says = 'good';
     const asked: string[] = [];
     const { tried, as } = await withRole({ ocsp_enabled: true }, (url, request) => {
@@ -287,7 +287,7 @@ describe('a responder', () => {
 });
 
 describe('a renewal', () => {
-  it('is for who holds the same key, unless the mount says otherwise', async () => {
+  it('requires the original key unless disable_binding is set', async () => {
     const { tried, as, from } = await withRole();
     const { payload } = await as(web);
     const renew = async (): Promise<ErrorCode | 'renewed'> => {

@@ -1,4 +1,4 @@
-// START HERE: who holds a certificate logs in with it, by the TLS handshake. One row for each route.
+// Routes of the cert auth method, which authenticates clients by their TLS client certificates.
 import { defineEngine, type Engine, routesOf } from '@lockstep/contract/engine';
 import { textField } from '@lockstep/contract/fields';
 import { listNames, pageFields } from '../roles/list-names.ts';
@@ -16,7 +16,7 @@ const named = { name: roleNameField };
 export const cert: Engine = defineEngine<CertFact>({
   class: 'auth',
   kind: 'cert',
-  description: 'who holds a certificate logs in with it',
+  description: 'Login with a TLS client certificate',
   facts: certFacts,
   routes: [
     ...configRoutes,
@@ -24,36 +24,36 @@ export const cert: Engine = defineEngine<CertFact>({
     route({
       operation: 'list',
       path: 'certs',
-      summary: 'List the roles',
+      summary: 'List certificate roles',
       fields: pageFields,
       handle: async (call, page) => ({ reply: { data: { keys: await listNames(call, rolePrefix, page) } } }),
     }),
     route({
       operation: 'write',
       path: 'certs/:name',
-      summary: 'Trust an authority, or one certificate',
+      summary: 'Create or update a role that trusts a CA or a single certificate',
       fields: trustedFields,
       handle: writeTrusted,
     }),
     route({
       operation: 'read',
       path: 'certs/:name',
-      summary: 'Show a role',
+      summary: 'Read a certificate role',
       fields: named,
       handle: (call, fields) => ({ reply: { data: trustedReply(trusted.require(call.state, fields.name).role) } }),
     }),
     route({
       operation: 'delete',
       path: 'certs/:name',
-      summary: 'Trust it no more',
+      summary: 'Delete a certificate role',
       fields: named,
       handle: (_call, fields) => ({ facts: [{ type: 'certificateDeleted', name: fields.name }], reply: {} }),
     }),
     route({
       operation: 'write',
       path: 'login',
-      summary: 'Log in with the certificate of the connection',
-      fields: { name: textField({ description: 'The role; without it, the first that fits', default: '' }) },
+      summary: 'Log in with the connection\'s client certificate',
+      fields: { name: textField({ description: 'Role name; defaults to the first matching role', default: '' }) },
       isPublic: true,
       handle: logIn,
     }),

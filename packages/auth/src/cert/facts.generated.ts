@@ -5,7 +5,7 @@ import { type StoredTokenTerms, storedTokenTermsCodec } from '@lockstep/contract
 /** A trusted CA or leaf certificate. In the lists of names, `*` matches any text. */
 export interface TrustedCertificate {
   readonly name: string;
-  /** PEM, one or several. */
+  /** One or more PEM certificates. */
   readonly certificate: string;
   readonly displayName: string;
   /** Matched against the common name, DNS names and email addresses. */
@@ -59,7 +59,7 @@ export const certificateDeletedCodec: wire.MessageCodec<CertificateDeleted> = wi
   name: wire.text(1),
 });
 
-/** Stored as it is. */
+/** Configuration of a certificate auth mount. Used both in the log and in the state. */
 export interface CertConfig {
   /** Allows renewal without the certificate that was used to log in. */
   readonly renewsWithoutCertificate: boolean;
@@ -73,10 +73,10 @@ export const certConfigCodec: wire.MessageCodec<CertConfig> = wire.message({
   ocspCacheSize: wire.uint(3),
 });
 
-/** A revocation list that logins are held against. Stored as it is. */
+/** A CRL that is checked at login. Used both in the log and in the state. */
 export interface StoredCrl {
   readonly name: string;
-  /** Where it is fetched from again; empty for one that was given. */
+  /** URL from which the CRL is refreshed. Empty for an uploaded CRL. */
   readonly url: string;
   readonly der: Uint8Array;
   /** The time of the next fetch; 0 means never. */

@@ -5,11 +5,11 @@ import { DerReader } from '@lockstep/x509/der-reader';
 import type { ParsedCertificate } from '@lockstep/x509/parse-certificate';
 
 interface Extension {
-  /** `1.2.3.4`. */
+  /** Dotted OID, such as `1.2.3.4`. */
   readonly id: string;
-  /** What it holds, in hex. */
+  /** DER value in hex. */
   readonly hex: string;
-  /** Where it holds one text; otherwise empty. */
+  /** Decoded value if it is an ASN.1 string, otherwise empty. */
   readonly text: string;
 }
 
@@ -17,7 +17,7 @@ function extensionsOf(holder: ParsedCertificate): readonly Extension[] {
   return holder.extensions.map(({ id, der }) => {
     const value = valueOf(der);
     const hex = Buffer.from(bytesOf(der)).toString('hex');
-    // UTF8String, PrintableString, IA5String.
+    // ASN.1 tags of UTF8String, PrintableString and IA5String.
     const isText = value.peek === 0x0c || value.peek === 0x13 || value.peek === 0x16;
     return { id: oidTextOf(id) ?? '', hex, text: isText ? Buffer.from(value.any().content).toString('utf8') : '' };
   });
@@ -37,7 +37,7 @@ function bytesOf(extension: Uint8Array): Uint8Array {
 
 const oidPattern = /^\d+(\.\d+)+$/;
 
-/** Refuses what could never fit a certificate: then nobody would be let in, and nobody would know why. */
+/** Validates `required_extensions`. A malformed rule would otherwise make every login fail without explanation. */
 export function requireExtensionRules(rules: readonly string[]): readonly string[] {
   for (const rule of rules) {
     const [oid = '', value] = rule.replace(/^hex:/, '').split(/:(.*)/s);
@@ -49,11 +49,11 @@ export function requireExtensionRules(rules: readonly string[]): readonly string
 
 export function requireOids(field: string, oids: readonly string[]): readonly string[] {
   const strange = oids.find((oid) => !oidPattern.test(oid));
-  if (strange !== undefined) throw fieldError(field, `has "${strange}", which is no object identifier such as 1.2.3.4`);
+  if (strange !== undefined) throw fieldError(field, `has "${strange}", which is not an OID such as 1.2.3.4`);
   return oids;
 }
 
-/** Whether a certificate has all of them. */
+/** Reports whether the certificate satisfies every required-extension rule. */
 export function hasExtensions(holder: ParsedCertificate, rules: readonly string[]): boolean {
   if (rules.length === 0) return true;
   const present = extensionsOf(holder);
@@ -67,7 +67,7 @@ export function hasExtensions(holder: ParsedCertificate, rules: readonly string[
   });
 }
 
-/** The texts of these extensions, for a token's metadata: `1-2-3-4` names 1.2.3.4, as in Vault. */
+/** Returns the values of these extensions as token metadata. As in Vault, OID 1.2.3.4 becomes the key `1-2-3-4`. */
 export function extensionMetadata(
   holder: ParsedCertificate,
   oids: readonly string[],

@@ -1,4 +1,4 @@
-/** Layout of a certificates' mount: its roles (see roles/role-name.ts), settings, and the lists of what was revoked. */
+/** State key of the mount's configuration. A cert mount also stores CRLs and roles (see roles/role-name.ts). */
 export const configKey = 'config';
 export const crlPrefix = 'crl/';
 
@@ -6,5 +6,5 @@ export function crlKey(name: string): string {
   return `${crlPrefix}${name}`;
 }
 
-/** Changes with every list, so that a login that was decided by the former ones is decided anew. Empty value. */
+/** Empty marker rewritten on every CRL change, so that a login checked against outdated CRLs is retried. */
 export const crlEditionKey = 'crl-edition';

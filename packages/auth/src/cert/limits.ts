@@ -1,27 +1,27 @@
-/** Characters of the certificates that one role trusts: some dozens. */
+/** Maximum length of a role's PEM bundle, enough for a few dozen certificates. */
 export const certificateLengthMax: number = 64 * 1024;
-/** Roles that a login without a name looks through: each costs a signature to check. */
+/** Maximum roles tried by a login that names no role. Each costs a signature check. */
 export const rolesTriedMax = 256;
-/** Names that one role allows, of each kind. */
+/** Maximum entries in each of a role's lists of allowed names. */
 export const namesMax = 256;
-/** Revocation lists of one mount: each is looked into at every login. */
+/** Maximum CRLs per mount. Every login checks all of them. */
 export const crlsMax = 64;
-/** Bytes of one: some ten thousand revoked certificates, and well below what an entry of the log may have. */
+/** Maximum size of a CRL: roughly ten thousand entries, and well below the log entry size limit. */
 export const crlBytesMax: number = 512 * 1024;
-/** Between two fetches of a list that is published: a minute where it is overdue, a day where it is good for longer. */
+/** Bounds of the CRL refresh interval: one minute for an overdue CRL, one day for a long-lived one. */
 export const crlRefreshMsMin = 60_000;
 export const crlRefreshMsMax = 86_400_000;
-/** For an answer of a responder or a publisher. Who waits longer holds a login that its client has given up. */
+/** Timeout for OCSP and CRL requests, so that a login does not outlast the client's own timeout. */
 export const answerMsMax = 5_000;
-/** Bytes of a responder's answer: a few certificates. */
+/** Maximum size of an OCSP response, which may include a few certificates. */
 export const ocspAnswerBytesMax: number = 64 * 1024;
-/** Responders that one role names, or one certificate. */
+/** Maximum OCSP responders per role or certificate. */
 export const ocspServersMax = 8;
-/** Answers of responders that a node remembers; as in Vault. */
+/** Default number of OCSP results cached per node, as in Vault. */
 export const ocspCacheUsual = 100;
 /** Allowed difference between our clock and that of an OCSP responder or a CRL issuer. */
 export const clockSkewMs = 300_000;
 /** Lifetime of an OCSP response without `nextUpdate`, which could otherwise be replayed forever. */
 export const ocspAgeMsMax = 86_400_000;
-/** Extensions that a role asks for, or tells of. */
+/** Maximum extensions that a role can require or copy to metadata. */
 export const extensionsMax = 64;

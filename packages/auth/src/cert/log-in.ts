@@ -23,15 +23,15 @@ import { trusted } from './trusted.ts';
 /** The certificates that a client presented in its handshake. */
 interface Shown {
   readonly leaf: PathCertificate;
-  /** The leaf as Node parses it. */
+  /** The leaf certificate, parsed by node:crypto. */
   readonly holder: X509Certificate;
   readonly names: HolderNames;
   readonly intermediates: readonly PathCertificate[];
-  /** One for all roles, so that its work limit applies to the whole request. */
+  /** Chain builder shared by all roles, so that its work limit applies to the whole request. */
   readonly chains: ChainBuilder;
 }
 
-/** Who holds a certificate that a role trusts is let in by that role: the named one, or the first that fits. */
+/** Authenticates the client certificate against the named role, or against the first role that matches. */
 export async function logIn(call: Call, fields: { readonly name: string }): Promise<Decision<CertFact>> {
   const shown = requireShown(call);
   const keys =
@@ -60,7 +60,10 @@ function parsePresented(der: Uint8Array, issuers: readonly Uint8Array[], nowMs: 
   return { leaf, holder, names: namesOf(holder, leaf.subject), intermediates, chains };
 }
 
-/** What the role's trust in a certificate relies on; undefined where it doesn't trust it. */
+/**
+ * Verifies the presented chain against a role. Returns the expectations that the result depends on, or undefined if the
+ * chain is not trusted.
+ */
 async function trustOf(
   call: Call,
   { role, unchanged }: FoundRole<TrustedCertificate>,
@@ -93,8 +96,8 @@ function hasAllowedNames(names: HolderNames, role: TrustedCertificate): boolean 
 }
 
 /**
- * By the role's terms as they are now. A role that is gone renews nothing, nor does one that trusts other certificates. Who renews must hold
- * the key that the token was given for, unless the mount is configured otherwise: a token alone, once stolen, ends.
+ * Renews a token with the role's current settings. The role must still exist and trust the certificate. Unless
+ * `disable_binding` is set, the client must present the key used at login, so a stolen token cannot be renewed.
  */
 export async function renewLogin(call: Call, held: Held): Promise<Decision<CertFact>> {
   const [name = '', der = '', ...authorities] = Buffer.from(held.payload).toString().split('\n');

@@ -2,7 +2,7 @@ import type { X509Certificate } from 'node:crypto';
 import * as oids from '@lockstep/x509/oids';
 import { attributeValues } from '@lockstep/x509/path/distinguished-name';
 
-/** What a certificate says of its holder. */
+/** Subject attributes and subject alternative names of a certificate. */
 export interface HolderNames {
   readonly commonName: string;
   readonly dns: readonly string[];
@@ -13,7 +13,10 @@ export interface HolderNames {
 
 const kinds = { dns: 'DNS', emails: 'email', uris: 'URI' } as const;
 
-/** `subject` is DER. Node 24's `toLegacyObject` would decode it too, but crashes the process on a key that OpenSSL cannot decode. */
+/**
+ * Extracts a certificate's names. The DER `subject` is decoded here because Node 24's `toLegacyObject` crashes the
+ * process on a key that OpenSSL cannot decode.
+ */
 export function namesOf(certificate: X509Certificate, subject: Uint8Array): HolderNames {
   const alternatives = alternativeNames(certificate.subjectAltName ?? '');
   const of = (kind: string): readonly string[] =>
@@ -27,7 +30,10 @@ export function namesOf(certificate: X509Certificate, subject: Uint8Array): Hold
   };
 }
 
-/** Node writes a name that holds a comma or a quote as a JSON string, so that none can pass for two. */
+/**
+ * Parses Node's `subjectAltName` string. Node JSON-quotes names with commas or quotes, so one name cannot be read as
+ * two.
+ */
 function alternativeNames(text: string): readonly { readonly kind: string; readonly value: string }[] {
   const names = text.matchAll(/(?:^|, )([\w ]+):("(?:[^"\\]|\\.)*"|[^,]*)/g);
   return [...names].map(([, kind = '', value = '']) => ({

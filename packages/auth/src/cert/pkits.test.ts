@@ -1,4 +1,4 @@
-// NIST's Public Key Interoperability Test Suite with its default inputs, through the login route.
+// Runs NIST's Public Key Interoperability Test Suite (PKITS), with its default inputs, against the login route.
 import { randomBytes, X509Certificate } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
@@ -13,7 +13,10 @@ const folder = (process.env['PATH'] ?? '')
   .map((bin) => join(bin, '../share/pkits'))
   .find((path) => existsSync(path));
 
-/** These require a current CRL of the right scope for each certificate. A mount treats its CRLs as deny lists. */
+/**
+ * Cases that require a current, correctly scoped CRL for each certificate. They are skipped because a mount treats CRLs
+ * as deny lists.
+ */
 const needsCrlCoverage = /^Invalid(?!BasicSelfIssued).*(CRL|cRL|distributionPoint|onlyContains|onlySomeReasons)/;
 const invalid = /^Invalid|^DifferentPoliciesTest(4|5|7|8|9|12)EE/;
 const unsupported = /^ValidDSA/;
@@ -26,7 +29,7 @@ function readFiles(directory: string) {
   return readdirSync(directory).map((name) => ({ name, der: readFileSync(join(directory, name)) }));
 }
 
-/** Looser than RFC 5280, so that the client also presents CAs whose names nearly match. */
+/** Normalizes a name more loosely than RFC 5280, so that the client also presents CAs whose names nearly match. */
 const looseName = (name = ''): string => name.toLowerCase().replaceAll(/[ \\]/g, '').split('\n').sort().join();
 
 it('certificate login gives the results that PKITS specifies', async (context) => {

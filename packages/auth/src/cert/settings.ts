@@ -36,20 +36,20 @@ export const configRoutes: readonly Route<CertFact>[] = [
   route({
     operation: 'write',
     path: 'config',
-    summary: 'Change what holds for all roles',
+    summary: 'Update the cert auth configuration',
     fields: {
-      disable_binding: booleanField({ description: 'Renew tokens without the certificate that they were given for' }),
+      disable_binding: booleanField({ description: 'Allow token renewal without the certificate used at login' }),
       enable_identity_alias_metadata: booleanField({
-        description: 'Tell identity, and so the templates of policies, what a certificate says',
+        description: 'Store certificate metadata on the entity alias, for use in policy templates',
       }),
-      ocsp_cache_size: integerField({ description: 'Answers of responders that each node remembers' }),
+      ocsp_cache_size: integerField({ description: 'Number of OCSP responses cached per node' }),
     },
     handle: writeConfig,
   }),
   route({
     operation: 'read',
     path: 'config',
-    summary: 'Show that',
+    summary: 'Read the cert auth configuration',
     fields: {},
     handle: (call) => {
       const { renewsWithoutCertificate, hasAliasMetadata, ocspCacheSize } = readConfig(call);

@@ -27,7 +27,7 @@ interface Wanted {
   readonly ocspServer?: string;
 }
 
-/** A certificate with its key, which can issue others, and say which of them are revoked. */
+/** A test certificate with its private key. It can sign certificates, CRLs and OCSP responses. */
 export class TrialAuthority {
   readonly der: Buffer;
   readonly parsed: ParsedCertificate;
@@ -71,7 +71,7 @@ export class TrialAuthority {
     return pem('X509 CRL', await writeCrl(content, this.#key, signatureAlgorithm(this.#key.record)));
   }
 
-  /** What its responder answers. */
+  /** Signs an OCSP response that reports `status` for every certificate in the request. */
   ocsp(request: Uint8Array, status: OcspAnswer['status'], hasNextUpdate = true): Buffer {
     const { questions, nonce } = readOcspRequest(request);
     const content = {
@@ -120,7 +120,7 @@ async function make(wanted: Wanted, nowMs: number, issuer?: TrialAuthority): Pro
   return new TrialAuthority(writeCertificate(content, signer, signatureAlgorithm(signer.record)), own, nowMs);
 }
 
-/** An extension that holds a text. */
+/** Builds an X.509 extension with a UTF8String value. */
 export function textExtension(dotted: string, text: string): Der {
   return sequence(oid(dotted), octetString(encode(utf8String(text))));
 }

@@ -23,7 +23,7 @@ import { certificateLengthMax, extensionsMax, namesMax, ocspServersMax } from '.
 export const trusted: Roles<TrustedCertificate> = rolesOf(trustedCertificateCodec);
 
 const names = (of: string): FieldSpec<readonly string[] | undefined> =>
-  listField({ description: `${of} that are let in, with * for any text; without any, all`, max: namesMax });
+  listField({ description: `${of} to allow, with * wildcards; an empty list allows all`, max: namesMax });
 
 export const trustedFields: typeof tokenTermFields &
   typeof oldTermFields & {
@@ -48,12 +48,12 @@ export const trustedFields: typeof tokenTermFields &
   ...tokenTermFields,
   ...oldTermFields,
   name: roleNameField,
-  lease: aliasField('token_ttl', durationField({ description: 'Older name of token_ttl' })),
+  lease: aliasField('token_ttl', durationField({ description: 'Deprecated alias of token_ttl' })),
   certificate: textField({
-    description: 'PEM: an authority whose certificates are let in, or one certificate itself',
+    description: 'Trusted CA or leaf certificate, in PEM',
     max: certificateLengthMax,
   }),
-  display_name: textField({ description: 'What its tokens are called' }),
+  display_name: textField({ description: 'Display name of issued tokens' }),
   allowed_names: names('Common names, DNS names and e-mail addresses'),
   allowed_common_names: names('Common names'),
   allowed_dns_sans: names('DNS names'),
@@ -61,27 +61,27 @@ export const trustedFields: typeof tokenTermFields &
   allowed_uri_sans: names('URIs'),
   allowed_organizational_units: names('Organizational units'),
   required_extensions: listField({
-    description: 'Extensions that a certificate must have: oid:value or hex:oid:bytes, with * for any text',
+    description: 'Required certificate extensions, as oid:value or hex:oid:bytes, with * wildcards',
     max: extensionsMax,
   }),
   allowed_metadata_extensions: listField({
-    description: "Extensions whose texts go into each token's metadata, by their object identifiers",
+    description: 'OIDs of the extensions to copy to token metadata',
     max: extensionsMax,
   }),
-  ocsp_enabled: booleanField({ description: 'Ask the issuer\u2019s responder whether a certificate was revoked' }),
+  ocsp_enabled: booleanField({ description: 'Check certificate revocation with OCSP' }),
   ocsp_ca_certificates: textField({
-    description: 'PEM: authorities that may sign for the responder besides the issuer',
+    description: 'Additional CA certificates trusted to sign OCSP responses, in PEM',
     max: certificateLengthMax,
   }),
   ocsp_servers_override: listField({
-    description: 'Responders to ask instead of those that the certificate names',
+    description: 'OCSP responder URLs to use instead of those in the certificate',
     max: ocspServersMax,
   }),
-  ocsp_fail_open: booleanField({ description: 'Let in where no responder answers' }),
-  ocsp_query_all_servers: booleanField({ description: 'Every responder must say that the certificate is good' }),
+  ocsp_fail_open: booleanField({ description: 'Allow the login if no OCSP responder is available' }),
+  ocsp_query_all_servers: booleanField({ description: 'Require a good status from every OCSP responder' }),
 };
 
-/** Trusts a certificate, or changes what is given of one that is trusted. */
+/** Creates a certificate role, or updates the supplied fields of an existing one. */
 export function writeTrusted(call: Call, fields: FieldValues<typeof trustedFields>): Decision<CertFact> {
   const before = trusted.find(call.state, fields.name)?.role;
   const certificate = fields.certificate ?? before?.certificate ?? '';
@@ -134,7 +134,7 @@ function ocspOptions(fields: FieldValues<typeof trustedFields>, before: OcspOpti
   return options;
 }
 
-/** The certificates of a PEM text; none where one of them can't be read. */
+/** Parses a PEM bundle. Returns an empty list if any certificate is malformed. */
 export function certificatesIn(text: string): readonly X509Certificate[] {
   try {
     return parseUntrustedCertificates(text, 'certificate');

@@ -15,12 +15,12 @@ import { aliasReply } from './replies.ts';
 
 const route = routesOf<IdentityFact>();
 const fields = {
-  id: textField({ description: 'Id of the alias', default: '' }),
-  name: textField({ description: 'By which the mount knows him', default: '', max: nameLengthMax }),
-  mount_accessor: textField({ description: 'Accessor of the login mount', default: '' }),
-  canonical_id: textField({ description: 'Whose it is; a new entity unless given', default: '' }),
-  entity_id: aliasField('canonical_id', textField({ description: 'Old name of canonical_id', default: '' })),
-  custom_metadata: mapField({ description: 'For people, and for templates in policies' }),
+  id: textField({ description: 'ID of the alias', default: '' }),
+  name: textField({ description: 'Name of the user or group in the auth method', default: '', max: nameLengthMax }),
+  mount_accessor: textField({ description: 'Accessor of the auth mount', default: '' }),
+  canonical_id: textField({ description: 'ID of the entity or group that owns the alias; an entity is created if omitted', default: '' }),
+  entity_id: aliasField('canonical_id', textField({ description: 'Deprecated alias of canonical_id', default: '' })),
+  custom_metadata: mapField({ description: 'Custom metadata, also available in policy templates' }),
 };
 
 interface Given {
@@ -32,7 +32,10 @@ interface Given {
   readonly custom_metadata: { readonly [key: string]: string } | undefined;
 }
 
-/** An alias of an entity, or of an external group: then the login method says by it who is in the group. */
+/**
+ * Creates or updates an entity or group alias. A group alias maps a group reported by an auth method to an external
+ * group.
+ */
 function writeAlias(call: Call, given: Given, isOfGroup: boolean): Decision<IdentityFact> {
   const before = given.id === '' ? undefined : readAlias(call.state, given.id);
   if (given.id !== '' && before?.isGroupAlias !== isOfGroup)
@@ -136,15 +139,15 @@ function requireOwner(
 ): void {
   if (!isOfGroup) {
     const entity = readEntity(call.state, ownerId);
-    if (entity === undefined) throw new LockstepError('invalid-input', 'invalid canonical ID: no entity has it');
-    // Templates of policies name an alias by its mount alone.
+    if (entity === undefined) throw new LockstepError('invalid-input', 'invalid canonical ID: entity not found');
+    // Policy templates select an alias by mount, so an entity can have only one alias per mount.
     const others = entity.aliasIds.filter((one) => one !== id).map((one) => readAlias(call.state, one));
     if (others.some((one) => one?.mountAccessor === mountAccessor))
       throw new LockstepError('invalid-input', 'Alias already exists for requested entity and mount accessor');
     return;
   }
   const group = readGroup(call.state, ownerId);
-  if (group === undefined) throw new LockstepError('invalid-input', 'invalid canonical ID: no group has it');
+  if (group === undefined) throw new LockstepError('invalid-input', 'invalid canonical ID: group not found');
   if (!group.isExternal) throw new LockstepError('invalid-input', 'alias can only be set on external groups');
 }
 
@@ -158,7 +161,7 @@ function routesFor(at: string, isOfGroup: boolean): readonly Route<IdentityFact>
       route({
         operation: 'write',
         path,
-        summary: 'Make or change an alias',
+        summary: 'Create or update an alias',
         fields,
         handle: (call, given) => writeAlias(call, given, isOfGroup),
       }),
@@ -166,7 +169,7 @@ function routesFor(at: string, isOfGroup: boolean): readonly Route<IdentityFact>
     route({
       operation: 'read',
       path: `${at}/id/:id`,
-      summary: 'Show an alias',
+      summary: 'Read an alias',
       fields: { id: fields.id },
       handle: (call, given) => {
         const alias = found(call, given.id);
@@ -177,7 +180,7 @@ function routesFor(at: string, isOfGroup: boolean): readonly Route<IdentityFact>
     route({
       operation: 'delete',
       path: `${at}/id/:id`,
-      summary: 'Remove an alias',
+      summary: 'Delete an alias',
       fields: { id: fields.id },
       handle: (call, given) => deleteAlias(call, found(call, given.id)),
     }),
@@ -197,7 +200,7 @@ function routesFor(at: string, isOfGroup: boolean): readonly Route<IdentityFact>
 
 export const aliasRoutes: readonly Route<IdentityFact>[] = [
   ...routesFor('entity-alias', false),
-  // What entity-alias was called before; clients still ask for it.
+  // Legacy path of `entity-alias`, which some clients still use.
   ...routesFor('alias', false),
   ...routesFor('group-alias', true),
 ];

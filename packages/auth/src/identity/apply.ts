@@ -130,7 +130,7 @@ function unindexAlias(state: WritableState, stored: Alias): void {
   if (id !== undefined && Buffer.from(stored.id).equals(id)) state.delete(foldedAliasKey(stored));
 }
 
-/** Nothing but the record itself changes: whoever logs in by it relies on its other keys alone. */
+/** Updates only the alias record. Concurrent logins depend only on its index keys, so they do not conflict. */
 function describeAlias(state: WritableState, described: Pick<Alias, 'id' | 'metadata' | 'updatedMs'>): undefined {
   const before = read(state, aliasKey(described.id), aliasCodec);
   if (before === undefined) return;
@@ -182,7 +182,7 @@ function storeGroup(state: WritableState, stored: Group): undefined {
   state.put(groupNameKey(stored.name), Buffer.from(stored.id));
 }
 
-/** Its members are not looked for: who is in a group that is gone is in none. */
+/** Deletes a group without scanning its members. Readers ignore memberships of deleted groups. */
 function removeGroup(state: WritableState, id: string): undefined {
   const before = read(state, groupKey(id), groupCodec);
   if (before === undefined) return;

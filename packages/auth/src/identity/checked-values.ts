@@ -3,7 +3,7 @@ import type { Pair } from './facts.generated.ts';
 import { metadataKeyLengthMax, metadataKeysMax, metadataValueLengthMax, policiesMax } from './limits.ts';
 import { pairsOf } from './log-in-entity.ts';
 
-/** Metadata in order of its keys. */
+/** Validates metadata sizes and returns the entries sorted by key. */
 export function requireMetadata(field: string, given: { readonly [key: string]: string }): readonly Pair[] {
   const pairs = pairsOf(given);
   if (pairs.length > metadataKeysMax) throw fieldError(field, `must have at most ${metadataKeysMax} keys`);
@@ -18,7 +18,7 @@ export function requireMetadata(field: string, given: { readonly [key: string]: 
   return pairs;
 }
 
-/** Names of policies as the policies' engine has them. Nobody is root for who he is. */
+/** Lowercases, deduplicates and sorts policy names. Rejects `root`, which identities can never grant. */
 export function requirePolicies(given: readonly string[]): readonly string[] {
   const names = [...new Set(given.map((name) => name.toLowerCase()))].sort();
   if (names.length > policiesMax) throw fieldError('policies', `must have at most ${policiesMax} elements`);

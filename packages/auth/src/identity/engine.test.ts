@@ -4,8 +4,8 @@ import { describe, expect, it } from 'vitest';
 import { identity } from './engine.ts';
 import { listedMax } from './limits.ts';
 
-describe('a group in the path', () => {
-  it('is the one that is changed, whatever id the body names', async () => {
+describe('writing a group by name', () => {
+  it('ignores an ID in the request body', async () => {
     const tried = tryEngine(identity, { random: randomBytes, mountPath: 'identity/' });
     const { data: admins = {} } = await tried.request('write', 'group/name/admins', { policies: 'admin' });
     const { data: me = {} } = await tried.request('write', 'entity/name/me', {});
@@ -22,7 +22,7 @@ describe('merging entities', () => {
   class People {
     readonly tried: TriedEngine = tryEngine(identity, { random: randomBytes, mountPath: 'identity/' });
 
-    /** With an alias at a mount; its id. */
+    /** Creates an entity with an alias on `mount`, and returns the entity's ID. */
     async add(name: string, mount: string, more: object = {}): Promise<string> {
       const { data = {} } = await this.tried.request('write', 'entity', { name, ...more });
       const id = data['id'] as string;
@@ -35,7 +35,7 @@ describe('merging entities', () => {
     }
   }
 
-  it('gives the one that stays the aliases and groups of the other, and none of its own policies', async () => {
+  it('moves the source\'s aliases and groups to the target, but not its policies', async () => {
     const people = new People();
     const [ann, admin] = [await people.add('ann', 'a'), await people.add('admin', 'b', { policies: ['admin'] })];
     await people.tried.request('write', 'group', { name: 'ops', member_entity_ids: [admin], policies: ['ops'] });
@@ -45,14 +45,14 @@ describe('merging entities', () => {
     expect([found['aliases'], found['group_ids']].map((list) => (list as readonly unknown[]).length)).toEqual([2, 1]);
   });
 
-  it('refuses to choose between two aliases of one mount, and an entity with itself', async () => {
+  it('rejects conflicting aliases and merging an entity into itself', async () => {
     const people = new People();
     const [ann, other] = [await people.add('ann', 'a'), await people.add('other', 'a')];
     await expect(people.merge(ann, other)).rejects.toThrow('aliases of the same mount are in conflict');
     await expect(people.merge(ann, ann)).rejects.toThrow('to_entity_id should not be present in from_entity_ids');
   });
 
-  it('lets nobody in again who is disabled', async () => {
+  it('rejects merging a disabled entity into an enabled one', async () => {
     const people = new People();
     const [ann, gone] = [await people.add('ann', 'a'), await people.add('gone', 'b', { disabled: true })];
     await expect(people.merge(ann, gone)).rejects.toThrow('entity "gone" is disabled: enable it first, or delete it');
@@ -60,14 +60,14 @@ describe('merging entities', () => {
 });
 
 describe('lists', () => {
-  it.each(['entity', 'group'])('of each %s come in pages', async (kind) => {
+  it.each(['entity', 'group'])('are paginated for %s', async (kind) => {
     const tried = tryEngine(identity, { random: randomBytes, mountPath: 'identity/' });
     for (const name of ['ann', 'Bob', 'cy', 'di']) await tried.request('write', kind, { name });
     const { data } = await tried.request('list', `${kind}/name`, { after: 'Bob', limit: 1 });
     expect(data).toEqual({ keys: ['cy'] });
   });
 
-  it('are refused, not cut, beyond their bound', async () => {
+  it('fail instead of truncating when they exceed the limit', async () => {
     const tried = tryEngine(identity, { random: randomBytes, mountPath: 'identity/' });
     for (let n = 0; n <= listedMax; n++) await tried.request('write', 'entity', { name: `e${n}` });
     await expect(tried.request('list', 'entity/id')).rejects.toThrow('in pages');

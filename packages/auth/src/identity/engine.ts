@@ -1,4 +1,4 @@
-// START HERE: who somebody is, whatever he logs in by. One row for each route, in three files. Mounted at identity/.
+// The identity store, mounted at identity/. It maps logins from all auth methods to entities and groups.
 import { type Call, defineEngine, type Engine, routesOf } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
@@ -16,15 +16,15 @@ import { entityReply, groupReply } from './replies.ts';
 
 const route = routesOf<IdentityFact>();
 const lookupFields = {
-  id: textField({ description: 'Its id', default: '' }),
-  name: textField({ description: 'Its name', default: '' }),
-  alias_id: textField({ description: 'Id of an alias of it', default: '' }),
-  alias_name: textField({ description: 'Name of an alias of it, with alias_mount_accessor', default: '' }),
-  alias_mount_accessor: textField({ description: 'The mount that knows it by that name', default: '' }),
+  id: textField({ description: 'ID of the entity or group', default: '' }),
+  name: textField({ description: 'Name of the entity or group', default: '' }),
+  alias_id: textField({ description: 'ID of an alias', default: '' }),
+  alias_name: textField({ description: 'Name of an alias; requires alias_mount_accessor', default: '' }),
+  alias_mount_accessor: textField({ description: 'Accessor of the alias\'s auth mount', default: '' }),
 };
 type Named = { readonly [K in keyof typeof lookupFields]: string };
 
-/** The id that a lookup means, whichever way it names it. */
+/** Resolves lookup criteria to an entity or group ID. */
 function meant(call: Call, by: Named, isOfGroup: boolean): string | undefined {
   if (by.id !== '') return by.id;
   if (by.name !== '') return (isOfGroup ? groupNamed(call.state, by.name) : entityNamed(call.state, by.name))?.id;
@@ -55,7 +55,7 @@ export const identity: Engine = defineEngine<IdentityFact>({
     route({
       operation: 'write',
       path: 'lookup/entity',
-      summary: 'Find an entity',
+      summary: 'Look up an entity',
       fields: lookupFields,
       handle: (call, by) => {
         const found = readEntity(call.state, meant(call, by, false) ?? '');
@@ -65,7 +65,7 @@ export const identity: Engine = defineEngine<IdentityFact>({
     route({
       operation: 'write',
       path: 'lookup/group',
-      summary: 'Find a group',
+      summary: 'Look up a group',
       fields: lookupFields,
       handle: async (call, by) => {
         const found = readGroup(call.state, meant(call, by, true) ?? '');

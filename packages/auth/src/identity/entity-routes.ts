@@ -15,11 +15,11 @@ import { entityHead, entityReply } from './replies.ts';
 
 const route = routesOf<IdentityFact>();
 const name = caseInsensitiveField(textField({ description: 'Name of the entity', default: '', max: nameLengthMax }));
-const id = textField({ description: 'Id of the entity', default: '', max: nameLengthMax });
+const id = textField({ description: 'ID of the entity', default: '', max: nameLengthMax });
 const settings = {
-  metadata: mapField({ description: 'For people, and for templates in policies' }),
-  policies: listField({ description: 'Policies besides those of its tokens' }),
-  disabled: booleanField({ description: 'None of its tokens may do anything' }),
+  metadata: mapField({ description: 'Metadata, also available in policy templates' }),
+  policies: listField({ description: 'Additional policies for the entity\'s tokens' }),
+  disabled: booleanField({ description: 'Deny all requests made with the entity\'s tokens' }),
 };
 
 interface Given {
@@ -30,7 +30,7 @@ interface Given {
   readonly disabled: boolean | undefined;
 }
 
-/** Stores an entity: a new one, or the one that has this id or name. */
+/** Creates an entity, or updates the one with this ID or name. */
 function writeEntity(call: Call, given: Given): Decision<IdentityFact> {
   const before = given.id === '' ? entityNamed(call.state, given.name) : requireEntity(call, given.id);
   const newName = given.name === '' ? (before?.name ?? `entity_${call.random(4).toString('hex')}`) : given.name;
@@ -92,57 +92,57 @@ export const entityRoutes: readonly Route<IdentityFact>[] = [
   route({
     operation: 'write',
     path: 'entity',
-    summary: 'Make or change an entity',
+    summary: 'Create or update an entity',
     fields: { id, name, ...settings },
     handle: writeEntity,
   }),
   route({
     operation: 'write',
     path: 'entity/name/:name',
-    summary: 'Make or change the entity of that name',
+    summary: 'Create or update an entity by name',
     fields: { name, ...settings },
     handle: (call, fields) => writeEntity(call, { ...fields, id: '' }),
   }),
   route({
     operation: 'write',
     path: 'entity/id/:id',
-    summary: 'Change the entity of that id',
+    summary: 'Update an entity by ID',
     fields: { id, name, ...settings },
     handle: writeEntity,
   }),
   route({
     operation: 'read',
     path: 'entity/name/:name',
-    summary: 'Show the entity of that name',
+    summary: 'Read an entity by name',
     fields: { name },
     handle: (call, fields) => show(call, entityNamed(call.state, fields.name)),
   }),
   route({
     operation: 'read',
     path: 'entity/id/:id',
-    summary: 'Show the entity of that id',
+    summary: 'Read an entity by ID',
     fields: { id },
     handle: (call, fields) => show(call, readEntity(call.state, fields.id)),
   }),
   route({
     operation: 'delete',
     path: 'entity/name/:name',
-    summary: 'Remove the entity of that name, and its aliases',
+    summary: 'Delete an entity and its aliases by name',
     fields: { name },
     handle: (call, fields) => remove(entityNamed(call.state, fields.name)),
   }),
   route({
     operation: 'delete',
     path: 'entity/id/:id',
-    summary: 'Remove the entity of that id, and its aliases',
+    summary: 'Delete an entity and its aliases by ID',
     fields: { id },
     handle: (call, fields) => remove(readEntity(call.state, fields.id)),
   }),
   route({
     operation: 'write',
     path: 'entity/batch-delete',
-    summary: 'Remove many entities',
-    fields: { entity_ids: listField({ description: 'Their ids', required: true }) },
+    summary: 'Delete multiple entities',
+    fields: { entity_ids: listField({ description: 'IDs of the entities to delete', required: true }) },
     handle: (call, fields) => ({
       facts: fields.entity_ids
         .filter((one) => readEntity(call.state, one) !== undefined)
@@ -153,7 +153,7 @@ export const entityRoutes: readonly Route<IdentityFact>[] = [
   route({
     operation: 'write',
     path: 'entity/merge',
-    summary: 'Make one entity of several',
+    summary: 'Merge entities',
     fields: mergeFields,
     handle: mergeEntities,
   }),

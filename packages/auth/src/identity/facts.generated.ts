@@ -45,7 +45,7 @@ export const removedCodec: wire.MessageCodec<Removed> = wire.message({
   id: wire.text(1),
 });
 
-/** By which one login mount knows an entity, or a group. Stored as it is. */
+/** The name of an entity or group on one auth mount. Used both in the log and in the state. */
 export interface Alias {
   readonly id: string;
   readonly name: string;
@@ -101,7 +101,7 @@ export const groupCodec: wire.MessageCodec<Group> = wire.message({
   memberEpoch: wire.uint(10),
 });
 
-/** Members are entities or groups. */
+/** Adds and removes group members, which can be entities or other groups. */
 export interface MembersChanged {
   readonly groupId: string;
   readonly added: readonly string[];
@@ -128,9 +128,9 @@ export const aliasMetadataUpdatedCodec: wire.MessageCodec<AliasMetadataUpdated> 
 export interface OidcKeyVersion {
   /** The `kid` in token headers. */
   readonly id: string;
-  /** The public half, as a JSON Web Key. */
+  /** Public key as a JWK. */
   readonly jwk: string;
-  /** Empty once it signs no more. */
+  /** PKCS #8 private key. Empty once the version is retired. */
   readonly pkcs8: Uint8Array;
   /** The end of the verification period; 0 for the current and next versions. */
   readonly expiresMs: number;
@@ -142,7 +142,7 @@ export const oidcKeyVersionCodec: wire.MessageCodec<OidcKeyVersion> = wire.messa
   expiresMs: wire.uint(4),
 });
 
-/** Signs tokens that tell others who somebody is. Stored as it is. */
+/** A signing key for OIDC identity tokens. Used both in the log and in the state. */
 export interface OidcKey {
   readonly name: string;
   readonly algorithm: string;
@@ -171,7 +171,7 @@ export const oidcKeyDeletedCodec: wire.MessageCodec<OidcKeyDeleted> = wire.messa
   name: wire.text(1),
 });
 
-/** Stored as it is. */
+/** A client's identity across auth methods. Used both in the log and in the state. */
 export interface OidcRole {
   readonly name: string;
   readonly key: string;
@@ -195,7 +195,7 @@ export const oidcRoleDeletedCodec: wire.MessageCodec<OidcRoleDeleted> = wire.mes
   name: wire.text(1),
 });
 
-/** Stored as it is. */
+/** A role for issuing OIDC identity tokens. Used both in the log and in the state. */
 export interface OidcConfig {
   /** Empty means the cluster's address. */
   readonly issuer: string;
@@ -234,7 +234,7 @@ export const identityFacts: wire.Codec<IdentityFact> = wire.facts({
   oidcConfigStored: [13, oidcConfigCodec],
 });
 
-/** What is stored for a member: the groups that it is in itself. */
+/** State record of the groups that a member belongs to directly. */
 export interface Memberships {
   readonly groupIds: readonly string[];
 }

@@ -16,17 +16,17 @@ import { groupHead, groupReply, membersOf } from './replies.ts';
 
 const route = routesOf<IdentityFact>();
 const name = caseInsensitiveField(textField({ description: 'Name of the group', default: '', max: nameLengthMax }));
-const id = textField({ description: 'Id of the group', default: '', max: nameLengthMax });
+const id = textField({ description: 'ID of the group', default: '', max: nameLengthMax });
 const settings = {
   type: textField({
-    description: 'internal, or external: a login method says who is in it',
+    description: 'Group type: internal, or external if an auth method determines membership',
     oneOf: ['internal', 'external'],
   }),
-  metadata: mapField({ description: 'For people, and for templates in policies' }),
-  policies: listField({ description: 'Policies of all who are in it' }),
-  member_entity_ids: listField({ description: 'Entities that are in it', max: membersAtOnceMax }),
+  metadata: mapField({ description: 'Metadata, also available in policy templates' }),
+  policies: listField({ description: 'Policies granted to all members' }),
+  member_entity_ids: listField({ description: 'IDs of the member entities', max: membersAtOnceMax }),
   member_group_ids: listField({
-    description: 'Groups that are in it, with all who are in them',
+    description: 'IDs of the subgroups, whose members inherit this group',
     max: membersAtOnceMax,
   }),
 };
@@ -70,7 +70,7 @@ async function writeGroup(call: Call, given: Given): Promise<Decision<IdentityFa
   };
 }
 
-/** Lists that are given take the place of what was there; what isn't given stays. */
+/** Computes membership changes. A supplied member list replaces the current one; an omitted list is unchanged. */
 async function changedMembers(call: Call, group: Group, given: Given): Promise<readonly IdentityFact[]> {
   const { member_entity_ids: entities, member_group_ids: groups } = given;
   if (group.isExternal && (entities?.length ?? 0) > 0)
@@ -154,44 +154,44 @@ const listing: readonly Route<IdentityFact>[] = (['id', 'name'] as const).map((b
 
 export const groupRoutes: readonly Route<IdentityFact>[] = [
   ...[
-    { path: 'group', summary: 'Make or change a group' },
-    { path: 'group/id/:id', summary: 'Change the group of that id' },
+    { path: 'group', summary: 'Create or update a group' },
+    { path: 'group/id/:id', summary: 'Update a group by ID' },
   ].map(({ path, summary }) =>
     route({ operation: 'write', path, summary, fields: { id, name, ...settings }, handle: writeGroup }),
   ),
   route({
     operation: 'write',
     path: 'group/name/:name',
-    summary: 'Make or change the group of that name',
-    // No id: who may change one group must not reach another by it.
+    summary: 'Create or update a group by name',
+    // No `id` field: permission on this path must not allow updating a different group.
     fields: { name, ...settings },
     handle: async (call, fields) => await writeGroup(call, { ...fields, id: '' }),
   }),
   route({
     operation: 'read',
     path: 'group/name/:name',
-    summary: 'Show the group of that name',
+    summary: 'Read a group by name',
     fields: { name },
     handle: async (call, fields) => await show(call, groupNamed(call.state, fields.name)),
   }),
   route({
     operation: 'read',
     path: 'group/id/:id',
-    summary: 'Show the group of that id',
+    summary: 'Read a group by ID',
     fields: { id },
     handle: async (call, fields) => await show(call, readGroup(call.state, fields.id)),
   }),
   route({
     operation: 'delete',
     path: 'group/name/:name',
-    summary: 'Remove the group of that name',
+    summary: 'Delete a group by name',
     fields: { name },
     handle: (call, fields) => remove(groupNamed(call.state, fields.name)),
   }),
   route({
     operation: 'delete',
     path: 'group/id/:id',
-    summary: 'Remove the group of that id',
+    summary: 'Delete a group by ID',
     fields: { id },
     handle: (call, fields) => remove(readGroup(call.state, fields.id)),
   }),

@@ -1,4 +1,4 @@
-/** Layout of the identity mount. Names are found whatever their case. */
+/** State key prefixes of the identity mount. Name lookups are case-insensitive. */
 
 export const entityPrefix = 'entity/';
 export const groupPrefix = 'group/';
@@ -16,17 +16,17 @@ export function aliasKey(id: string): string {
   return `${aliasPrefix}${id}`;
 }
 
-/** Holds the id. */
+/** Returns the index key that maps an entity name to its ID. */
 export function entityNameKey(name: string): string {
   return `entity-name/${name.toLowerCase()}`;
 }
 
-/** Holds the id. */
+/** Returns the index key that maps a group name to its ID. */
 export function groupNameKey(name: string): string {
   return `group-name/${name.toLowerCase()}`;
 }
 
-/** Holds the alias's id. */
+/** Returns the index key that maps a mount accessor and alias name to the alias ID. */
 export function knownAsKey(by: {
   readonly mountAccessor: string;
   readonly name: string;
@@ -35,12 +35,15 @@ export function knownAsKey(by: {
   return `${by.isGroupAlias ? 'group' : 'entity'}-known-as/${by.mountAccessor}/${by.name}`;
 }
 
-/** Holds the id of an alias whose name has capitals, under the name in lower case. Written since fact version 4. */
+/** Returns the lowercase index key for an alias whose name contains capitals. Written since fact version 4. */
 export function foldedAliasKey(by: Parameters<typeof knownAsKey>[0]): string {
   return `folded-${knownAsKey({ ...by, name: foldAliasName(by.name) })}`;
 }
 
-/** The keys that may hold an alias's id. The exact name is first, because older data may have both `Ann` and `ann`. */
+/**
+ * Returns the index keys that may hold an alias's ID. The exact name is first, because older data may have both `Ann`
+ * and `ann`.
+ */
 export function aliasLookupKeys(by: Parameters<typeof knownAsKey>[0]): readonly string[] {
   return [...new Set([knownAsKey(by), knownAsKey({ ...by, name: foldAliasName(by.name) }), foldedAliasKey(by)])];
 }
@@ -52,12 +55,15 @@ export function foldAliasName(name: string): string {
   );
 }
 
-/** The groups that an entity, or a group, is in itself. */
+/** Returns the key that stores the direct group memberships of an entity or group. */
 export function membershipsKey(memberId: string): string {
   return `in/${memberId}`;
 }
 
-/** Members of a group. The value is the group's `memberEpoch` when the member joined, or empty for 0. */
+/**
+ * Returns the key prefix of a group's members. Each value is the group's `memberEpoch` when the member joined, or empty
+ * for 0.
+ */
 export function membersPrefix(groupId: string): string {
   return `members/${groupId}/`;
 }

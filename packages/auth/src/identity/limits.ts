@@ -1,30 +1,33 @@
-/** As Vault: metadata is for people, and is read with each request. */
+/** Maximum metadata entries, as in Vault. Metadata is read on every request. */
 export const metadataKeysMax = 64;
-/** Characters of a metadata key. */
+/** Maximum length of a metadata key, in characters. */
 export const metadataKeyLengthMax = 128;
-/** Characters of a metadata value. */
+/** Maximum length of a metadata value, in characters. */
 export const metadataValueLengthMax = 512;
-/** Characters of a name; a state key has room for it. */
+/** Maximum length of a name, so that it fits in a state key. */
 export const nameLengthMax = 512;
-/** Policies of one entity or group. */
+/** Maximum policies per entity or group. */
 export const policiesMax = 64;
 /** Direct memberships of one member. */
 export const groupsOfMemberMax = 128;
 /** Direct and inherited groups of one entity. Every request reads them all. */
 export const effectiveGroupsMax = 512;
-/** Members that one request adds or removes. */
+/** Maximum members added or removed by one request. */
 export const membersAtOnceMax = 1_000;
-/** Mounts that know one entity. */
+/** Maximum aliases per entity. */
 export const aliasesMax = 64;
-/** What one list answers; more is had in pages. */
+/** Maximum results of one list request. Larger lists require pagination. */
 export const listedMax = 10_000;
-/** Signing keys, and roles of signed tokens: whoever verifies a token reads all keys. */
+/** Maximum number of OIDC signing keys or roles. Token verification reads all keys. */
 export const oidcNamesMax = 1_000;
-/** Client ids that one signing key lists. */
+/** Maximum allowed client IDs per signing key. */
 export const clientIdsMax = 1_000;
-/** Versions of a key that something may be verified by: ten are usual at most, since none is needed for longer than ten periods. */
+/**
+ * Maximum published versions of a signing key. Scheduled rotation needs about ten, since a version expires within ten
+ * periods.
+ */
 export const keyVersionsMax = 32;
-/** How long others may keep the public keys: the next one is among them long before it signs. */
+/** Cache lifetime of the JWKS. The next key is published well before it is used to sign. */
 export const jwksSeconds = 30;
-/** Characters of a signed token. */
+/** Maximum length of an identity token, in characters. */
 export const signedTokenLengthMax = 65_536;

@@ -4,7 +4,10 @@ import { listPage, type PageRequest } from '@lockstep/contract/list-page';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import { listedMax } from './limits.ts';
 
-/** One page of the records below `prefix`. Keys for which `read` returns undefined don't count towards the limit. */
+/**
+ * Returns one page of the records under `prefix`. Keys for which `read` returns undefined do not count toward the
+ * limit.
+ */
 export async function listRecords<T>(
   call: Call,
   prefix: string,

@@ -7,17 +7,19 @@ import { aliasLookupKeys, groupKey, membershipsKey } from './keys.ts';
 import { groupsOfMemberMax } from './limits.ts';
 import { aliasKnownAs, directGroups, readAlias, readEntity, readGroup } from './read-identity.ts';
 
-/** Who somebody is that has logged in, what has to be recorded for it, and which keys that relied on. */
+/** The entity resolved for a login, the facts to record, and the state keys that the result depends on. */
 export interface EntityLogin {
-  /** Empty where the method knows nobody by name. */
+  /** Empty if the auth method supplied no alias. */
   readonly entityId: string;
   readonly facts: readonly IdentityFact[];
   readonly keys: readonly string[];
 }
 
 /**
- * Finds the entity that the mount knows by this alias, or makes one at the first login. Its external groups become those that the method
- * names. Nothing is recorded where all is as before.
+ * Finds the entity for a login's alias, or creates it on first login, and syncs its external groups with those the auth
+ * method reported. Returns no facts if nothing changed.
+ *
+ * @throws {LockstepError} `denied` if the entity is disabled.
  */
 export function logInEntity(of: {
   readonly state: Pick<ReadableState, 'get'>;
@@ -65,7 +67,7 @@ function newcomer(of: {
   ];
 }
 
-/** Groups of this mount that the method names from now on, or names no more. */
+/** Returns the facts that sync an entity's external groups on this mount with those the auth method reported. */
 export function groupChanges(
   state: Pick<ReadableState, 'get'>,
   of: { readonly mountAccessor: string; readonly groups: readonly string[]; readonly entityId: string },

@@ -14,24 +14,27 @@ interface Given {
 }
 
 export const mergeFields: FieldsOf<Given> = {
-  to_entity_id: textField({ description: 'The one that stays', required: true }),
-  from_entity_ids: listField({ description: 'Those that become part of it', required: true, max: aliasesMax }),
+  to_entity_id: textField({ description: 'ID of the entity to merge into', required: true }),
+  from_entity_ids: listField({ description: 'IDs of the entities to merge', required: true, max: aliasesMax }),
   conflicting_alias_ids_to_keep: listField({
-    description: 'Which aliases stay where two are of one mount; the others go',
+    description: 'IDs of the aliases to keep if several share a mount; the others are deleted',
     default: [],
     max: aliasesMax,
   }),
-  force: booleanField({ description: 'Says the same either way: nothing else can be in the way', default: false }),
+  force: booleanField({ description: 'Accepted for compatibility; has no effect', default: false }),
 };
 
-/** The others become part of the first: their aliases and groups. Their policies end with them, as in Vault. */
+/**
+ * Moves the source entities' aliases and group memberships to the target and deletes the sources. As in Vault, their
+ * policies are dropped.
+ */
 export function mergeEntities(call: Call, given: Given): Decision<IdentityFact> {
   const { to_entity_id: to, from_entity_ids: from } = given;
   const target = requireEntity(call, to, 'to');
   const merged = [...new Set(from)].map((one) => requireEntity(call, one, 'from'));
   if (merged.some((one) => one.id === to))
     throw new LockstepError('invalid-input', 'to_entity_id should not be present in from_entity_ids');
-  // As part of another, whoever was shut out would be let in again.
+  // Merging a disabled entity into an enabled one would restore its access.
   const disabled = merged.find((one) => one.isDisabled && !target.isDisabled);
   if (disabled !== undefined)
     throw new LockstepError('invalid-input', `entity "${disabled.name}" is disabled: enable it first, or delete it`);
@@ -69,7 +72,7 @@ function requireEntity(call: Call, wanted: string, which: 'to' | 'from'): Entity
   return found;
 }
 
-/** An entity has one alias of a mount at most. Refuses where it isn't said which stays. */
+/** Keeps one alias per mount. Throws `invalid-input` if `keep` does not resolve every conflict. */
 function withoutConflicts(
   aliases: readonly Alias[],
   keep: readonly string[],
@@ -82,7 +85,7 @@ function withoutConflicts(
     const inConflict = aliases.filter((alias) => !isAlone(alias)).map(({ id, name }) => `${name} (${id})`);
     throw new LockstepError(
       'invalid-input',
-      `aliases of the same mount are in conflict: ${inConflict.join(', ')}; name the one that stays of each mount in conflicting_alias_ids_to_keep`,
+      `aliases of the same mount are in conflict: ${inConflict.join(', ')}; list one alias per mount in conflicting_alias_ids_to_keep`,
     );
   }
   return { kept, dropped: aliases.filter((alias) => !kept.includes(alias)) };

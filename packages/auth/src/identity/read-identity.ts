@@ -77,7 +77,10 @@ export function directGroups(state: Points, memberId: string, known?: ReadonlyMa
     .filter((found) => isCurrentMember(state, found, memberId));
 }
 
-/** Whether a recorded membership is still valid. An entity's external membership ends with the alias that granted it. */
+/**
+ * Reports whether a recorded membership is still valid. An entity's external membership ends with the alias that
+ * granted it.
+ */
 export function isCurrentMember(state: Points, of: Group, memberId: string): boolean {
   if (!of.isExternal) return true;
   const joined = of.memberEpoch === 0 ? undefined : state.get(membersPrefix(of.id) + memberId);
@@ -91,13 +94,22 @@ export interface Identity {
   readonly aliases: readonly Alias[];
   /** Those that the entity is in itself first, then those that it is in through others. Incomplete if longer than `effectiveGroupsMax`. */
   readonly groups: readonly Group[];
-  /** Every key that this was read from, but for the aliases' own: what relies on it expects them unchanged. */
+  /**
+   * State keys that were read, excluding the entity's aliases. Decisions that use this identity must expect them
+   * unchanged.
+   */
   readonly keys: readonly string[];
-  /** Each login may change what is said there: only who goes by that expects them unchanged. */
+  /**
+   * State keys of the aliases. Any login may update them, so only decisions that use alias data should expect them
+   * unchanged.
+   */
   readonly aliasKeys: readonly string[];
 }
 
-/** Who a token's entity is, by points alone; undefined where it is gone. Omits memberships from disabled auth methods. */
+/**
+ * Resolves an entity's aliases and groups using only point reads. Returns undefined if the entity does not exist. Omits
+ * memberships from disabled auth methods.
+ */
 export function identityOf(
   state: Points,
   entityId: string,

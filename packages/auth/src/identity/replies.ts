@@ -9,13 +9,13 @@ const rfc3339 = (ms: number): string => new Date(ms).toISOString();
 const objectOf = (pairs: readonly Pair[]): JsonObject | null =>
   pairs.length === 0 ? null : Object.fromEntries(pairs.map(({ key, value }) => [key, value]));
 
-/** Where the mount that knows somebody is, as far as it is still there. */
+/** Returns the path and type of an auth mount, or empty strings if it no longer exists. */
 function mountOf(call: Call, accessor: string): { readonly mount_path: string; readonly mount_type: string } {
   const mount = call.cluster.loginMount(accessor);
   return { mount_path: mount?.path ?? '', mount_type: mount?.kind ?? '' };
 }
 
-/** An alias in a list of others. */
+/** Returns the short form of an alias for list responses. */
 function aliasHead(call: Call, { id, name, mountAccessor }: Alias): JsonObject {
   return { id, name, mount_accessor: mountAccessor, ...mountOf(call, mountAccessor) };
 }
@@ -63,13 +63,13 @@ export function entityReply(call: Call, entity: Entity): JsonObject {
   };
 }
 
-/** An entity in a list of all. */
+/** Returns an entity's `key_info` entry for list responses. */
 export function entityHead(call: Call, { name, aliasIds }: Entity): JsonObject {
   const aliases = aliasIds.map((id) => readAlias(call.state, id)).filter((alias) => alias !== undefined);
   return { name, ...(aliases.length === 0 ? {} : { aliases: aliases.map((alias) => aliasHead(call, alias)) }) };
 }
 
-/** A group in a list of all. */
+/** Returns a group's `key_info` entry for list responses. */
 export async function groupHead(call: Call, group: Group): Promise<JsonObject> {
   const members = await membersOf(call, group);
   const alias = group.aliasId === '' ? undefined : readAlias(call.state, group.aliasId);
@@ -81,7 +81,7 @@ export async function groupHead(call: Call, group: Group): Promise<JsonObject> {
   };
 }
 
-/** Ids of a group's members. */
+/** Returns the IDs of a group's direct members. */
 export async function membersOf(call: Call, group: Group): Promise<readonly string[]> {
   const prefix = membersPrefix(group.id);
   return (await call.state.keys({ prefix, limit: listedMax }))

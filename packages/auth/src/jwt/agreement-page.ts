@@ -2,7 +2,7 @@ import type { Decision, Reply } from '@lockstep/contract/engine';
 import type { JwtFact } from './facts.generated.ts';
 import type { Flow } from './flow-state.ts';
 
-/** Nothing but the page itself, in no frame: nobody else can have the button pressed. */
+/** Security headers that block external resources and framing, to prevent clickjacking. */
 const headers = {
   'Content-Security-Policy': "default-src 'none'; form-action 'self'; frame-ancestors 'none'; base-uri 'none'",
   'Referrer-Policy': 'no-referrer',
@@ -18,7 +18,7 @@ function escaped(text: string): string {
   return text.replaceAll(/[^\w .:-]/g, (character) => `&#${character.codePointAt(0)};`);
 }
 
-/** Asks the user whether it was he who began the login, before anything is done with his code. */
+/** Renders a page that asks the user to confirm the login before the authorization code is redeemed. */
 export function askUser(flow: Flow, sent: { readonly state: string; readonly code: string }): Decision<JwtFact> {
   const hidden = { state: sent.state, code: sent.code, confirmation: flow.confirmation };
   const inputs = Object.entries(hidden).map(
@@ -26,12 +26,12 @@ export function askUser(flow: Flow, sent: { readonly state: string; readonly cod
   );
   return {
     reply: page(`<h1>Log in?</h1>
-<p>A program at the address <b>${escaped(flow.clientAddress)}</b> asks to be logged in as you, to the role <b>${escaped(flow.roleName)}</b>.</p>
-<p>If you did not just start that yourself, close this window.</p>
-<form method="get">${inputs.join('')}<button>Yes, log it in</button></form>`),
+<p>An application at <b>${escaped(flow.clientAddress)}</b> wants to log in as you with the role <b>${escaped(flow.roleName)}</b>.</p>
+<p>If you did not start this login, close this window.</p>
+<form method="get">${inputs.join('')}<button>Confirm login</button></form>`),
   };
 }
 
 export const tellUser: Reply = page(
-  '<h1>Logged in</h1>\n<p>The program that asked goes on. You can close this window.</p>',
+  '<h1>Logged in</h1>\n<p>Return to the application. You can close this window.</p>',
 );

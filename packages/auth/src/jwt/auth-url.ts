@@ -21,7 +21,10 @@ interface Asking {
   readonly role: JwtRole;
 }
 
-/** The address at the provider to which a browser is sent; the client that asks gets the token in the end, by the role's callback mode. */
+/**
+ * Returns the provider's authorization URL for the browser. The role's callback mode determines how the client receives
+ * its token.
+ */
 export async function makeAuthUrl(call: Call, fields: AuthUrlValues): Promise<Decision<JwtFact>> {
   const config = requireOidc(call);
   const name = fields.role === '' ? config.defaultRole : fields.role;
@@ -29,7 +32,7 @@ export async function makeAuthUrl(call: Call, fields: AuthUrlValues): Promise<De
   const role = roles.find(call.state, name)?.role;
   const mode = role === undefined ? 'client' : modeOf(role);
   if (fields.redirect_uri === '' && mode !== 'device') throw new LockstepError('invalid-input', 'missing redirect_uri');
-  // One answer for both: who asks has not shown yet who he is.
+  // Use one error for both cases, so that an unauthenticated client cannot probe for role names.
   if (role?.kind !== 'oidc' || (mode !== 'device' && !isAllowed(role, fields.redirect_uri)))
     throw new LockstepError('invalid-input', `role "${name}" could not be found, or does not allow that redirect_uri`);
   const asking = { config, provider: await discover(call, config), role };
@@ -75,16 +78,16 @@ function begin(
   );
 }
 
-/** For where there is no browser (RFC 8628): the user opens the address elsewhere, and types a code. */
+/** Starts the device authorization flow (RFC 8628), in which the user enters a code in a browser on another device. */
 async function beginOnDevice(call: Call, asking: Asking, fields: AuthUrlValues): Promise<Decision<JwtFact>> {
   const { config, provider, role } = asking;
   if (provider.deviceUrl === undefined)
-    throw new LockstepError('failed-precondition', 'the provider offers no logins by device');
+    throw new LockstepError('failed-precondition', 'the provider does not support the device flow');
   const form = { client_id: config.clientId, scope: scopeOf(role) };
   const { isOk, said } = await postForm(call, config, { provider, url: provider.deviceUrl, form });
   const { device_code: deviceCode, user_code: userCode, verification_uri: address } = said;
   if (!isOk || typeof deviceCode !== 'string' || typeof userCode !== 'string' || typeof address !== 'string')
-    throw new LockstepError('unavailable', 'the provider begins no login by device');
+    throw new LockstepError('unavailable', 'the provider did not start the device flow');
   const { state } = begin(call, asking, { ...fields, redirect_uri: '', mode: 'device', deviceCode });
   const { verification_uri_complete: whole, interval } = said;
   return {
@@ -106,7 +109,7 @@ export function requireOidc(call: Call): JwtConfig {
   return config;
 }
 
-/** As it is listed. On the user's own machine any port will do, since programs listen where there is room (RFC 8252 §7.3). */
+/** Reports whether the role lists this redirect URI. Loopback URIs may use any port (RFC 8252 §7.3). */
 function isAllowed({ redirectUris }: JwtRole, asked: string): boolean {
   if (redirectUris.includes(asked)) return true;
   const url = URL.parse(asked);

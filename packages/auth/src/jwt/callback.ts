@@ -20,14 +20,17 @@ interface CallbackValues {
   readonly confirmation: string;
 }
 
-/** Ends a login by browser, with the code that the provider has sent back with it: here for the client that began it, or for who asks later. */
+/**
+ * Handles the provider's redirect and redeems the authorization code. In client mode it completes the login; in direct
+ * mode it stores the login for the polling client.
+ */
 export async function endFlow(call: Call, fields: CallbackValues): Promise<Decision<JwtFact>> {
   const { config, flow } = requireFlow(call, fields.state);
   const isDirect = flow.mode === 'direct';
   if (flow.mode === 'device' || (!isDirect && !flow.isBegunBy(fields.client_nonce))) throw unknownFlow();
   if (fields.error !== '') throw failed(`the provider refused: ${errorCode(fields.error)}`);
   if (fields.code === '') throw failed('no code came from the provider');
-  // Whoever has sent the address of the login to somebody else would get that user's token. So the user says that it was himself.
+  // Require confirmation: otherwise an attacker could send the auth URL to a victim and poll for the victim's token.
   if (isDirect && !isSame(fields.confirmation, flow.confirmation)) return askUser(flow, fields);
   const { role, claims, expects } = await provenClaims(call, config, { flow, code: fields.code });
   const login = loginByClaims(role, claims);
@@ -36,7 +39,10 @@ export async function endFlow(call: Call, fields: CallbackValues): Promise<Decis
   return { facts: [{ type: 'loginConfirmed', ...kept }], expects, reply: tellUser };
 }
 
-/** The flow of a state that we gave out, for a mount that is configured for it. */
+/**
+ * Returns the OIDC configuration and the flow encoded in `state`. Throws if OIDC is not configured or the state is
+ * invalid or expired.
+ */
 export function requireFlow(call: Call, state: string): { readonly config: JwtConfig; readonly flow: Flow } {
   const config = requireOidc(call);
   const flow = findFlow(config.flowKey, state, call.now);
@@ -52,7 +58,7 @@ function failed(why: string): LockstepError {
   return new LockstepError('invalid-input', `login failed: ${why}`);
 }
 
-/** Who the user is, by the provider's word for this very flow, and the role that he asked for. */
+/** Redeems the code and returns the ID token's claims, validated for this flow, with the requested role. */
 export async function provenClaims(
   call: Call,
   config: JwtConfig,
@@ -66,7 +72,7 @@ export async function provenClaims(
   return { role: found.role, claims, expects: [found.unchanged, unchanged] };
 }
 
-/** OpenID Connect Core 1.0 §3.1.3.7. */
+/** Validates ID token claims (OpenID Connect Core 1.0 §3.1.3.7). */
 function requireForFlow(
   claims: JsonObject,
   of: { readonly config: JwtConfig; readonly flow: Flow; readonly role: JwtRole; readonly nowMs: number },
@@ -74,14 +80,14 @@ function requireForFlow(
   const { config, flow, role, nowMs } = of;
   requireCurrent(claims, role, nowMs);
   requireAudience(claims, [config.clientId]);
-  if (claims['azp'] !== undefined && claims['azp'] !== config.clientId) throw refused('it is for another client (azp)');
-  // A device's code has no nonce; nobody but us has it, and the provider takes it with our secret only.
-  if (flow.mode !== 'device' && claims['nonce'] !== flow.nonce) throw refused('it is for another login (nonce)');
+  if (claims['azp'] !== undefined && claims['azp'] !== config.clientId) throw refused('invalid authorized party (azp) claim: token was issued to another client');
+  // The device flow has no nonce. Its code can be redeemed only with our client secret.
+  if (flow.mode !== 'device' && claims['nonce'] !== flow.nonce) throw refused('invalid nonce claim: token was issued for another login');
   if (role.boundAudiences.length > 0) requireAudience(claims, role.boundAudiences);
   requireSubject(claims, role.boundSubject);
   if (role.maxAgeSeconds === 0) return;
   const { auth_time: shown } = claims;
   const skewSeconds = 60;
   if (typeof shown !== 'number' || nowMs / 1000 > shown + role.maxAgeSeconds + skewSeconds)
-    throw refused('the user has last logged in at the provider too long ago (auth_time)');
+    throw refused('invalid auth_time claim: the last login at the provider is older than max_age');
 }

@@ -7,8 +7,8 @@ import { boundClaimsLengthMax } from './limits.ts';
 const roleOf = (bound: JsonObject, matchesGlobs: boolean): JwtRole =>
   ({ boundClaims: JSON.stringify(bound), matchesGlobs }) as JwtRole;
 
-describe('claims are held against a role in a moment, however many there are', () => {
-  // As long as a role and a token may be.
+describe('bound claim matching stays fast for large inputs', () => {
+  // Use the largest allowed role and token.
   const allowed = Array.from({ length: boundClaimsLengthMax / 8 }, (_, i) => `*${i % 10}b`);
   const claimed = Array.from({ length: 8_000 }, () => 'a');
 
@@ -19,7 +19,7 @@ describe('claims are held against a role in a moment, however many there are', (
   });
 });
 
-test('values of any kind are compared whole, and only texts by globs', () => {
+test('compares any JSON value exactly, and applies globs only to strings', () => {
   const claims = { list: ['a', 5, { b: 1 }] };
   for (const one of ['a', 5, { b: 1 }])
     expect(() => requireBoundClaims(roleOf({ list: [one] }, false), claims)).not.toThrow();

@@ -5,7 +5,7 @@ import type { Json, JsonObject } from '@lockstep/contract/json';
 import type { JwtRole, MetadataPair } from './facts.generated.ts';
 import { groupsMax, nameLengthMax } from './limits.ts';
 
-/** A claim by its name, or by a JSON pointer (RFC 6901) where `name` begins with a slash. */
+/** Returns a claim by name, or by JSON pointer (RFC 6901) if `name` starts with a slash. */
 export function claimAt(claims: JsonObject, name: string): Json | undefined {
   return name.startsWith('/') ? pointedAt(claims, name) : ownValue(claims, name);
 }
@@ -23,7 +23,7 @@ function ownValue(value: unknown, name: string): Json | undefined {
   return isObject(value) && Object.hasOwn(value, name) ? (value[name] as Json) : undefined;
 }
 
-/** Refuses claims that don't have what the role asks for. */
+/** Throws `invalid-input` unless the claims satisfy the role's `bound_claims`. */
 export function requireBoundClaims(role: JwtRole, claims: JsonObject): void {
   if (role.boundClaims === '') return;
   const bound: JsonObject = JSON.parse(role.boundClaims);
@@ -44,7 +44,10 @@ function listOf(value: Json | undefined): readonly (Json | undefined)[] {
   return Array.isArray(value) ? value : [value];
 }
 
-/** Refuses what would hold the node up: role and token may each have thousands. */
+/**
+ * Reports whether any value matches any glob. Throws if matching would be too expensive, since both lists can have
+ * thousands of entries.
+ */
 function isAnyLike(
   name: string,
   of: { readonly values: readonly (Json | undefined)[]; readonly allowed: Json | undefined },
@@ -60,7 +63,7 @@ function isAnyAmong(values: readonly (Json | undefined)[], allowed: Json | undef
   return values.some((value) => known.has(JSON.stringify(value)));
 }
 
-/** Who it is, by the role's `user_claim`. */
+/** Returns the value of the role's `user_claim`. Throws `invalid-input` if it is missing or not a valid string. */
 export function requireUser(role: JwtRole, claims: JsonObject): string {
   const { userClaim } = role;
   const user = role.isUserClaimPointer ? claimAt(claims, userClaim) : ownValue(claims, userClaim);
@@ -83,7 +86,7 @@ export function requireGroups(role: JwtRole, claims: JsonObject): readonly strin
   return [...new Set(groups)];
 }
 
-/** What of the claims goes into the token's metadata; those that the token doesn't have are left out. */
+/** Converts claims to token metadata using the role's `claim_mappings`. Missing claims are skipped. */
 export function mappedClaims(role: JwtRole, claims: JsonObject): readonly MetadataPair[] {
   return role.claimMappings.flatMap(({ claim, key }) => {
     const value = claimAt(claims, claim);

@@ -38,34 +38,34 @@ export const configFields: {
   readonly override_allowed_server_names: FieldSpec<undefined>;
 } = {
   oidc_discovery_url: textField({
-    description: "The provider's address, below which .well-known/openid-configuration tells the rest",
+    description: 'OIDC discovery URL, without /.well-known/openid-configuration',
     default: '',
     max: addressLengthMax,
   }),
-  oidc_discovery_ca_pem: textField({ description: 'Its authority in PEM', default: '', max: pemLengthMax }),
-  oidc_client_id: textField({ description: 'As whom to ask the provider', default: '', max: nameLengthMax }),
-  oidc_client_secret: textField({ description: 'The secret for that', default: '', max: nameLengthMax }),
-  jwks_url: textField({ description: "Where the issuer's public keys are", default: '', max: addressLengthMax }),
-  jwks_ca_pem: textField({ description: 'The authority of that address, in PEM', default: '', max: pemLengthMax }),
-  jwt_validation_pubkeys: listField({ description: 'Or the public keys themselves, in PEM', default: [] }),
+  oidc_discovery_ca_pem: textField({ description: 'CA certificate for the discovery URL, in PEM', default: '', max: pemLengthMax }),
+  oidc_client_id: textField({ description: 'OAuth client ID', default: '', max: nameLengthMax }),
+  oidc_client_secret: textField({ description: 'OAuth client secret', default: '', max: nameLengthMax }),
+  jwks_url: textField({ description: 'URL of the issuer\'s JSON Web Key Set', default: '', max: addressLengthMax }),
+  jwks_ca_pem: textField({ description: 'CA certificate for the JWKS URL, in PEM', default: '', max: pemLengthMax }),
+  jwt_validation_pubkeys: listField({ description: 'Public keys that verify tokens, in PEM; an alternative to the URLs', default: [] }),
   jwt_supported_algs: listField({
-    description: 'How tokens may be signed; every way with public keys unless given',
+    description: 'Allowed signature algorithms; defaults to all supported asymmetric algorithms',
     default: [],
   }),
-  bound_issuer: textField({ description: 'Who must have issued the tokens (iss)', default: '', max: addressLengthMax }),
-  default_role: textField({ description: 'The role of logins that name none', default: '', max: nameLengthMax }),
-  skip_jwks_validation: booleanField({ description: 'Take an address that does not answer now', default: false }),
-  namespace_in_state: booleanField({ description: 'Says the same either way: there is one namespace', default: true }),
-  oidc_response_mode: unsupportedField('the browser brings the code in the address', 'query'),
+  bound_issuer: textField({ description: 'Required issuer (iss) claim', default: '', max: addressLengthMax }),
+  default_role: textField({ description: 'Role to use if a login specifies none', default: '', max: nameLengthMax }),
+  skip_jwks_validation: booleanField({ description: 'Save the configuration even if the issuer is unreachable', default: false }),
+  namespace_in_state: booleanField({ description: 'Accepted for compatibility; has no effect, since there is only one namespace', default: true }),
+  oidc_response_mode: unsupportedField('the authorization code is always returned in the query string', 'query'),
   oidc_response_types: unsupportedField('tokens never pass through the browser', ['code']),
   provider_config: mapField({
-    description: '{"provider": "azure"} for Entra ID, whose tokens leave groups out where they are many',
+    description: 'Set to {"provider": "azure"} to fetch groups that Entra ID omits from large tokens',
     default: {},
   }),
-  override_allowed_server_names: unsupportedField('a server must have a certificate for its name', []),
+  override_allowed_server_names: unsupportedField('the server\'s certificate must match its host name', []),
 };
 
-/** Replaces the whole configuration, as in Vault, once the issuer was seen to answer. */
+/** Checks that the issuer is reachable, then replaces the whole configuration, as Vault does. */
 export async function writeConfig(call: Call, fields: FieldValues<typeof configFields>): Promise<Decision<JwtFact>> {
   const config: JwtConfig = {
     publicKeys: fields.jwt_validation_pubkeys,
@@ -93,12 +93,12 @@ export async function writeConfig(call: Call, fields: FieldValues<typeof configF
   return { facts: [{ type: 'configWritten', ...config }], reply: {} };
 }
 
-/** Others are asked by the standard only. */
+/** Parses `provider_config`. Only Azure has provider-specific handling. */
 function isAzure({ provider = '', ...more }: { readonly [key: string]: string }): boolean {
   if ((provider !== '' && provider !== 'azure') || Object.keys(more).length > 0)
     throw fieldError(
       'provider_config',
-      'must be {"provider": "azure"} or {}: other providers are asked by the standard only',
+      'must be {"provider": "azure"} or {}: other providers are supported through standard OIDC only',
     );
   return provider === 'azure';
 }
@@ -132,7 +132,7 @@ export function findConfig(call: Call): { readonly config: JwtConfig | undefined
   return { config: value === undefined ? undefined : decodeConfig(value), unchanged };
 }
 
-/** What a login takes that names no role; empty where there is none. */
+/** Returns the mount's `default_role`, or an empty string if none is set. */
 export function defaultRoleOf(state: Pick<ReadableState, 'get'>): string {
   const stored = state.get(configKey);
   return stored === undefined ? '' : decodeConfig(stored).defaultRole;
@@ -144,7 +144,7 @@ export function readConfig(call: Call): Decision<JwtFact> {
   return { reply: { data: configReply(config) } };
 }
 
-/** All but the client's secret. */
+/** Formats the configuration for a read, omitting the client secret. */
 function configReply(config: JwtConfig): JsonObject {
   return {
     bound_issuer: config.boundIssuer,

@@ -6,16 +6,16 @@ import { answerMsMax } from '../signed-token/limits.ts';
 import { claimAt } from './claims.ts';
 
 /**
- * The groups of people who are in so many that Entra ID leaves them out of the token: it says where to ask for them (OpenID Connect Core 1.0
- * §5.6.2), with the token that came beside it. Without such a word there is nothing to add.
+ * Fetches the groups that Entra ID omits from the ID token when a user has too many. Queries the distributed claim's
+ * endpoint (OpenID Connect Core 1.0 §5.6.2) with the access token. Returns an empty object if there is no such claim.
  */
 export async function entraGroups(call: Call, claims: JsonObject, accessToken: unknown): Promise<JsonObject> {
   const source = claimAt(claims, '/_claim_names/groups');
   if (claims['groups'] !== undefined || typeof source !== 'string') return {};
   const endpoint = claimAt(claims, `/_claim_sources/${source}/endpoint`);
   const url = typeof endpoint === 'string' ? URL.parse(endpoint) : null;
-  if (url?.protocol !== 'https:' || typeof accessToken !== 'string') throw unanswered('it does not say where');
-  // Tokens still name the API that this one has replaced.
+  if (url?.protocol !== 'https:' || typeof accessToken !== 'string') throw unanswered('the HTTPS endpoint or the access token is missing');
+  // Tokens still reference Azure AD Graph, which Microsoft Graph has replaced.
   if (url.host === 'graph.windows.net') {
     url.host = 'graph.microsoft.com';
     url.pathname = `/v1.0${url.pathname}`;

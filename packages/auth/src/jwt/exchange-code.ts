@@ -10,20 +10,23 @@ import type { Flow } from './flow-state.ts';
 import { discover, type Provider, verifyToken } from './issuer.ts';
 import { exchangesMax } from './limits.ts';
 
-/** What a flow ends with at the provider. The device's code is in the flow. */
+/** An authorization code and its flow. A device flow uses `flow.deviceCode` instead of `code`. */
 interface Spent {
   readonly code: string;
   readonly flow: Flow;
 }
 
-/** What the provider says of the user, for the code that it has sent. A code is good once, but a request may be decided more than once. */
+/**
+ * Exchanges an authorization code for the user's claims. The result is cached, because a code is single-use but the
+ * handler may run again.
+ */
 export async function exchangeCode(call: Call, config: JwtConfig, spent: Spent): Promise<JsonObject> {
   return await call
     .keep('exchanges', () => new Exchanges())
     .once(`${spent.flow.id} ${spent.code}`, () => claimsFor(call, config, spent));
 }
 
-/** The last exchanges of this node that went well, each under its flow's secret and its code. */
+/** Per-node cache of recent successful code exchanges, keyed by the secret flow ID and the code. */
 class Exchanges {
   readonly #claims = new Map<string, Promise<JsonObject>>();
 
@@ -46,7 +49,7 @@ class Exchanges {
 async function claimsFor(call: Call, config: JwtConfig, spent: Spent): Promise<JsonObject> {
   const provider = await discover(call, config);
   const tokens = await redeem(call, config, { provider, ...spent });
-  if (typeof tokens['id_token'] !== 'string') throw refusedBy('it gives no ID token');
+  if (typeof tokens['id_token'] !== 'string') throw refusedBy('the response has no ID token');
   const { claims } = await verifyToken(call, config, tokens['id_token']);
   const { access_token: accessToken } = tokens;
   const more = await userInfo(call, config, { provider, accessToken, subject: claims['sub'] });
@@ -58,9 +61,12 @@ function refusedBy(why: string): LockstepError {
   return new LockstepError('invalid-input', `login failed: the provider rejected the authorization code: ${why}`);
 }
 
-/** What the provider calls the error (RFC 6749 §4.1.2.1), and nothing that somebody else may have written into the address. */
+/**
+ * Returns a well-formed OAuth error code (RFC 6749 §4.1.2.1) or a placeholder, so that attacker-supplied text is not
+ * echoed.
+ */
 export function errorCode(given: unknown): string {
-  return typeof given === 'string' && /^[a-z_]{1,64}$/.test(given) ? given : 'it does not say why';
+  return typeof given === 'string' && /^[a-z_]{1,64}$/.test(given) ? given : 'unknown error';
 }
 
 async function redeem(
@@ -79,17 +85,20 @@ async function redeem(
         };
   const { isOk, said } = await postForm(call, config, { provider, url: provider.tokenUrl, form });
   if (isOk) return said;
-  // RFC 8628 §3.5: the client goes on asking, as Vault's does at this very text.
+  // Both errors mean that the client should keep polling (RFC 8628 §3.5).
   if (said['error'] === 'authorization_pending' || said['error'] === 'slow_down') throw pending();
   throw refusedBy(redact(errorCode(said['error']), [config.clientSecret]));
 }
 
-/** Vault's clients ask again when they read this. */
+/** Returns the error whose exact message makes Vault clients poll again. */
 export function pending(): LockstepError {
   return new LockstepError('failed-precondition', 'authorization_pending');
 }
 
-/** A form to one of the provider's addresses, with our own secret. Rejects with `unavailable` where no answer of the kind comes. */
+/**
+ * Posts a form to a provider endpoint with the client credentials. Throws `unavailable` if the response is not a JSON
+ * object.
+ */
 export async function postForm(
   call: Call,
   config: JwtConfig,
@@ -97,7 +106,7 @@ export async function postForm(
 ): Promise<{ readonly isOk: boolean; readonly said: { readonly [name: string]: unknown } }> {
   const { wantsSecretInBody } = asked.provider;
   const secret = { client_id: config.clientId, client_secret: config.clientSecret };
-  // RFC 6749 §2.3.1: both are form-encoded first.
+  // The client ID and secret are form-encoded before Basic encoding (RFC 6749 §2.3.1).
   const credentials = [config.clientId, config.clientSecret].map(encodeURIComponent).join(':');
   const answer = await call.fetch(asked.url, {
     method: 'POST',
@@ -110,7 +119,7 @@ export async function postForm(
     ...authorityOf(config),
   });
   const said: unknown = await answer.json().catch(() => undefined);
-  if (!isObject(said)) throw new LockstepError('unavailable', `the provider answers with status ${answer.status}`);
+  if (!isObject(said)) throw new LockstepError('unavailable', `the provider returned status ${answer.status}`);
   return { isOk: answer.ok, said };
 }
 
@@ -118,7 +127,10 @@ function authorityOf({ discoveryCa }: JwtConfig): { readonly ca?: string } {
   return discoveryCa === '' ? {} : { ca: discoveryCa };
 }
 
-/** Some providers tell groups and addresses here only. Whoever doesn't answer adds nothing, and the role asks for what it needs. */
+/**
+ * Fetches UserInfo claims, since some providers report groups and email only there. Failures are ignored; the role
+ * enforces any required claims.
+ */
 async function userInfo(
   call: Call,
   config: JwtConfig,
@@ -131,6 +143,6 @@ async function userInfo(
     .fetch(userInfoUrl, { headers, timeoutMs: answerMsMax, ...authorityOf(config) })
     .catch(() => undefined);
   const said: unknown = answer?.ok === true ? await answer.json().catch(() => undefined) : undefined;
-  // OpenID Connect Core 1.0 §5.3.2: it may be of somebody else otherwise.
+  // The subject must match the ID token's, or the claims may describe another user (OpenID Connect Core 1.0 §5.3.2).
   return isObject(said) && said['sub'] === of.subject ? (said as JsonObject) : {};
 }

@@ -18,7 +18,7 @@ export interface JwtConfig {
   /** Authenticates the state of browser logins. Regenerated whenever the configuration is written. */
   readonly flowKey: Uint8Array;
   readonly hasNamespaceInState: boolean;
-  /** Entra ID: asked for the groups of people who are in too many for their token. */
+  /** Whether to query Entra ID for a user's groups if there are too many to fit in the token. */
   readonly isAzure: boolean;
 }
 export const jwtConfigCodec: wire.MessageCodec<JwtConfig> = wire.message({
@@ -60,7 +60,7 @@ export interface JwtRole {
   readonly userClaim: string;
   readonly isUserClaimPointer: boolean;
   readonly groupsClaim: string;
-  /** In seconds; 0 is the usual, absent is none. */
+  /** Leeway in seconds. 0 selects the default, and an absent value means no leeway. */
   readonly expirationLeeway: number | undefined;
   readonly notBeforeLeeway: number | undefined;
   readonly clockSkewLeeway: number | undefined;
@@ -69,13 +69,13 @@ export interface JwtRole {
   /** The maximum time since the user last authenticated with the provider; 0 means unlimited. */
   readonly maxAgeSeconds: number;
   readonly terms: StoredTokenTerms | undefined;
-  /** Fields that were last written under their old names. */
+  /** Fields that were last set through their deprecated API names. */
   readonly legacyFieldNames: readonly string[];
   /** `client`, `direct` or `device`. Empty means `client`. */
   readonly callbackMode: string;
-  /** 0 is the usual. */
+  /** Client polling interval, or 0 for the default. */
   readonly pollSeconds: number;
-  /** Its policies have claims in their names, as `repo-{{.repository}}`. */
+  /** Whether policy names are templates over claims, such as `repo-{{.repository}}`. */
   readonly usesPolicyTemplates: boolean;
 }
 export const jwtRoleCodec: wire.MessageCodec<JwtRole> = wire.message({
@@ -109,10 +109,10 @@ export const roleDeletedCodec: wire.MessageCodec<RoleDeleted> = wire.message({
   name: wire.text(1),
 });
 
-/** A user has agreed to it; its client will ask for it. */
+/** An OIDC login that the user has approved and the client has yet to poll for. */
 export interface ConfirmedLogin {
   readonly id: string;
-  /** A JwtLogin. */
+  /** An encoded JwtLogin. */
   readonly login: Uint8Array;
   readonly expiresMs: number;
 }

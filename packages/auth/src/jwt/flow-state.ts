@@ -3,12 +3,15 @@ import type { JwtRole } from './facts.generated.ts';
 import { flowMsMax } from './limits.ts';
 
 /**
- * How a login by browser comes back to the client that began it. `client`: the browser brings the provider's code to it. `direct`: the browser
- * brings it to us, and the client asks. `device`: there is no code, and the client asks.
+ * Delivery mode of an OIDC login.
+ *
+ * - `client`: the browser redirects the authorization code to the client.
+ * - `direct`: the browser redirects the code to Lockstep, and the client polls.
+ * - `device`: there is no redirect, and the client polls.
  */
 export type CallbackMode = 'client' | 'direct' | 'device';
 
-/** Roles that were written before there were several modes have none. */
+/** Returns the role's callback mode. Older roles have none and default to `client`. */
 export function modeOf({ callbackMode }: JwtRole): CallbackMode {
   return callbackMode === 'direct' || callbackMode === 'device' ? callbackMode : 'client';
 }
@@ -17,30 +20,30 @@ interface Beginning {
   readonly mode: CallbackMode;
   readonly roleName: string;
   readonly redirectUri: string;
-  /** Known to the client alone: without it, nobody else can end what it began. */
+  /** Secret nonce chosen by the client, which prevents any other client from completing the flow. */
   readonly clientNonce: string;
-  /** Where the client asked from; shown to the user who is to agree. */
+  /** IP address of the client, displayed on the confirmation page. */
   readonly clientAddress: string;
-  /** The provider's, for devices (RFC 8628); it is worth nothing without our own secret. */
+  /** The provider's device code (RFC 8628). It cannot be redeemed without the OAuth client secret. */
   readonly deviceCode: string;
 }
 
-/** A login by browser, from the address that we give out to the token. */
+/** An OIDC login in progress. */
 export interface Flow extends Omit<Beginning, 'clientNonce'> {
-  /** Names it where something is kept of it; nobody who sees its state knows it. */
+  /** Storage ID of the flow. It cannot be derived from the state without the flow key. */
   readonly id: string;
-  /** Proves to the provider that who spends the code is who asked for it (PKCE, RFC 7636). */
+  /** PKCE code verifier (RFC 7636). */
   readonly codeVerifier: string;
-  /** Comes back in the provider's token, which is so known to be for this very flow. */
+  /** Nonce that binds the ID token to this flow. */
   readonly nonce: string;
-  /** Is in the page that asks the user, and nowhere else. */
+  /** Secret value that appears only in the confirmation page. */
   readonly confirmation: string;
   readonly isBegunBy: (clientNonce: string) => boolean;
 }
 
 /**
- * OAuth's `state` says itself all that there is to know of a flow, under a keyed hash; the secrets of the flow are hashes of it. So nothing is
- * kept of it, strangers who begin thousands fill nothing, and it may end on any node.
+ * Starts an OIDC flow. The flow is encoded in the HMAC-authenticated OAuth `state`, and its secrets are derived from
+ * that state. Nothing is stored, so unauthenticated clients cannot exhaust storage and any node can complete the flow.
  */
 export function beginFlow(
   key: Uint8Array,
@@ -60,7 +63,7 @@ interface Shown extends Omit<Beginning, 'clientNonce'> {
   readonly nonceHash: string;
 }
 
-/** The flow that `state` names; undefined where we didn't begin it, or its time is over. */
+/** Decodes the flow in `state`. Returns undefined if its HMAC is invalid or it has expired. */
 export function findFlow(key: Uint8Array, state: string, nowMs: number): Flow | undefined {
   const [said = '', mark = ''] = state.split('.');
   if (!isSame(derive(key, 'state', said), mark)) return undefined;

@@ -7,7 +7,7 @@ import { type JwtFact, type JwtLogin, jwtLoginCodec, type JwtRole } from './fact
 import { filledPolicies } from './policy-names.ts';
 import { roles } from './write-role.ts';
 
-/** Who the claims, which were verified, are about. Refuses those that the role doesn't let in. */
+/** Derives the user, groups and metadata from verified claims. Throws if the claims do not satisfy the role. */
 export function loginByClaims(role: JwtRole, claims: JsonObject): JwtLogin {
   requireBoundClaims(role, claims);
   const user = requireUser(role, claims);
@@ -22,7 +22,7 @@ export function loginByClaims(role: JwtRole, claims: JsonObject): JwtLogin {
   };
 }
 
-/** Builds the grant from the role's current terms. */
+/** Builds the grant from the role's current token settings. */
 export function grantLogin(role: JwtRole, login: JwtLogin): LoginGrant {
   const terms = restoredTerms(role.terms);
   // The claims are not stored, so the templates cannot be evaluated again.
@@ -40,7 +40,7 @@ export function grantLogin(role: JwtRole, login: JwtLogin): LoginGrant {
   };
 }
 
-/** By the role's terms as they are now. */
+/** Renews a token with the role's current settings. */
 export async function renewLogin(call: Call, held: Held): Promise<Decision<JwtFact>> {
   const login = jwtLoginCodec.decode(held.payload);
   const found = roles.find(call.state, login.roleName);

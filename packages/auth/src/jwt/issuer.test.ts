@@ -41,9 +41,9 @@ it('an empty key set withdraws all keys', async () => {
   await expect(logIn()).rejects.toThrow('no known key');
 });
 
-it('rejects a provider that starts to name another issuer', async () => {
+it('rejects a provider whose issuer changes', async () => {
   const { mount, published, logIn } = await setUp({ oidc_discovery_url: url });
   published.issuer = 'https://other.test';
   mount.advance(keysFreshMs);
-  await expect(logIn()).rejects.toThrow('calls itself https://other.test');
+  await expect(logIn()).rejects.toThrow('reports a different issuer: https://other.test');
 });

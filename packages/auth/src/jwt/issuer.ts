@@ -10,21 +10,26 @@ import type { JwtConfig } from './facts.generated.ts';
 import { configKey } from './keys.ts';
 import { refused } from './validate-token.ts';
 
-/** What a provider tells of itself (OpenID Connect Discovery 1.0 §3). */
+/** OpenID provider metadata (OpenID Connect Discovery 1.0 §3). */
 export interface Provider {
   readonly issuer: string;
   readonly jwksUrl: string;
   readonly authorizationUrl: string;
   readonly tokenUrl: string;
-  /** Undefined where it tells nothing more than its tokens do. */
+  /** Undefined if the provider has no UserInfo endpoint. */
   readonly userInfoUrl: string | undefined;
-  /** For logins by device (RFC 8628). */
+  /** Device authorization endpoint (RFC 8628), if supported. */
   readonly deviceUrl: string | undefined;
-  /** The client's secret goes into the body, since the header is not taken. */
+  /**
+   * Whether to send the client secret in the request body, because the provider does not support Basic authentication.
+   */
   readonly wantsSecretInBody: boolean;
 }
 
-/** The token, once one of the issuer's keys is seen to have signed it. Who else sends one learns nothing of any role. */
+/**
+ * Parses a JWT and verifies its signature and issuer. No role is consulted, so an invalid token reveals nothing about
+ * roles.
+ */
 export async function verifyToken(call: Call, config: JwtConfig, jwt: string): Promise<ParsedToken> {
   const token = parseToken(jwt);
   const allowed = config.algorithms.length === 0 ? undefined : config.algorithms;
@@ -75,7 +80,7 @@ function providerOf(json: unknown): Provider | undefined {
   return provider.issuer === '' || provider.jwksUrl === '' ? undefined : provider;
 }
 
-/** Before a configuration is taken: asks with nothing kept, so that what is written now is what answers. */
+/** Checks that a new configuration's JWKS or discovery URL responds, bypassing the cache. */
 export async function requireReachable(call: Call, config: JwtConfig): Promise<void> {
   if (config.publicKeys.length > 0) return;
   if (config.jwksUrl !== '') {
@@ -88,5 +93,5 @@ export async function requireReachable(call: Call, config: JwtConfig): Promise<v
 /** Prevents one provider from impersonating another (OpenID Connect Discovery 1.0 §4.3). */
 function requireMatchingIssuer(config: JwtConfig, { issuer }: Provider): void {
   if (issuer.replace(/\/+$/, '') !== config.discoveryUrl)
-    throw new LockstepError('invalid-input', `the provider at ${config.discoveryUrl} calls itself ${issuer}`);
+    throw new LockstepError('invalid-input', `the provider at ${config.discoveryUrl} reports a different issuer: ${issuer}`);
 }

@@ -1,7 +1,9 @@
-/** Layout of a JWT or OIDC mount: its roles (see roles/role-name.ts), whom it trusts, and logins that wait for their client. */
+/**
+ * State key of the mount's configuration. A JWT mount also stores confirmed logins and roles (see roles/role-name.ts).
+ */
 export const configKey = 'config';
 
-/** A login that the user has agreed to, until its client asks for it. Falls due when nobody does. */
+/** Returns the key of a confirmed login that awaits its client. The same key schedules its expiry. */
 export function agreedKey(id: string): string {
   return `agreed/${id}`;
 }

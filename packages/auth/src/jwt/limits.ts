@@ -1,20 +1,20 @@
-/** Entries of each list of a role: audiences, scopes, addresses. */
+/** Maximum audiences, scopes or redirect URIs per role. */
 export const roleListMax = 256;
-/** Characters of a role's bound claims in JSON, which are compared at each login. */
+/** Maximum length of a role's bound claims as JSON. They are compared at every login. */
 export const boundClaimsLengthMax: number = 16 * 1024;
-/** Claims that go into a token's metadata; tokens take as many, with the role's name. */
+/** Maximum claim mappings per role. With the role name, they fill a token's 64 metadata entries. */
 export const claimMappingsMax = 63;
-/** Groups that a token may name: the largest directories send some hundreds, and a link to the rest. */
+/** Maximum groups per JWT. Large directories send a few hundred and link to the rest. */
 export const groupsMax = 1000;
-/** Characters of a group's, a person's or a claim's name. */
+/** Maximum length of a group, user or claim name. */
 export const nameLengthMax = 512;
-/** From the address for the browser to the login: time enough to find a phone for the second factor. */
+/** Time allowed to complete an OIDC login, including multi-factor authentication. */
 export const flowMsMax = 300_000;
-/** Seconds between two questions of a client whose user is elsewhere; as in Vault. */
+/** Default polling interval for direct and device logins, as in Vault. */
 export const pollSecondsUsual = 5;
-/** Random bytes of each flow, and of the key by which a mount's flows are known: can't be guessed. */
+/** Random bytes in each flow's state and in the mount's flow key. */
 export const flowBytes = 32;
-/** Logins by browser that each node remembers a moment after their code was spent, see exchange-code.ts. */
+/** Maximum code exchanges cached per node (see exchange-code.ts). */
 export const exchangesMax = 1000;
-/** Characters of an address that a browser is sent to. */
+/** Maximum length of a provider URL or redirect URI. */
 export const addressLengthMax = 2048;

@@ -25,7 +25,7 @@ async function mountWith(role: Raw, config: Raw = {}) {
   const logIn = async (token: string, name = 'a') => await mount.logIn('login', { role: name, jwt: token });
   return { ...mount, logIn };
 }
-/** 'ann' for who got in, or the refusal. */
+/** Returns the user name if the login succeeds, or the error message. */
 async function outcome(role: Raw, claims: Raw): Promise<string> {
   const mount = await mountWith(role);
   const token = await sign(claims);
@@ -38,7 +38,7 @@ async function outcome(role: Raw, claims: Raw): Promise<string> {
   return user === '' ? refused.replace('invalid-input: ', '') : user;
 }
 
-describe('a token that proves nothing', () => {
+describe('an invalid token', () => {
   const [header = '', claims = '', signature = ''] = good.split('.');
   const malformed = 'invalid-input: unsupported or malformed token';
   const unsigned = 'invalid-input: error validating token: error verifying token signature';
@@ -48,36 +48,36 @@ describe('a token that proves nothing', () => {
     ['five parts', `${good}.a.b`, malformed],
     ['padding', `${header}=.${claims}.${signature}`, malformed],
     ['a newline', `${good}\n`, malformed],
-    ['a hundred kilobytes', `${header}.${'a'.repeat(40_000)}.${signature}`, malformed],
+    ['an oversized payload', `${header}.${'a'.repeat(40_000)}.${signature}`, malformed],
     ['an unknown extension', `${part({ alg: 'RS256', crit: ['x'], x: 1 })}.${claims}.${signature}`, malformed],
     ['an unencoded payload', `${part({ alg: 'RS256', b64: false })}.${claims}.${signature}`, malformed],
     [
-      'a claim twice',
+      'a duplicate claim',
       `${header}.${part('{"sub":"ann","sub":"bob"}')}.${signature}`,
       'invalid-input: the token has a dup',
     ],
     [
-      'a claim in capitals too',
+      'claims that differ only in case',
       `${header}.${part({ sub: 'a', SUB: 'b' })}.${signature}`,
       'invalid-input: the token has a',
     ],
-    ['other claims', `${header}.${part({ ...current, sub: 'bob' })}.${signature}`, unsigned],
+    ['modified claims', `${header}.${part({ ...current, sub: 'bob' })}.${signature}`, unsigned],
     ['the algorithm none', `${part({ alg: 'none' })}.${claims}.${signature}`, unsigned],
-    ['a key of its own', `${part({ alg: 'RS256', jku: 'https://a', jwk: {} })}.${claims}.${signature}`, unsigned],
-  ])('is refused for %s, in the same way whether or not there is the role', async (_what, token, message) => {
+    ['an embedded key', `${part({ alg: 'RS256', jku: 'https://a', jwk: {} })}.${claims}.${signature}`, unsigned],
+  ])('is rejected for %s, with the same error whether or not the role exists', async (_what, token, message) => {
     const mount = await mountWith({ bound_subject: 'ann' });
     const refused = await refusal(mount.logIn(token));
     expect(refused).toContain(message);
     expect(await refusal(mount.logIn(token, 'none'))).toBe(refused);
   });
 
-  it('is refused where the public key was taken for a shared secret', async () => {
+  it('is rejected if it uses the public key as an HMAC secret', async () => {
     const mount = await mountWith({ bound_subject: 'ann' });
     const forged = await new SignJWT(current).setProtectedHeader({ alg: 'HS256' }).sign(Buffer.from(publicKey));
     expect(await refusal(mount.logIn(forged))).toContain(unsigned);
   });
 
-  it('is refused for an algorithm that the mount does not take, and for another issuer', async () => {
+  it('is rejected for a disallowed algorithm or a wrong issuer', async () => {
     const other = await mountWith({ bound_subject: 'ann' }, { jwt_supported_algs: 'RS512,ES256' });
     expect(await refusal(other.logIn(good))).toContain(unsigned);
     const mount = await mountWith({ bound_subject: 'ann' }, { jwt_supported_algs: 'RS256', bound_issuer: 'me' });
@@ -86,8 +86,8 @@ describe('a token that proves nothing', () => {
   });
 });
 
-// As OpenBao answered the same tokens.
-describe('a good token logs in, or is refused, by its', () => {
+// Expected results match OpenBao's responses to the same tokens.
+describe('claim validation', () => {
   const noMatch = 'error validating token: invalid audience (aud) claim: audience claim does not match';
   it.each([
     ['x', 'ann'],
@@ -97,11 +97,11 @@ describe('a good token logs in, or is refused, by its', () => {
     [[], noMatch],
     [undefined, noMatch],
     [{ x: 1 }, 'error validating token: the audience (aud) claim must be'],
-  ])('audience %j', async (aud, expected) => {
+  ])('checks audience %j', async (aud, expected) => {
     expect(await outcome({ bound_audiences: 'x,z' }, { ...current, aud })).toContain(expected);
   });
 
-  it('audience where the role has none', async () => {
+  it('rejects an audience if the role binds none', async () => {
     expect(await outcome({ bound_subject: 'ann' }, { ...current, aud: 'x' })).toContain(
       'no audiences bound to the role',
     );
@@ -125,7 +125,7 @@ describe('a good token logs in, or is refused, by its', () => {
     [{ exp: 1e18 }, early, early],
     [{ exp: -1 }, expired, expired],
     [{ exp: String(now + 600) }, 'must be numbers', 'must be numbers'],
-  ])('times %j, with the usual leeways and without', async (times, usual, strict) => {
+  ])('checks times %j, with default and disabled leeways', async (times, usual, strict) => {
     const without = { clock_skew_leeway: -1, expiration_leeway: '-1', not_before_leeway: -1 };
     expect(await outcome({ bound_subject: 'ann' }, { sub: 'ann', ...times })).toContain(usual);
     expect(await outcome({ bound_subject: 'ann', ...without }, { sub: 'ann', ...times })).toContain(strict);
@@ -141,7 +141,7 @@ describe('a good token logs in, or is refused, by its', () => {
     [{ a: ['b', 'c'] }, { a: true }, 'claim "a" does not match'],
     [{ '/o/t~1u': 'x' }, { o: { 't/u': 'x' } }, 'ann'],
     [{ constructor: 'x' }, {}, 'claim "constructor" is missing'],
-  ])('claims, bound to %j: %j', async (bound_claims, claims, expected) => {
+  ])('checks bound claims %j against %j', async (bound_claims, claims, expected) => {
     expect(await outcome({ bound_claims }, { ...current, ...claims })).toContain(expected);
   });
 
@@ -149,7 +149,7 @@ describe('a good token logs in, or is refused, by its', () => {
     [{ a: 'bbb' }, 'ann'],
     [{ a: 'ab' }, 'claim "a" does not match'],
     [{ a: 1 }, 'claim "a" does not match'],
-  ])('claims, bound by globs: %j', async (claims, expected) => {
+  ])('checks glob-bound claims against %j', async (claims, expected) => {
     const role = { bound_claims: { a: ['b*'] }, bound_claims_type: 'glob' };
     expect(await outcome(role, { ...current, ...claims })).toContain(expected);
   });
@@ -163,13 +163,13 @@ describe('a good token logs in, or is refused, by its', () => {
     [{ groups_claim: 'groups' }, { groups: [1] }, '"groups" claim must be a list of at most'],
     [{ claim_mappings: { a: 'A' } }, { a: ['b'] }, "error converting claim 'a' to string"],
     [{ bound_subject: 'bob' }, {}, 'invalid subject (sub) claim'],
-  ])('user, with the role %j and the claims %j', async (role, claims, expected) => {
+  ])('resolves the user for role %j and claims %j', async (role, claims, expected) => {
     expect(await outcome({ bound_subject: 'ann', ...role }, { ...current, ...claims })).toContain(expected);
   });
 });
 
 describe('a login', () => {
-  it("tells groups and metadata, and is renewed by the role's terms as they are then", async () => {
+  it('returns groups and metadata, and renews with the role\'s current settings', async () => {
     const role = { bound_subject: 'ann', groups_claim: '/o/g', claim_mappings: { a: 'A', '/o/t': 'T', gone: 'G' } };
     const mount = await mountWith(role, { default_role: 'a' });
     const grant = await mount.logIn(await sign({ ...current, a: 'b', o: { g: ['dev', 'ops'], t: 'web' } }), '');
@@ -189,7 +189,7 @@ describe('a login', () => {
     expect(await refusal(Promise.resolve(jwt.renew?.(mount.call(), held)))).toContain('role "a" does not exist');
   });
 
-  it('with a good token tells what else is missing', async () => {
+  it('reports an unusable role and missing fields', async () => {
     const mount = await mountWith({ role_type: 'oidc', allowed_redirect_uris: 'https://a' });
     const token = await sign(current);
     expect(await refusal(mount.logIn(token))).toBe('invalid-input: role with oidc role_type is not allowed');
@@ -199,7 +199,7 @@ describe('a login', () => {
   });
 });
 
-describe('is refused:', () => {
+describe('input validation', () => {
   const bound = { user_claim: 'sub', role_type: 'jwt', bound_subject: 'ann' };
   it.each([
     [{}, 'a user claim must be defined on the role'],
@@ -208,12 +208,12 @@ describe('is refused:', () => {
     [{ user_claim: 'sub', role_type: 'saml' }, 'role_type must be one of oidc, jwt'],
     [{ ...bound, claim_mappings: { a: 'role' } }, 'metadata key "role" is reserved'],
     [{ ...bound, claim_mappings: { a: 'x', b: 'x' } }, 'multiple keys are mapped to metadata key "x"'],
-    [{ ...bound, bound_claims: { a: 1 }, bound_claims_type: 'glob' }, 'bound_claims must hold texts only'],
+    [{ ...bound, bound_claims: { a: 1 }, bound_claims_type: 'glob' }, 'bound_claims must contain only strings'],
     [{ ...bound, callback_mode: 'popup' }, 'callback_mode must be one of client, direct, device'],
     [{ ...bound, oauth2_metadata: ['id_token'] }, 'oauth2_metadata must be []'],
     [{ ...bound, verbose_oidc_logging: true }, 'verbose_oidc_logging must be false'],
     [{ ...bound, expiration_leeway: -2 }, 'expiration_leeway must not be negative'],
-  ])('the role %j', async (raw, message) => {
+  ])('rejects the role %j', async (raw, message) => {
     const mount = tryEngine(jwt, { random: randomBytes, startMs });
     expect(await refusal(mount.request('write', 'role/a', raw))).toContain(`invalid-input: ${message}`);
   });
@@ -229,21 +229,21 @@ describe('is refused:', () => {
     [{ jwks_url: 'a' }, 'jwks_url must be an address'],
     [{ ...one, oidc_response_mode: 'form_post' }, 'oidc_response_mode must be "query"'],
     [{ ...one, provider_config: { provider: 'gsuite' } }, 'provider_config must be {"provider": "azure"} or {}'],
-    [{ jwks_url: 'https://a' }, 'this trial has no way out'],
-  ])('the configuration %j', async (raw, message) => {
+    [{ jwks_url: 'https://a' }, 'outbound requests are not configured in this harness'],
+  ])('rejects the configuration %j', async (raw, message) => {
     const mount = tryEngine(jwt, { random: randomBytes, startMs });
     expect(await refusal(mount.request('write', 'config', raw))).toContain(`invalid-input: ${message}`);
   });
 });
 
-describe('a role whose policies have claims in their names', () => {
+describe('a role with templated policy names', () => {
   const role = {
     bound_subject: 'ann',
     token_policies: ['repo-{{.repository}}', 'env-{{ .org.env }}', 'ci'],
     token_policies_template_claims: true,
   };
 
-  it('gives the policies that the claims name', async () => {
+  it('substitutes claims into policy names', async () => {
     const mount = await mountWith(role);
     const { terms } = await mount.logIn(await sign({ ...current, repository: 'Shop', org: { env: 'prod' } }));
     expect(terms.policies).toEqual(['ci', 'env-prod', 'repo-shop']);
@@ -256,11 +256,11 @@ describe('a role whose policies have claims in their names', () => {
       'claim "repository", which a policy of the role names, is missing',
     ],
     [{ repository: 'shop,admin', org: { env: 'prod' } }, expect.stringContaining('must be ascii letters')],
-  ])('lets nobody in with %j', async (claims, message) => {
+  ])('rejects a login with claims %j', async (claims, message) => {
     expect(await outcome(role, { ...current, ...claims })).toEqual(message);
   });
 
-  it('makes nobody root', async () => {
+  it('never grants the root policy', async () => {
     const any = { ...role, token_policies: '{{.repository}}' };
     expect(await outcome(any, { ...current, repository: 'Root' })).toBe('no login gives a root token');
     const tried = mountWith({ ...role, token_policies: '{{repository}}' });

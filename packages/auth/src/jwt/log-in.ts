@@ -7,7 +7,10 @@ import { verifyToken } from './issuer.ts';
 import { requireAudience, requireCurrent, requireSubject, usualLeeways } from './validate-token.ts';
 import { roles } from './write-role.ts';
 
-/** A program logs in by a token that the issuer has given it. Whether there is such a role is told only to who has a good one. */
+/**
+ * Logs in with a JWT. The token is verified first, so only a client with a valid token can learn whether the role
+ * exists.
+ */
 export async function logIn(
   call: Call,
   fields: { readonly role: string; readonly jwt: string },

@@ -26,7 +26,7 @@ afterAll(async () => {
   await provider.close();
 });
 beforeEach(async () => {
-  // The provider has the real clock.
+  // The provider uses the real clock, so the mount must start at the current time.
   mount = tryEngine(oidc, { random: randomBytes, fetch: realFetch, startMs: Date.now() });
   await mount.request('write', 'config', config());
   await mount.request('write', 'role/people', {
@@ -43,13 +43,13 @@ const begin = async (raw: Raw = {}): Promise<string> => {
   const asked = { redirect_uri: redirectUri, client_nonce: 'mine', ...raw };
   return String((await mount.request('write', 'oidc/auth_url', asked)).data?.['auth_url'] as string);
 };
-/** What the browser brings back. */
+/** Follows the auth URL and returns the query parameters of the final redirect. */
 const returned = async (url: string): Promise<Raw> => Object.fromEntries((await provider.browse(url)).searchParams);
 const end = async (raw: Raw): Promise<LoginGrant | undefined> =>
   (await mount.decide('read', 'oidc/callback', { client_nonce: 'mine', ...raw })).login;
 
-describe('a login by browser', () => {
-  it('ends with what the provider says of the user', async () => {
+describe('OIDC login', () => {
+  it('grants a token based on the provider\'s claims', async () => {
     expect(await end(await returned(await begin()))).toMatchObject({
       alias: { name: 'ann' },
       groups: ['dev'],
@@ -63,28 +63,28 @@ describe('a login by browser', () => {
     expect(await refusal(end(await returned(await begin())))).toMatch(/: \[secret\]$/);
   });
 
-  it('can be decided twice, since a code is good once', async () => {
+  it('survives a handler retry although the code is single-use', async () => {
     const back = await returned(await begin());
     expect(await end(back)).toEqual(await end(back));
   });
 
   it.each([
-    ['by another client', { client_nonce: 'theirs' }, 'expired or missing OAuth state'],
+    ['from another client', { client_nonce: 'theirs' }, 'expired or missing OAuth state'],
     ['without its state', { state: '' }, 'expired or missing OAuth state'],
     [
-      'by a code that the provider did not give',
+      'with an unknown code',
       { code: 'guess' },
       'the provider rejected the authorization code: invalid_grant',
     ],
     ['without a code', { code: '' }, 'no code came from the provider'],
-    ['by a refusal of the provider', { error: 'access_denied' }, 'the provider refused: access_denied'],
-    ['by what others wrote', { error: '<script>' }, 'the provider refused: it does not say why'],
-  ])('is not ended %s', async (_how, changed, message) => {
+    ['with a provider error', { error: 'access_denied' }, 'the provider refused: access_denied'],
+    ['with a malformed error code', { error: '<script>' }, 'the provider refused: unknown error'],
+  ])('rejects a callback %s', async (_how, changed, message) => {
     const back = await returned(await begin());
     expect(await refusal(end({ ...back, ...changed }))).toBe(`invalid-input: login failed: ${message}`);
   });
 
-  it('ends in time, by its own code, and while its role lets people in', async () => {
+  it('rejects another flow\'s code, unmatched bound claims and an expired state', async () => {
     const [one, two] = [await returned(await begin()), await returned(await begin())];
     expect(await refusal(end({ ...one, code: two['code'] ?? '' }))).toContain('invalid_grant');
     await mount.request('write', 'role/people', { bound_claims: { email: 'bob@example.com' } });
@@ -93,7 +93,7 @@ describe('a login by browser', () => {
     expect(await refusal(end(one))).toContain('expired or missing OAuth state');
   });
 
-  it('begins only for a role, and to end where that allows', async () => {
+  it('requires an existing role and an allowed redirect URI', async () => {
     const unknown = 'could not be found, or does not allow that redirect_uri';
     expect(await refusal(begin({ role: 'none' }))).toBe(`invalid-input: role "none" ${unknown}`);
     expect(await refusal(begin({ redirect_uri: 'https://evil.example/oidc/callback' }))).toContain(unknown);
@@ -103,7 +103,7 @@ describe('a login by browser', () => {
   });
 });
 
-describe('a client that the browser does not come back to', () => {
+describe('a polling client', () => {
   const ask = async (state: unknown, client_nonce = 'mine') => await mount.logIn('oidc/poll', { state, client_nonce });
   const pending = 'failed-precondition: authorization_pending';
   const role = async (callback_mode: string) =>
@@ -119,7 +119,7 @@ describe('a client that the browser does not come back to', () => {
     expect(await refusal(ask(back['state']))).toContain('expired or missing OAuth state');
   });
 
-  it('gets its login once the user has agreed to it on our page, once', async () => {
+  it('receives its login exactly once, after the user confirms', async () => {
     await role('direct');
     const begun = { redirect_uri: directUri, client_nonce: 'mine' };
     const { auth_url, state, poll_interval } = (await mount.request('write', 'oidc/auth_url', begun)).data ?? {};
@@ -129,7 +129,7 @@ describe('a client that the browser does not come back to', () => {
     const page = (await mount.request('read', 'oidc/callback', back)).raw;
     const html = Buffer.from(page?.body ?? []).toString();
     expect(html).toContain(
-      'A program at the address <b>127.0.0.1</b> asks to be logged in as you, to the role <b>people</b>',
+      'An application at <b>127.0.0.1</b> wants to log in as you with the role <b>people</b>',
     );
     expect(await refusal(ask(state))).toBe(pending);
 
@@ -142,7 +142,7 @@ describe('a client that the browser does not come back to', () => {
     expect(mount.state.due(Number.POSITIVE_INFINITY)).toEqual([]);
   });
 
-  it('that never asks leaves nothing', async () => {
+  it('leaves no state behind if it never collects its login', async () => {
     await role('direct');
     const before = mount.state.size;
     const begun = { redirect_uri: directUri, client_nonce: 'mine' };
@@ -157,7 +157,7 @@ describe('a client that the browser does not come back to', () => {
     expect(mount.state.size).toBe(before);
   });
 
-  it('and has no browser at all shows a code, which the user types elsewhere', async () => {
+  it('logs in with the device flow', async () => {
     await role('device');
     const { user_code, state } = (await mount.request('write', 'oidc/auth_url', { client_nonce: 'mine' })).data ?? {};
     expect(await refusal(ask(state))).toBe(pending);
@@ -166,14 +166,14 @@ describe('a client that the browser does not come back to', () => {
     expect((await ask(state)).metadata).toMatchObject({ role: 'people' });
   });
 
-  it('can’t ask for a login that the browser brings back', async () => {
+  it('cannot poll a client-mode login', async () => {
     const state = new URL(await begin()).searchParams.get('state');
     expect(await refusal(ask(state))).toContain('expired or missing OAuth state');
   });
 });
 
 describe('Entra ID', () => {
-  it('is asked for the groups of people who are in too many for their token', async () => {
+  it('is queried for groups that are omitted from the token', async () => {
     const source = { endpoint: 'https://graph.windows.net/acme/users/ann/getMemberObjects' };
     const large = await startProvider({ _claim_names: { groups: 'src1' }, _claim_sources: { src1: source } });
     const asked: string[] = [];
@@ -196,7 +196,7 @@ describe('Entra ID', () => {
 });
 
 describe('a configuration', () => {
-  it('is taken once the provider answers, and told without its secret', async () => {
+  it('requires a reachable provider and is read without its secret', async () => {
     expect((await mount.request('read', 'config')).data).toMatchObject({
       oidc_client_id: client.id,
       default_role: 'people',
@@ -207,10 +207,10 @@ describe('a configuration', () => {
       'did not return the expected document: status 404',
     );
     const byName = { ...config(), oidc_discovery_url: provider.url.replace('127.0.0.1', 'localhost') };
-    expect(await refusal(mount.request('write', 'config', byName))).toContain('calls itself https://127.0.0.1');
+    expect(await refusal(mount.request('write', 'config', byName))).toContain('reports a different issuer: https://127.0.0.1');
   });
 
-  it('with the keys of an issuer lets its tokens in', async () => {
+  it('with only a JWKS URL enables JWT login but not OIDC', async () => {
     await mount.request('write', 'config', { jwks_url: `${provider.url}/jwks`, jwks_ca_pem: certificate });
     expect(await refusal(begin())).toContain('OIDC login is not configured for this mount');
     expect(await refusal(mount.logIn('login', { role: 'a', jwt: 'a.b.c' }))).toContain(

@@ -5,7 +5,7 @@ import { policyName } from '@lockstep/contract/policy-name';
 
 const placeholder = /\{\{\s*\.([\w.-]+)\s*\}\}/g;
 
-/** Refuses names whose braces hold anything but a claim, or that are none for sure. */
+/** Rejects policy name templates that have unsupported placeholders or cannot produce a valid name. */
 export function requirePolicyNames(names: readonly string[]): void {
   for (const name of names) {
     const plain = name.replaceAll(placeholder, 'a');
@@ -17,8 +17,8 @@ export function requirePolicyNames(names: readonly string[]): void {
 }
 
 /**
- * The policies that somebody's claims name. Refuses who lacks one of them: a policy that is left out may be the one that denies. Nobody
- * becomes root by what stands in a claim.
+ * Substitutes claims into policy name templates. Throws if a claim is missing, because the omitted policy might contain
+ * a deny rule, or if a name resolves to `root`.
  */
 export function filledPolicies(names: readonly string[], claims: JsonObject): readonly string[] {
   const filled = names.map((name) => {

@@ -7,7 +7,7 @@ import { grantLogin, loginByClaims } from './grant.ts';
 import { agreedKey } from './keys.ts';
 import { roles } from './write-role.ts';
 
-/** A client asks whether the user has agreed elsewhere; refused with `authorization_pending` until he has. */
+/** Polls a direct or device login. Throws `authorization_pending` until the user has approved it. */
 export async function pollFlow(
   call: Call,
   fields: { readonly state: string; readonly client_nonce: string },
@@ -31,7 +31,7 @@ export async function pollFlow(
   };
 }
 
-/** A login that nobody has fetched in time. */
+/** Deletes a confirmed login that its client did not collect in time. */
 export function forgetAgreed(key: string): Decision<JwtFact> {
   return { facts: [{ type: 'confirmedLoginDeleted', id: key.slice(agreedKey('').length) }], reply: {} };
 }

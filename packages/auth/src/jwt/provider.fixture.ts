@@ -5,24 +5,24 @@ import { certificate, listenTls, type TlsServer } from '../signed-token/tls-serv
 
 export const client = { id: 'lockstep', secret: 'a-client-secret-of-some-length' };
 export const redirectUri = 'http://localhost:8250/oidc/callback';
-/** Of a mount itself, for logins whose client can't be reached by the browser. */
+/** The mount's own callback URL, used in direct mode. */
 export const directUri = 'https://lockstep.example/v1/auth/oidc/oidc/callback';
 
-/** A certified OpenID provider, at which ann is always logged in. */
+/** A certified OpenID provider that always authenticates the user `ann`. */
 export interface TestProvider extends TlsServer {
-  /** Goes where a browser would go, and returns where it is sent in the end. */
+  /** Follows redirects like a browser and returns the first URL outside the provider. */
   readonly browse: (url: string) => Promise<URL>;
-  /** Types the code that a device shows, and agrees. */
+  /** Approves the device login with this user code. */
   readonly agreeOnDevice: (userCode: string) => Promise<void>;
 }
 
-/** `claims` are in each ID token; `returnTo` is where its client may also send people back. */
+/** Starts a provider that adds `claims` to every ID token. `returnTo` lists additional redirect URIs. */
 export async function startProvider(
   claims: { readonly [name: string]: unknown } = {},
   returnTo: readonly string[] = [],
 ): Promise<TestProvider> {
-  let answer = async (_request: IncomingMessage, _response: ServerResponse): Promise<void> => {};
-  const server = await listenTls(async (request, response) => await answer(request, response));
+  let handle = async (_request: IncomingMessage, _response: ServerResponse): Promise<void> => {};
+  const server = await listenTls(async (request, response) => await handle(request, response));
   const provider = new Provider(server.url, {
     clients: [
       {
@@ -42,7 +42,7 @@ export async function startProvider(
     findAccount: (_context, accountId) => ({ accountId, claims: () => ({ sub: accountId, ...claims }) }),
   });
   const provide = provider.callback();
-  answer = async (request, response) => {
+  handle = async (request, response) => {
     if (request.url?.startsWith('/interaction/') === true) await agree(provider, request, response);
     else await provide(request, response);
   };
@@ -51,7 +51,7 @@ export async function startProvider(
     browse: (url) => browse(url, server.url),
     agreeOnDevice: async (userCode) => {
       const code = await provider.DeviceCode.findByUserCode(userCode.replaceAll('-', ''));
-      if (code === undefined) throw new Error(`no device shows ${userCode}`);
+      if (code === undefined) throw new Error(`unknown user code ${userCode}`);
       const grantId = await grantAll(provider, String(code.params?.['scope']));
       Object.assign(code, {
         accountId: 'ann',
@@ -64,7 +64,7 @@ export async function startProvider(
   };
 }
 
-/** Ann logs in, and grants all that is asked for. */
+/** Logs in as `ann` and grants all requested scopes. */
 async function agree(provider: Provider, request: IncomingMessage, response: ServerResponse): Promise<void> {
   const { params } = await provider.interactionDetails(request, response);
   const consent = { grantId: await grantAll(provider, String(params['scope'])) };
@@ -84,7 +84,7 @@ async function browse(start: string, provider: string): Promise<URL> {
   let url = new URL(start);
   for (let redirects = 0; url.href.startsWith(provider); redirects++) {
     const { status, location, set, body } = await visit(url, [...cookies].map((pair) => pair.join('=')).join('; '));
-    if (location === undefined || redirects > redirectsMax) throw new Error(`${url.href} answers ${status}: ${body}`);
+    if (location === undefined || redirects > redirectsMax) throw new Error(`${url.href} returned ${status}: ${body}`);
     for (const cookie of set) {
       const [name = '', value = ''] = cookie.split(';')[0]?.split(/=(.*)/) ?? [];
       cookies.set(name, value);

@@ -15,7 +15,7 @@ import { roleNameField } from '../roles/role-name.ts';
 import { unsupportedField } from '@lockstep/contract/unsupported-field';
 import { nameLengthMax, roleListMax } from './limits.ts';
 
-/** A leeway that is none, since 0 is the usual one. */
+/** API value that disables a leeway, since 0 selects the default. */
 export const switchedOff = -1;
 
 export function leewayReply(leeway: number | undefined): number {
@@ -23,7 +23,7 @@ export function leewayReply(leeway: number | undefined): number {
 }
 
 function leewayField(description: string): FieldSpec<number | undefined> {
-  const spec = durationField({ description: `${description}; 0 is the usual, -1 none` });
+  const spec = durationField({ description: `${description}; 0 selects the default, -1 disables it` });
   const isOff = (raw: unknown): boolean => raw === -1 || raw === '-1' || raw === '-1s';
   return { ...spec, parse: (name, raw) => (isOff(raw) ? switchedOff : spec.parse(name, raw)) };
 }
@@ -57,41 +57,41 @@ export const roleFields: typeof tokenTermFields &
   ...oldTermFields,
   name: roleNameField,
   role_type: textField({
-    description: 'oidc: people log in by the browser. jwt: programs, by a token',
+    description: 'Role type: oidc for browser login, jwt for login with a token',
     oneOf: ['oidc', 'jwt'],
   }),
-  bound_audiences: listField({ description: 'The token must be for one of these', max: roleListMax }),
-  bound_subject: textField({ description: 'The token must be about this subject', max: nameLengthMax }),
-  bound_claims: objectField({ description: 'The token must have these claims, each with one of its values here' }),
+  bound_audiences: listField({ description: 'Allowed audiences; the aud claim must contain one of them', max: roleListMax }),
+  bound_subject: textField({ description: 'Required subject (sub) claim', max: nameLengthMax }),
+  bound_claims: objectField({ description: 'Required claims, each with one or more allowed values' }),
   bound_claims_type: textField({
-    description: 'string: those values are meant as they are. glob: * in them stands for any text',
+    description: 'Matching mode for bound_claims: string for exact values, glob for * wildcards',
     oneOf: ['string', 'glob'],
   }),
-  claim_mappings: mapField({ description: "Claims that go into the token's metadata, and under which keys" }),
-  user_claim: textField({ description: 'The claim that names who it is, for life', max: nameLengthMax }),
+  claim_mappings: mapField({ description: 'Map from claim names to token metadata keys' }),
+  user_claim: textField({ description: 'Claim that uniquely and permanently identifies the user', max: nameLengthMax }),
   user_claim_json_pointer: booleanField({ description: 'user_claim is a JSON pointer, such as /org/user' }),
   groups_claim: textField({ description: "The claim that lists the user's groups", max: nameLengthMax }),
-  expiration_leeway: leewayField('How long a token is good that does not say until when (exp); usually 150'),
-  not_before_leeway: leewayField('How long before its end a token is good that does not say from when; usually 150'),
-  clock_skew_leeway: leewayField('How far the clocks may be apart; usually 60'),
-  oidc_scopes: listField({ description: 'What to ask the provider for, besides openid', max: roleListMax }),
-  allowed_redirect_uris: listField({ description: 'Where the browser may be sent after the login', max: roleListMax }),
+  expiration_leeway: leewayField('Lifetime of a token without an exp claim (default 150s)'),
+  not_before_leeway: leewayField('Validity before exp of a token without nbf and iat claims (default 150s)'),
+  clock_skew_leeway: leewayField('Allowed clock skew (default 60s)'),
+  oidc_scopes: listField({ description: 'Scopes to request in addition to openid', max: roleListMax }),
+  allowed_redirect_uris: listField({ description: 'Allowed values of redirect_uri', max: roleListMax }),
   max_age: durationField({
-    description: 'How long ago people may have shown the provider who they are; 0 is any time',
+    description: 'Maximum time since the user authenticated with the provider; 0 means no limit',
   }),
   callback_mode: textField({
     description:
-      'client: the browser brings the login back to the program that began it. direct: it brings it here, and the program asks for it. device: there is no browser, and the user types a code elsewhere',
+      'client: the browser redirects to the client. direct: the browser redirects to Lockstep and the client polls. device: the user enters a code on another device and the client polls',
     oneOf: ['client', 'direct', 'device'],
   }),
-  poll_interval: integerField({ description: 'Seconds between two questions of such a program; 0 is 5', max: 60 }),
+  poll_interval: integerField({ description: 'Polling interval in seconds for direct and device logins; 0 selects the default of 5', max: 60 }),
   oauth2_metadata: unsupportedField(
-    "the provider's own tokens are kept from the metadata, which every audit line has",
+    'provider tokens are not stored in metadata, because metadata appears in the audit log',
     [],
   ),
-  oidc_disable_confirmation: unsupportedField('whose browser it was is always asked', false),
+  oidc_disable_confirmation: unsupportedField('direct logins always require confirmation', false),
   token_policies_template_claims: booleanField({
-    description: 'Fill claims into the names of its policies: repo-{{.repository}}',
+    description: 'Substitute claims into policy names, as in repo-{{.repository}}',
   }),
-  verbose_oidc_logging: unsupportedField('what the provider tells of people is not logged', false),
+  verbose_oidc_logging: unsupportedField('user claims are never logged', false),
 };

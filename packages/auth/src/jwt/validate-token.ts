@@ -2,15 +2,15 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { JwtRole } from './facts.generated.ts';
 
-/** Seconds, where a role doesn't say; as in Vault. */
+/** Leeways used if a role sets none, as in Vault. */
 const usualLeeway = { expiration: 150, notBefore: 150, clockSkew: 60 };
 
 type Leeways = Pick<JwtRole, 'expirationLeeway' | 'notBeforeLeeway' | 'clockSkewLeeway'>;
 export const usualLeeways: Leeways = { expirationLeeway: 0, notBeforeLeeway: 0, clockSkewLeeway: 0 };
 
 /**
- * Refuses a token that isn't good yet, or not any more. One that doesn't say until when is good for the expiration leeway from its issue
- * on; one that doesn't say from when, for the other leeway before it expires.
+ * Throws if the token is expired or not yet valid. Without `exp`, it is valid for the expiration leeway after `iat` or
+ * `nbf`. Without `nbf` and `iat`, it is valid for the not-before leeway before `exp`.
  */
 export function requireCurrent(claims: JsonObject, leeways: Leeways, nowMs: number): void {
   const [issued, from, until] = [claims['iat'], claims['nbf'], claims['exp']].map(secondsOf);
@@ -35,7 +35,10 @@ function leewayOf(leeway: number | undefined, usual: number): number {
   return leeway === undefined ? 0 : leeway === 0 ? usual : leeway;
 }
 
-/** Exactly one of the audiences; and none where the role has none, since then the token is meant for somebody else. */
+/**
+ * Requires an exact match with one of the bound audiences. If none is bound, the token must have no audience, since it
+ * would be intended for another service.
+ */
 export function requireAudience(claims: JsonObject, bound: readonly string[]): void {
   const { aud } = claims;
   const audiences = typeof aud === 'string' ? [aud] : aud === undefined ? [] : aud;

@@ -16,7 +16,7 @@ export const roles: Roles<JwtRole> = rolesOf(jwtRoleCodec);
 
 type RoleValues = FieldValues<typeof roleFields>;
 
-/** Makes a role, or changes what is given of one. */
+/** Creates a role, or updates the supplied fields of an existing one. */
 export function writeRole(call: Call, fields: RoleValues): Decision<JwtFact> {
   const found = roles.find(call.state, fields.name);
   const before = found?.role ?? newRole;
@@ -63,7 +63,7 @@ const newRole: JwtRole = {
   clockSkewLeeway: 0,
 };
 
-/** Names with claims in them are held to their rule once a login has filled them in. */
+/** Merges the role's token settings. Templated policy names are fully validated at login, after substitution. */
 function termsOf(
   before: TokenTerms,
   fields: FieldValues<typeof roleFields>,
@@ -95,7 +95,7 @@ function requireBounds(role: JwtRole): void {
   const strange = Object.values(bound)
     .flat()
     .find((value) => typeof value !== 'string');
-  if (strange !== undefined) throw fieldError('bound_claims', `must hold texts only where they are globs`);
+  if (strange !== undefined) throw fieldError('bound_claims', `must contain only strings if bound_claims_type is glob`);
 }
 
 function boundClaimsOf(claims: JsonObject): string {
@@ -148,7 +148,7 @@ export function roleReply(role: JwtRole): JsonObject {
   };
 }
 
-/** An empty list is null to Vault's clients. */
+/** Converts an empty list to null, as Vault clients expect. */
 function listOrNull(list: readonly string[]): readonly string[] | null {
   return list.length === 0 ? null : list;
 }

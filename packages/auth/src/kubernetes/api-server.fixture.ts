@@ -6,18 +6,21 @@ const issuer = 'https://kubernetes.default.svc.cluster.local';
 const reviewer = 'kube-system/reviewer';
 const labels: { readonly [namespace: string]: object } = { shop: { team: 'sales', tier: 'front' } };
 
-/** As Kubernetes answers: service accounts, their tokens, reviews of them, its public keys, labels of namespaces. */
+/** A fake Kubernetes API server with service accounts, TokenReview, a JWKS and namespace labels. */
 export interface ApiServer extends TlsServer {
   readonly accounts: ServiceAccounts;
-  /** From now on requests wait until the server is closed. */
+  /** Makes all later requests hang until the server closes. */
   readonly hang: () => void;
   /** Paths that even the reviewer may not read. */
   readonly forbidden: Set<string>;
-  /** Paths that were asked, in order. */
+  /** Request paths, in order of arrival. */
   readonly asked: readonly string[];
 }
 
-/** Accounts are `namespace/name`; `kube-system/reviewer` alone may review tokens. `nowMs` is the cluster's clock. */
+/**
+ * Starts a fake API server that uses `nowMs` as its clock. Accounts are named `namespace/name`; only
+ * `kube-system/reviewer` may review tokens.
+ */
 export async function startApiServer(nowMs: () => number): Promise<ApiServer> {
   const accounts = new ServiceAccounts(nowMs);
   await accounts.rotateKeys();
@@ -64,7 +67,7 @@ class ServiceAccounts {
     this.#nowMs = nowMs;
   }
 
-  /** Tokens that the former key has signed are not good any more. */
+  /** Replaces the signing key, invalidating all existing tokens. */
   async rotateKeys(): Promise<void> {
     this.#key = { id: randomUUID(), ...(await generateKeyPair('RS256')) };
   }
@@ -74,7 +77,7 @@ class ServiceAccounts {
   }
 
   #requireKey() {
-    if (this.#key === undefined) throw new Error('no key was made');
+    if (this.#key === undefined) throw new Error('no signing key has been generated');
     return this.#key;
   }
 
@@ -108,7 +111,7 @@ class ServiceAccounts {
       .sign(privateKey);
   }
 
-  /** The account of a token that is good for one of the audiences. */
+  /** Returns the token's account if the token is valid for one of the audiences. */
   async find(token: string, audiences: readonly string[]): Promise<string | undefined> {
     const options = { audience: [...audiences], currentDate: new Date(this.#nowMs()) };
     const verified = await jwtVerify(token, this.#requireKey().publicKey, options).catch(() => undefined);

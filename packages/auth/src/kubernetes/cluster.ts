@@ -10,14 +10,14 @@ import { type KubernetesConfig, kubernetesConfigCodec, type KubernetesFact } fro
 import { configKey } from './keys.ts';
 import { resolveConnection } from './pod.ts';
 
-/** How to reach the API server, and what to know of its tokens. */
+/** Resolved API server connection and token validation settings. */
 export interface Cluster {
   readonly url: string;
   readonly ca: string;
-  /** What we show it; undefined where each account's own token must do. */
+  /** Bearer token for the API server. If undefined, the client's own token is used. */
   readonly ownToken: string | undefined;
   readonly config: KubernetesConfig;
-  /** The configuration is the same still when the decision is applied. */
+  /** Expectation that the configuration is unchanged when the decision is applied. */
   readonly unchanged: Expect;
 }
 
@@ -31,30 +31,32 @@ export const configFields: {
   readonly disable_iss_validation: FieldSpec<boolean>;
   readonly verify_locally: FieldSpec<boolean>;
 } = {
-  kubernetes_host: textField({ description: "The API server's address; in a pod, its own unless given", default: '' }),
+  kubernetes_host: textField({ description: 'URL of the API server; defaults to the local cluster when running in a pod', default: '' }),
   kubernetes_ca_cert: textField({
-    description: "The API server's authority in PEM; in a pod, its own unless given",
+    description: 'CA certificate of the API server, in PEM; defaults to the pod\'s CA',
     default: '',
     max: pemLengthMax,
   }),
   token_reviewer_jwt: textField({
     description:
-      "Shown to the API server when it reviews tokens; the default is the pod's token if the host may receive it, else the token under review",
+      'Bearer token for TokenReview requests; defaults to the pod\'s token if the host may receive it, otherwise the token under review',
     default: '',
     max: tokenLengthMax,
   }),
   pem_keys: listField({ description: 'Public keys in PEM, one of which must have signed each token', default: [] }),
-  disable_local_ca_jwt: booleanField({ description: "Leave the pod's own authority and token alone", default: false }),
-  issuer: textField({ description: 'Who must have issued the tokens, where that is looked at', default: '' }),
-  disable_iss_validation: booleanField({ description: 'Do not look at the issuer', default: true }),
+  disable_local_ca_jwt: booleanField({ description: 'Do not use the pod\'s CA certificate and token', default: false }),
+  issuer: textField({ description: 'Required token issuer, if issuer validation is enabled', default: '' }),
+  disable_iss_validation: booleanField({ description: 'Skip issuer validation', default: true }),
   verify_locally: booleanField({
     description:
-      "Verify tokens by pem_keys or the API server's published keys and don't ask it about each: faster, but the token of a deleted account or pod is good until it expires",
+      'Verify tokens with pem_keys or the API server\'s JWKS instead of TokenReview. This is faster, but tokens of deleted accounts or pods stay valid until they expire',
     default: false,
   }),
 };
 
-/** Replaces the whole configuration, as in Vault. Refuses one that can't reach a cluster from this node. */
+/**
+ * Replaces the whole configuration, as in Vault. Throws if this node cannot resolve an API server URL and CA from it.
+ */
 export async function writeConfig(
   call: Call,
   fields: FieldValues<typeof configFields>,
@@ -108,7 +110,7 @@ function configReply(config: KubernetesConfig): JsonObject {
 const decodeConfig = memoise((bytes) => kubernetesConfigCodec.decode(bytes));
 const noConfig: KubernetesConfig = { ...kubernetesConfigCodec.initial, ignoresIssuer: true };
 
-/** The cluster as it was configured; for the rest, and without any configuration, that of the pod in which this node runs. */
+/** Resolves the mount's cluster connection, taking any missing settings from this node's pod. */
 export async function findCluster(call: Call): Promise<Cluster> {
   const { value, unchanged } = observe(call.state, configKey);
   const config = value === undefined ? noConfig : decodeConfig(value);
@@ -116,7 +118,7 @@ export async function findCluster(call: Call): Promise<Cluster> {
   if (url === undefined || ca === undefined)
     throw new LockstepError(
       'failed-precondition',
-      'could not load backend configuration: the mount has none, and this node runs in no pod',
+      'could not load backend configuration: the mount has none, and this node is not running in a pod',
     );
   return { url, ca, ownToken: token, config, unchanged };
 }

@@ -42,10 +42,10 @@ async function configure(raw: Raw = {}, server = api): Promise<void> {
 const logIn = async (jwt: string, name = 'web') => await mount.logIn('login', { role: name, jwt });
 
 describe.each([
-  ['asks the API server', {}],
-  ['verifies by its keys', { verify_locally: true }],
+  ['uses TokenReview', {}],
+  ['verifies tokens locally', { verify_locally: true }],
 ])('a mount that %s', (_how, config) => {
-  it('lets a service account in, by what is proven of it', async () => {
+  it('authenticates a service account and returns its metadata', async () => {
     await configure(config);
     const uid = api.accounts.uidOf('shop/web');
     expect(await logIn(await api.accounts.token('shop/web'), 'WEB')).toMatchObject({
@@ -56,7 +56,7 @@ describe.each([
     });
   });
 
-  it('refuses in one way what proves nothing, whether or not there is such a role', async () => {
+  it('returns the same error for all invalid tokens, whether or not the role exists', async () => {
     await configure(config);
     const good = await api.accounts.token('shop/web');
     const [header, claims, signature] = good.split('.');
@@ -69,7 +69,7 @@ describe.each([
     expect(await refusal(logIn(good, 'none'))).toBe('invalid-input: invalid role name "none"');
   });
 
-  it('tells the right audience from a wrong one', async () => {
+  it('validates the audience', async () => {
     await configure(config);
     await mount.request('write', 'role/vault', { ...role, audience: 'vault' });
     const [forVault, forApi] = [
@@ -81,7 +81,7 @@ describe.each([
     expect(await refusal(logIn(forVault))).toBe(refused);
   });
 
-  it('refuses accounts that the role does not name', async () => {
+  it('rejects accounts that are not bound to the role', async () => {
     await configure(config);
     expect(await refusal(logIn(await api.accounts.token('shop/db')))).toBe(
       'denied: service account name not authorized',
@@ -93,21 +93,21 @@ describe.each([
     );
   });
 
-  it('takes tokens of new keys at once, and none of the old ones after a while', async () => {
+  it('accepts new keys and rejects old ones after rotation', async () => {
     await configure(config);
     const old = await api.accounts.token('shop/web');
     await logIn(old);
     await api.accounts.rotateKeys();
     mount.advance(5 * 60_000);
-    // Its reviewer's token is signed by the new key too.
+    // The reviewer token must also be reissued with the new key.
     await configure(config);
     expect(await refusal(logIn(old))).toBe(refused);
     await logIn(await api.accounts.token('shop/web'));
   });
 });
 
-describe('an API server', () => {
-  it('tells of an account that was deleted', async () => {
+describe('API server requests', () => {
+  it('detect a deleted account', async () => {
     const own = await startApiServer(() => mount.nowMs());
     try {
       await configure({}, own);
@@ -120,34 +120,34 @@ describe('an API server', () => {
     }
   });
 
-  it('that is down, or refuses its reviewer, is told from a token that is not good', async () => {
+  it('report an outage or a rejected reviewer as unavailable', async () => {
     const own = await startApiServer(() => mount.nowMs());
     await configure({ token_reviewer_jwt: await own.accounts.token('shop/db') }, own);
     const jwt = await own.accounts.token('shop/web');
     expect(await refusal(logIn(jwt))).toContain(
-      'unavailable: the API server reviews no tokens for this mount: status 403',
+      'unavailable: the TokenReview request failed: status 403',
     );
     await configure({ token_reviewer_jwt: 'old' }, own);
-    expect(await refusal(logIn(jwt))).toContain('the reviewer token is not good any more');
+    expect(await refusal(logIn(jwt))).toContain('the reviewer token is no longer valid');
     await own.close();
     expect(await refusal(logIn(jwt))).toContain('unavailable: ');
   });
 
-  it('that hangs holds so many logins and no more, and no other request', async () => {
+  it('are bounded if the server hangs, and do not block other requests', async () => {
     const own = await startApiServer(() => mount.nowMs());
     await configure({}, own);
     const jwt = await own.accounts.token('shop/web');
     own.hang();
     // Logins read the pod's files first, so any of them may be the last to arrive.
     const waiting = Array.from({ length: reviewsAtOnceMax + 1 }, () => refusal(logIn(jwt)));
-    expect(await Promise.race(waiting)).toContain('unavailable: too many logins wait');
+    expect(await Promise.race(waiting)).toContain('unavailable: too many logins are waiting');
     expect((await mount.request('read', 'role/web')).data).toBeDefined();
     await own.close();
     const errors = await Promise.all(waiting);
     expect(errors.filter((error) => error === 'unavailable: no answer')).toHaveLength(reviewsAtOnceMax);
   });
 
-  it('tells the labels of namespaces, for roles that select by them', async () => {
+  it('fetch namespace labels for roles with a selector', async () => {
     await configure();
     const select = async (team: string): Promise<void> =>
       void (await mount.request('write', 'role/sales', {
@@ -162,7 +162,7 @@ describe('an API server', () => {
     );
   });
 
-  it('is not asked about each token by a mount that verifies them itself', async () => {
+  it('are not made for each login with verify_locally', async () => {
     await configure({ verify_locally: true });
     await logIn(await api.accounts.token('shop/web'));
     const before = api.asked.length;
@@ -180,7 +180,7 @@ it('rewriting the configuration discards cached keys', async () => {
   expect(await refusal(logIn(token))).toBe(refused);
 });
 
-describe('in a pod', () => {
+describe('pod defaults', () => {
   it('a mount needs no configuration, and reads the token again when it changes', async () => {
     const folder = await mkdtemp(join(tmpdir(), 'lockstep-pod-'));
     try {
@@ -194,7 +194,7 @@ describe('in a pod', () => {
       await logIn(await api.accounts.token('shop/web'));
       mount.advance(3_600_000);
       expect(await refusal(logIn(await api.accounts.token('shop/web')))).toContain(
-        'the reviewer token is not good any more',
+        'the reviewer token is no longer valid',
       );
       await writeFile(join(folder, 'token'), await api.accounts.token('kube-system/reviewer'));
       await logIn(await api.accounts.token('shop/web'));
@@ -204,7 +204,7 @@ describe('in a pod', () => {
     }
   });
 
-  it('or not, a mount without a cluster says so', async () => {
+  it('an unconfigured mount outside a pod reports the missing configuration', async () => {
     await mount.request('write', 'role/web', role);
     expect(await refusal(logIn('x'))).toContain('failed-precondition: could not load backend configuration');
   });
@@ -237,7 +237,7 @@ describe('a configuration', () => {
     expect(await refusal(logIn(await api.accounts.token('shop/web')))).toBe(refused);
   });
 
-  it('with public keys takes only what one of them has signed', async () => {
+  it('with pem_keys rejects tokens signed by other keys', async () => {
     await configure({ pem_keys: [certificate] });
     expect(await refusal(logIn(await api.accounts.token('shop/web')))).toBe(refused);
   });
@@ -256,7 +256,7 @@ describe('a role', () => {
     expect(await refusal(mount.request('write', 'role/new', raw))).toContain(`invalid-input: ${message}`);
   });
 
-  it('is read as it was written', async () => {
+  it('returns the stored fields', async () => {
     await mount.request('write', 'role/web', { ...role, audience: 'vault', ttl: '1h' });
     expect((await mount.request('read', 'role/web')).data).toMatchObject({
       alias_name_source: 'serviceaccount_uid',
@@ -271,7 +271,7 @@ describe('a role', () => {
     expect((await mount.request('list', 'role')).data).toEqual({ keys: ['web'] });
   });
 
-  it('that was deleted or names others now renews no token', async () => {
+  it('blocks renewal once it is deleted or no longer binds the account', async () => {
     await configure();
     const { payload } = await logIn(await api.accounts.token('shop/web'));
     const renew = async () =>

@@ -1,4 +1,4 @@
-// START HERE: one row for each route. Pods log in with the token of their service account.
+// Routes of the Kubernetes auth method. Pods log in with their service account token.
 import { defineEngine, type Engine, type Route, routesOf } from '@lockstep/contract/engine';
 import { textField } from '@lockstep/contract/fields';
 import { listNames, pageFields } from '../roles/list-names.ts';
@@ -13,26 +13,26 @@ import { roleFields, roleReply, roles, writeRole } from './write-role.ts';
 const route = routesOf<KubernetesFact>();
 const named = { name: roleNameField };
 const loginFields = {
-  role: textField({ description: 'Which role to log in to', default: '' }),
-  // What is longer is refused as any other token that isn't good.
+  role: textField({ description: 'Role name', default: '' }),
+  // The field limit is generous so that an oversized token gets the same error as any invalid token.
   jwt: textField({ description: "The service account's token", default: '', max: 2 * tokenLengthMax }),
 };
 
 // biome-ignore format: a table, one row for each route
 const routes: readonly Route<KubernetesFact>[] = [
-  route({ operation: 'write', path: 'config', summary: 'how to reach the cluster; a node in one of its pods knows by itself', fields: configFields, handle: writeConfig }),
-  route({ operation: 'read', path: 'config', summary: 'read that', fields: {}, handle: readConfig }),
-  route({ operation: 'list', path: 'role', summary: 'names of the roles', fields: pageFields, handle: async (call, page) => ({ reply: { data: { keys: await listNames(call, rolePrefix, page) } } }) }),
-  route({ operation: 'write', path: 'role/:name', summary: 'make or change a role', fields: roleFields, exists: (call, { name }) => roles.find(call.state, name) !== undefined, handle: writeRole }),
-  route({ operation: 'read', path: 'role/:name', summary: 'read a role', fields: named, handle: (call, { name }) => ({ reply: { data: roleReply(roles.require(call.state, name).role) } }) }),
-  route({ operation: 'delete', path: 'role/:name', summary: 'delete a role', fields: named, handle: (call, { name }) => ({ facts: roles.find(call.state, name) === undefined ? [] : [{ type: 'roleDeleted', name }], reply: {} }) }),
-  route({ operation: 'write', path: 'login', summary: 'log in', fields: loginFields, isPublic: true, handle: logIn }),
+  route({ operation: 'write', path: 'config', summary: 'Configure the API server connection; optional when running in a pod', fields: configFields, handle: writeConfig }),
+  route({ operation: 'read', path: 'config', summary: 'Read the configuration', fields: {}, handle: readConfig }),
+  route({ operation: 'list', path: 'role', summary: 'List roles', fields: pageFields, handle: async (call, page) => ({ reply: { data: { keys: await listNames(call, rolePrefix, page) } } }) }),
+  route({ operation: 'write', path: 'role/:name', summary: 'Create or update a role', fields: roleFields, exists: (call, { name }) => roles.find(call.state, name) !== undefined, handle: writeRole }),
+  route({ operation: 'read', path: 'role/:name', summary: 'Read a role', fields: named, handle: (call, { name }) => ({ reply: { data: roleReply(roles.require(call.state, name).role) } }) }),
+  route({ operation: 'delete', path: 'role/:name', summary: 'Delete a role', fields: named, handle: (call, { name }) => ({ facts: roles.find(call.state, name) === undefined ? [] : [{ type: 'roleDeleted', name }], reply: {} }) }),
+  route({ operation: 'write', path: 'login', summary: 'Log in with a service account token', fields: loginFields, isPublic: true, handle: logIn }),
 ];
 
 export const kubernetes: Engine = defineEngine<KubernetesFact>({
   class: 'auth',
   kind: 'kubernetes',
-  description: "logins of Kubernetes' service accounts",
+  description: 'Login with a Kubernetes service account token',
   facts: kubernetesFacts,
   routes,
   apply,

@@ -2,7 +2,7 @@
 import * as wire from '@lockstep/contract/wire';
 import { type StoredTokenTerms, storedTokenTermsCodec } from '@lockstep/contract/token-terms.generated';
 
-/** How the cluster is reached. What is empty is found in the node's own pod. */
+/** Connection settings for the Kubernetes API server. Empty fields default to the values in the node's own pod. */
 export interface KubernetesConfig {
   readonly host: string;
   /** PEM. */
@@ -31,14 +31,14 @@ export interface KubernetesRole {
   readonly name: string;
   readonly accountNames: readonly string[];
   readonly namespaces: readonly string[];
-  /** JSON of a LabelSelector. */
+  /** A Kubernetes LabelSelector as JSON. */
   readonly namespaceSelector: string;
   /** Empty means the API server's audience. */
   readonly audience: string;
-  /** serviceaccount_uid or serviceaccount_name. */
+  /** Source of the alias name: serviceaccount_uid or serviceaccount_name. */
   readonly aliasNameSource: string;
   readonly terms: StoredTokenTerms | undefined;
-  /** Fields that were last written under their old names. */
+  /** Fields that were last set through their deprecated API names. */
   readonly legacyFieldNames: readonly string[];
 }
 export const kubernetesRoleCodec: wire.MessageCodec<KubernetesRole> = wire.message({

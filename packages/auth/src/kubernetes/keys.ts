@@ -1,2 +1,2 @@
-/** Layout of a Kubernetes mount: its roles (see roles/role-name.ts), and how it reaches the cluster. */
+/** State key of the mount's configuration. For role keys, see roles/role-name.ts. */
 export const configKey = 'config';

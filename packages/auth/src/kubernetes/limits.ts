@@ -1,11 +1,11 @@
-/** Names and namespaces of one role. */
+/** Maximum bound service account names or namespaces per role. */
 export const boundNamesMax = 256;
-/** Characters of a label selector: some dozens of expressions. */
+/** Maximum length of a label selector, enough for a few dozen expressions. */
 export const selectorLengthMax = 8192;
 /**
- * Logins of one mount that wait for the API server at once, on each node. When it is slow they would pile up and take the room of other
- * requests: more are refused at once, to be tried again.
+ * Maximum concurrent TokenReviews per mount and node. Further logins fail with a retryable error, so a slow API server
+ * cannot starve other requests.
  */
 export const reviewsAtOnceMax = 128;
-/** A review holds the token and the account's groups. */
+/** Maximum size of an API server response. A TokenReview includes the token and the account's groups. */
 export const answerBytesMax: number = 256 * 1024;

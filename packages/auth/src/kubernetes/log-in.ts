@@ -16,8 +16,8 @@ import { proveAccount, type ServiceAccount } from './prove-account.ts';
 import { roles } from './write-role.ts';
 
 /**
- * A service account logs in by its token. Only one that has proven who it is learns more than that it is refused, so that nobody else can
- * find out which roles there are.
+ * Logs in with a service account token. Detailed errors are returned only after the token is verified, so
+ * unauthenticated clients cannot enumerate roles.
  */
 export async function logIn(
   call: Call,
@@ -27,7 +27,7 @@ export async function logIn(
   if (fields.jwt === '') throw new LockstepError('invalid-input', 'missing jwt');
   const found = roles.find(call.state, fields.role);
   const cluster = await findCluster(call);
-  // For a role that isn't there any audience would do: '' has it told from a token that isn't good.
+  // For an unknown role, accept any audience (''), so that a valid token gets the "invalid role name" error.
   const audience = found === undefined ? '' : found.role.audience === '' ? undefined : found.role.audience;
   const account = await proveAccount(call, cluster, { jwt: fields.jwt, audience });
   if (account === undefined) throw new LockstepError('denied', 'permission denied');
@@ -70,7 +70,7 @@ async function requireBound(
   if (!requireSelector('bound_service_account_namespace_selector', role.namespaceSelector)(labels)) throw elsewhere();
 }
 
-/** As far as the role itself tells. */
+/** Checks the role's name and namespace lists, which needs no API server request. */
 function requireListed(
   role: KubernetesRole,
   { name, namespace }: { readonly name: string; readonly namespace: string },

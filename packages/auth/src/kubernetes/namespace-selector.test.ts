@@ -23,7 +23,7 @@ describe('a selector', () => {
     ['[]', 'must be an object'],
     ['{}', 'must not be empty'],
     ['{"matchlabels":{"a":"b"}}', 'has "matchlabels"'],
-    ['{"matchLabels":{"a":1}}', 'must have texts'],
+    ['{"matchLabels":{"a":1}}', 'must have string values'],
     ['{"matchExpressions":{}}', 'must have a list'],
     ['{"matchExpressions":[{"key":"a","operator":"Equals","values":["b"]}]}', 'has an invalid matchExpression'],
     ['{"matchExpressions":[{"key":"a","operator":"In"}]}', 'has an invalid matchExpression'],

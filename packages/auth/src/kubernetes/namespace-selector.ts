@@ -7,8 +7,8 @@ export interface Labels {
 type Requirement = (labels: Labels) => boolean;
 
 /**
- * Kubernetes' LabelSelector (`matchLabels`, `matchExpressions`), written in JSON: whether labels fulfil all of it. Refuses what is none,
- * naming the field; an empty one too, since it would be every namespace.
+ * Parses a JSON Kubernetes LabelSelector (`matchLabels`, `matchExpressions`) into a predicate. Throws a field error if
+ * it is malformed or empty, since an empty selector would match every namespace.
  */
 export function requireSelector(field: string, json: string): Requirement {
   const refuse = (rule: string, cause?: unknown): never => {
@@ -25,7 +25,7 @@ export function requireSelector(field: string, json: string): Requirement {
   const [stray] = Object.keys(unknown);
   if (stray !== undefined) return refuse(`has "${stray}"; it can have matchLabels and matchExpressions`);
   if (!isObject(matchLabels) || Object.values(matchLabels).some((value) => typeof value !== 'string'))
-    return refuse('must have texts in matchLabels');
+    return refuse('must have string values in matchLabels');
   if (!Array.isArray(matchExpressions)) return refuse('must have a list in matchExpressions');
   const requirements = [
     ...Object.entries(matchLabels).map(

@@ -55,7 +55,7 @@ function ownApiServer(environment: Call['environment']): string | undefined {
   return address === undefined ? undefined : `https://${address.includes(':') ? `[${address}]` : address}:${port}`;
 }
 
-/** Not cached: Kubernetes rotates the token, and the files are in memory. */
+/** Reads a service account file. It is not cached, because Kubernetes rotates the token and the files are in memory. */
 async function readPodFile(environment: Call['environment'], name: string): Promise<string | undefined> {
   const folder = environment['LOCKSTEP_POD_FILES'] ?? '/var/run/secrets/kubernetes.io/serviceaccount';
   const text = (await readFile(join(folder, name), 'utf8').catch(() => '')).trim();

@@ -9,22 +9,25 @@ import type { Cluster } from './cluster.ts';
 import { configKey } from './keys.ts';
 import { answerBytesMax, reviewsAtOnceMax } from './limits.ts';
 
-/** A service account that has proven who it is. */
+/** An authenticated Kubernetes service account. */
 export interface ServiceAccount {
   readonly namespace: string;
   readonly name: string;
   readonly uid: string;
-  /** What its token is for. */
+  /** Audiences for which the account's token is valid. */
   readonly audiences: readonly string[];
 }
 
-/** `audience` is the one that the token should be for; undefined is the API server's own, and '' any. */
+/** A token and its expected audience: undefined for the API server's own, or '' for any. */
 interface Presented {
   readonly jwt: string;
   readonly audience: string | undefined;
 }
 
-/** Whose token it is; undefined where it isn't good. Rejects with `unavailable` where nobody can tell. */
+/**
+ * Returns the token's service account, or undefined if the token is invalid. Throws `unavailable` if it cannot be
+ * checked.
+ */
 export async function proveAccount(
   call: Call,
   cluster: Cluster,
@@ -56,13 +59,13 @@ function isFromIssuer({ config }: Cluster, { claims }: ParsedToken): boolean {
   return config.ignoresIssuer || claims['iss'] === wanted;
 }
 
-/** Asks the API server, which knows whether account and pod still exist (TokenReview). */
+/** Submits a TokenReview, which also checks that the service account and pod still exist. */
 async function reviewToken(
   call: Call,
   cluster: Cluster,
   { token, audience }: { readonly token: ParsedToken; readonly audience: string | undefined },
 ): Promise<ServiceAccount | undefined> {
-  // The token's own audiences besides, so that a good one for something else can be told from a bad one.
+  // Include the token's own audiences, to distinguish a wrong audience from an invalid token.
   const wanted = audience === undefined ? [] : [audience, ...audiencesOf(token)].filter((one) => one !== '');
   const audiences = wanted.length === 0 ? {} : { audiences: [...new Set(wanted)] };
   const answer = await call
@@ -86,23 +89,23 @@ async function reviewToken(
   if (!isObject(review) || !isObject(review['status']))
     throw new LockstepError(
       'unavailable',
-      `the API server reviews no tokens for this mount: status ${answer.status}${hintOf(answer.status)}`,
+      `the TokenReview request failed: status ${answer.status}${hintOf(answer.status)}`,
     );
   return accountInReview(review['status'], audience);
 }
 
 function hintOf(status: number): string {
-  if (status === 401) return '; the reviewer token is not good any more';
+  if (status === 401) return '; the reviewer token is no longer valid';
   return status === 403 ? '; the reviewer needs the cluster role system:auth-delegator' : '';
 }
 
-/** Counts the reviews under way. */
+/** Limits the number of in-flight TokenReviews. */
 class Reviews {
   #count = 0;
 
   async run<T>(review: () => Promise<T>): Promise<T> {
     if (this.#count >= reviewsAtOnceMax)
-      throw new LockstepError('unavailable', 'too many logins wait for the API server already');
+      throw new LockstepError('unavailable', 'too many logins are waiting for the API server');
     this.#count += 1;
     try {
       return await review();
@@ -118,16 +121,19 @@ function accountInReview(
 ): ServiceAccount | undefined {
   const { authenticated, user, audiences } = status;
   if (authenticated !== true || !isObject(user)) return undefined;
-  // An API server that knows no audiences tells none: then the token is good for itself only.
+  // An API server without audience support returns none. The token is then valid only for the API server.
   const told = Array.isArray(audiences) ? audiences.filter((one) => typeof one === 'string') : [];
   return accountOf(user['username'], user['uid'], audience === undefined ? [] : told);
 }
 
-/** What the claims of a verified token say. It must be current, and be for the API server where nothing else is asked for. */
+/**
+ * Extracts the account from a verified token. The token must be unexpired and, if no audience is specified, intended
+ * for the API server.
+ */
 function accountInClaims(token: ParsedToken, nowMs: number, audience: string | undefined): ServiceAccount | undefined {
   const { exp, nbf, iss, sub } = token.claims;
   const bound = token.claims['kubernetes.io'];
-  // Tokens without an end are those of old Secrets. Only the API server knows whether such a one was taken back.
+  // Reject legacy Secret tokens, which never expire. Only the API server knows whether they were revoked.
   if (typeof exp !== 'number' || nowMs >= exp * 1000) return undefined;
   if (nbf !== undefined && !(typeof nbf === 'number' && nowMs >= nbf * 1000)) return undefined;
   const audiences = audiencesOf(token);

@@ -27,24 +27,24 @@ export const roleFields: typeof tokenTermFields &
   ...oldTermFields,
   name: roleNameField,
   bound_service_account_names: listField({
-    description: 'Service accounts that may log in; * stands for any text',
+    description: 'Allowed service account names, with * wildcards',
     max: boundNamesMax,
   }),
   bound_service_account_namespaces: listField({
-    description: 'Their namespaces; * stands for any text',
+    description: 'Allowed namespaces, with * wildcards',
     max: boundNamesMax,
   }),
   bound_service_account_namespace_selector: textField({
-    description: 'Or namespaces with these labels: a LabelSelector in JSON',
+    description: 'JSON LabelSelector for additional allowed namespaces',
     max: selectorLengthMax,
   }),
-  audience: textField({ description: "What the accounts' tokens must be for; the API server unless given" }),
+  audience: textField({ description: 'Required token audience; defaults to the API server\'s' }),
   alias_name_source: textField({
-    description: 'Whether an account is known by its uid, or by its name and so again when it was made anew',
+    description: 'Source of the alias name: serviceaccount_uid, or serviceaccount_name to keep the alias when an account is recreated',
   }),
 };
 
-/** Makes a role, or changes what is given of one. */
+/** Creates a role, or updates the supplied fields of an existing one. */
 export function writeRole(call: Call, fields: FieldValues<typeof roleFields>): Decision<KubernetesFact> {
   const found = roles.find(call.state, fields.name);
   const before = found?.role;
@@ -76,7 +76,7 @@ function requireBounds(role: KubernetesRole): void {
       'invalid-input',
       '"bound_service_account_namespaces" can not be empty if "bound_service_account_namespace_selector" is not set',
     );
-  // Who writes both has one of them wrong, and * would win in silence.
+  // Mixing * with names is probably a mistake, because * would silently allow everything.
   if ([accountNames, namespaces].some((names) => names.length > 1 && names.includes('*')))
     throw new LockstepError('invalid-input', 'can not mix "*" with values');
   if (!aliasNameSources.includes(aliasNameSource))

@@ -22,7 +22,7 @@ export function apply(state: WritableState, fact: LdapFact): undefined {
       return undefined;
     case 'loginFailed':
       countFailure(state, fact);
-      // Any name may be tried: none is remembered for longer than it counts.
+      // Clients can try arbitrary usernames, so delete each failure record once it has no effect.
       state.wake(failuresKey(fact.name), fact.atMs + Math.max(fact.lockedMs, fact.resetMs));
       return undefined;
     case 'failuresReset':

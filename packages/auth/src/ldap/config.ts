@@ -10,7 +10,7 @@ import { defaultUserFilter, requireFilter } from './filter.ts';
 import { configKey } from './keys.ts';
 import { connectSecondsUsual, requestSecondsUsual, secondsMax } from './limits.ts';
 
-/** As Vault's. */
+/** Default LDAP configuration, matching Vault's. */
 const usual: LdapConfig = {
   ...ldapConfigCodec.initial,
   urls: ['ldap://127.0.0.1'],
@@ -32,7 +32,7 @@ export function findConfig(call: Pick<Call, 'state'>): { readonly config: LdapCo
   return { config: stored.value === undefined ? usual : decode(stored.value), unchanged: stored.unchanged };
 }
 
-/** Changes what is given, and leaves the rest. */
+/** Updates the supplied configuration fields and keeps the rest. */
 export function writeConfig(call: Call, given: GivenConfig): Decision<LdapFact> {
   const before = findConfig(call).config;
   const pageSize = given.max_page_size ?? writtenPageSize(before);
@@ -101,7 +101,7 @@ function isReadable({ urls, startsTls }: LdapConfig): boolean {
   return !startsTls && urls.map((url) => new URL(url)).some((url) => url.protocol === 'ldap:' && !isHere(url.hostname));
 }
 
-/** All but the password and the key. */
+/** Returns the configuration, omitting the bind password and client key. */
 export function readConfig(call: Call): Decision<LdapFact> {
   const { config } = findConfig(call);
   const data: JsonObject = {

@@ -1,4 +1,4 @@
-// One question to the directory: a connection of its own, which ends with it.
+// LDAP connection handling. Each login or renewal opens its own connection and closes it afterwards.
 import { connect as connectPlainly } from 'node:net';
 import { type ConnectionOptions, type SecureVersion, connect as connectSecurely } from 'node:tls';
 import type { Call } from '@lockstep/contract/engine';
@@ -16,7 +16,7 @@ const secureVersions: { readonly [version: string]: SecureVersion } = {
   tls13: 'TLSv1.3',
 };
 
-/** Asks one server after the other until there is an answer; refuses with `unavailable` where none gives any. */
+/** Runs `operation` against each configured server until one responds. Throws `unavailable` if none does. */
 export async function askDirectory<T>(
   call: Pick<Call, 'signal'>,
   config: LdapConfig,
@@ -39,12 +39,13 @@ export async function askDirectory<T>(
       await client.unbind().catch(() => undefined);
     }
   }
-  throw new LockstepError('unavailable', `no directory answers at ${config.urls.join(', ')}`, { cause });
+  throw new LockstepError('unavailable', `no LDAP server responded at ${config.urls.join(', ')}`, { cause });
 }
 
 function clientOf(config: LdapConfig, url: string): Client {
   let isUsed = false;
-  // The library connects again by itself: then it would ask as nobody, or send passwords that StartTLS should hide.
+  // Block the library's automatic reconnect: the new connection would be anonymous and would send passwords without
+  // StartTLS.
   const once = (): void => {
     if (isUsed) throw new Error('the connection has ended');
     isUsed = true;
@@ -76,10 +77,10 @@ function tlsOptions(config: LdapConfig, url: string): ConnectionOptions {
   };
 }
 
-/** Busy or unavailable: it says nothing of the password. */
+/** LDAP result codes `busy` and `unavailable`, which do not indicate a wrong password. */
 const noAnswerCodes = new Set([51, 52]);
 
-/** Whether the directory takes that password. */
+/** Binds as `dn` and reports whether the server accepted the password. */
 export async function isPasswordOf(directory: Directory, dn: string, password: string): Promise<boolean> {
   try {
     await directory.bind(dn, password);
@@ -90,7 +91,7 @@ export async function isPasswordOf(directory: Directory, dn: string, password: s
   }
 }
 
-/** An attribute's values as texts, in the directory's order. */
+/** Returns an attribute's values as strings, in server order. */
 export function valuesOf(entry: Entry, attribute: string): readonly string[] {
   const found = Object.entries(entry).find(([name]) => name.toLowerCase() === attribute.toLowerCase())?.[1] ?? [];
   return (Array.isArray(found) ? found : [found]).map(String);

@@ -30,13 +30,13 @@ describe('with a real directory', () => {
     config: Fields = {},
   ): Promise<{ readonly tried: TriedEngine; readonly real: RealDirectory }> => {
     const real = directory;
-    if (real === undefined) throw new Error('slapd is not there');
+    if (real === undefined) throw new Error('slapd is not installed');
     const tried = trial();
     await tried.request('write', 'config', { url: real.url, ...places, ...real.admin, ...config });
     return { tried, real };
   };
 
-  it('somebody logs in by his password, with the policies of all, of his groups and of himself', async () => {
+  it('grants the mount\'s, the groups\' and the user\'s policies on login', async () => {
     const { tried } = await connected({ token_policies: 'all' });
     await tried.request('write', 'groups/ops', { policies: 'operator' });
     await tried.request('write', 'groups/local', { policies: 'friend' });
@@ -59,7 +59,7 @@ describe('with a real directory', () => {
     ['ann,ou=people', 'ann-password'],
     ['\\61nn', 'ann-password'],
     ['"ann"', 'ann-password'],
-  ])('"%s" with %s is nobody, whether people are looked up or not', async (name, password) => {
+  ])('rejects "%s" with %s, using search or direct bind', async (name, password) => {
     const { tried } = await connected();
     const path = `login/${name}`;
     await expect(tried.logIn(path, { password })).rejects.toMatchObject(refusal);
@@ -70,14 +70,14 @@ describe('with a real directory', () => {
   it.each([
     ['eve*', 'eve-password', []],
     ['o, (sly) + co', 'sly-password', ['Ops']],
-  ])('"%s" is himself, in filters and in addresses', async (name, password, groups) => {
+  ])('escapes "%s" in filters and DNs', async (name, password, groups) => {
     const { tried } = await connected();
     expect(await tried.logIn(`login/${name}`, { password })).toMatchObject({ alias: { name }, groups });
     await tried.request('write', 'config', { binddn: '', bindpass: '' });
     expect(await tried.logIn(`login/${name}`, { password })).toMatchObject({ alias: { name }, groups });
   });
 
-  it('a password goes through TLS, and to nobody but the directory', async () => {
+  it('uses TLS and verifies the server certificate', async () => {
     const { tried, real } = await connected();
     const login = async (config: Fields): Promise<string> => {
       await tried.request('write', 'config', config);
@@ -90,7 +90,7 @@ describe('with a real directory', () => {
     expect(await login({ insecure_tls: true })).toBe('ann');
   });
 
-  it('the next server is asked where one does not answer; where none does, it is said so in time', async () => {
+  it('fails over to the next server, and reports unavailable if none responds', async () => {
     const silent = createServer(() => undefined);
     await new Promise<void>((resolve) => {
       silent.listen(0, '127.0.0.1', resolve);
@@ -106,7 +106,7 @@ describe('with a real directory', () => {
     silent.close();
   });
 
-  it('a renewal goes by the groups as they are now, and ends with the user', async () => {
+  it('renews with the current groups, and fails once the user is deleted', async () => {
     const { tried, real } = await connected();
     await tried.request('write', 'groups/staff', { policies: 'staff' });
     real.change(
@@ -121,11 +121,11 @@ describe('with a real directory', () => {
     const renew = async () => await ldap.renew?.(tried.call(), held);
     expect((await renew())?.login?.terms.policies).toEqual(['staff']);
     real.change('dn: uid=dan,ou=people,dc=example,dc=com\nchangetype: delete\n');
-    await expect(renew()).rejects.toThrow('the directory does not know the user any more');
+    await expect(renew()).rejects.toThrow('the user no longer exists in the directory');
     expect(Buffer.from(payload).toString()).not.toContain('dan-password');
   });
 
-  it('a user is locked out after too many wrong passwords, and forgotten once that is over', async () => {
+  it('locks a user out after repeated failures, and clears the record afterwards', async () => {
     const { tried } = await connected();
     for (let n = 0; n < usualLockout.threshold; n++)
       await expect(tried.logIn('login/ann', { password: 'wrong' })).rejects.toMatchObject(refusal);
@@ -152,7 +152,7 @@ describe('with a real directory', () => {
       await expect(tried.logIn(`login/${name}`, { password: 'ann-password' })).rejects.toMatchObject(refusal);
   });
 
-  it('a user cannot get a second identity or a foreign group by spelling', async () => {
+  it('prevents name variants from yielding a second identity or another group', async () => {
     const { tried, real } = await connected({ binddn: '', bindpass: '' });
     const dn = 'uid=tim,ou=people,dc=example,dc=com';
     real.change(`dn: ${dn}\nchangetype: add\nobjectClass: inetOrgPerson\nuid: tim\ncn: tim\nsn: t\nuserPassword: p\n`);
@@ -161,10 +161,10 @@ describe('with a real directory', () => {
     );
     expect.soft((await tried.logIn('login/tim', { password: 'p' })).groups).toEqual(['O\\ps', 'cn=Ops', 'own']);
     for (const name of ['t\u0130m', 'ti\u00adm', 'ti\u200bm'])
-      await expect(tried.logIn(`login/${name}`, { password: 'p' })).rejects.toThrow('spelled plainly');
+      await expect(tried.logIn(`login/${name}`, { password: 'p' })).rejects.toThrow('canonical form');
   });
 
-  it('without a password nobody is let in, though the directory would agree', async () => {
+  it('rejects an empty password, which the server would accept', async () => {
     const { tried } = await connected();
     await expect(tried.logIn('login/ann', {})).rejects.toThrow('missing password');
   });
@@ -174,9 +174,9 @@ describe('a configuration', () => {
   it.each([
     [{ url: 'http://ldap.example.com' }, 'url must have addresses such as'],
     [{ deny_null_bind: false }, 'deny_null_bind must be true'],
-    [{ userfilter: '(uid={{.Password}})' }, 'userfilter may name {{.UserAttr}}, {{.Username}}'],
-    [{ userfilter: '(uid={{.Username}}' }, 'userfilter is no filter'],
-    [{ groupfilter: '{{range .}}' }, 'groupfilter may name'],
+    [{ userfilter: '(uid={{.Password}})' }, 'userfilter may contain only the placeholders {{.UserAttr}}, {{.Username}}'],
+    [{ userfilter: '(uid={{.Username}}' }, 'userfilter must be an LDAP filter'],
+    [{ groupfilter: '{{range .}}' }, 'groupfilter may contain only the placeholders'],
     [{ certificate: 'none' }, 'certificate must be certificates in PEM'],
     [{ tls_min_version: 'tls13' }, "'tls_max_version' must be greater"],
     [{ max_page_size: -2 }, 'max_page_size must be from -1'],
@@ -202,7 +202,7 @@ describe('a configuration', () => {
     expect((await tried.request('read', 'config')).data?.['max_page_size']).toBe(0);
   });
 
-  it('is read without its secrets, and changed in parts', async () => {
+  it('omits secrets on read and supports partial updates', async () => {
     const tried = trial();
     const { warnings } = await tried.request('write', 'config', { url: 'ldap://ldap.example.com', bindpass: 'hidden' });
     expect(warnings).toEqual(['passwords travel unencrypted: set starttls, or use ldaps://']);
@@ -214,11 +214,11 @@ describe('a configuration', () => {
 });
 
 describe('a name', () => {
-  it.each([' ann', 'ann ', 'ann  lee', 'ａnn', 'ann\n'])('is refused in another spelling: "%s"', async (name) => {
-    await expect(trial().request('write', `users/${name}`, { policies: 'a' })).rejects.toThrow('spelled plainly');
+  it.each([' ann', 'ann ', 'ann  lee', 'ａnn', 'ann\n'])('is rejected if it is not canonical: "%s"', async (name) => {
+    await expect(trial().request('write', `users/${name}`, { policies: 'a' })).rejects.toThrow('canonical form');
   });
 
-  it('has policies whatever its case, unless the mount says otherwise, and never root', async () => {
+  it('maps to policies case-insensitively by default, and never to root', async () => {
     const tried = trial();
     await tried.request('write', 'users/Ann', { policies: 'a', groups: 'b' });
     expect((await tried.request('read', 'users/ann')).data).toEqual({ policies: ['a'], groups: 'b' });

@@ -1,4 +1,4 @@
-// START HERE: people log in by a directory that knows them (LDAP, RFC 4511). One row for each route; policies.ts has the rest.
+// Routes of the LDAP auth method (RFC 4511). User and group mappings are in policies.ts.
 import { defineEngine, type Engine, routesOf, unchanged } from '@lockstep/contract/engine';
 import { textField } from '@lockstep/contract/fields';
 import { failuresPrefix } from '../lockout/failures.ts';
@@ -15,22 +15,22 @@ const route = routesOf<LdapFact>();
 export const ldap: Engine = defineEngine<LdapFact>({
   class: 'auth',
   kind: 'ldap',
-  description: 'people log in by a directory that knows them',
+  description: 'Login with LDAP credentials',
   facts: ldapFacts,
   routes: [
     route({
       operation: 'write',
       path: 'config',
-      summary: 'Say which directory, and how it is asked',
+      summary: 'Configure the LDAP connection and searches',
       fields: configFields,
       handle: writeConfig,
     }),
-    route({ operation: 'read', path: 'config', summary: 'Show that', fields: {}, handle: readConfig }),
+    route({ operation: 'read', path: 'config', summary: 'Read the LDAP configuration', fields: {}, handle: readConfig }),
     ...policyRoutes,
     route({
       operation: 'write',
       path: 'login/:username',
-      summary: 'Log in',
+      summary: 'Log in with an LDAP username and password',
       fields: { username: loginName, password: textField({ description: 'The password', default: '', max: textMax }) },
       isPublic: true,
       handle: logIn,
@@ -38,7 +38,7 @@ export const ldap: Engine = defineEngine<LdapFact>({
   ],
   apply,
   renew: renewLogin,
-  /** Wrong passwords count no longer. */
+  /** Clears an expired failed-login counter. */
   due: async (call, key) =>
     await Promise.resolve({
       facts: [{ type: 'failuresReset', name: key.slice(failuresPrefix.length) }],

@@ -3,7 +3,7 @@ import * as wire from '@lockstep/contract/wire';
 import { type StoredTokenTerms, storedTokenTermsCodec } from '@lockstep/contract/token-terms.generated';
 import { type FailedLogin, failedLoginCodec } from '../lockout/facts.generated.ts';
 
-/** Stored as it is. Texts that are empty were not given. */
+/** Configuration of an LDAP auth mount. Empty strings mean unset. Used both in the log and in the state. */
 export interface LdapConfig {
   readonly urls: readonly string[];
   /** The base DN for user searches. */
@@ -27,14 +27,14 @@ export interface LdapConfig {
   readonly clientKey: string;
   readonly startsTls: boolean;
   readonly insecureTls: boolean;
-  /** tls10, tls11, tls12 or tls13. */
+  /** Minimum TLS version: tls10, tls11, tls12 or tls13. */
   readonly tlsMin: string;
   readonly tlsMax: string;
   readonly connectSeconds: number;
   readonly requestSeconds: number;
   /** 0 disables paging. */
   readonly pageSize: number;
-  /** never, finding, searching or always. */
+  /** Alias dereferencing mode: never, finding, searching or always. */
   readonly dereferences: string;
   readonly isCaseSensitive: boolean;
   /** Uses the login name as the alias, instead of the name in the directory. */

@@ -1,7 +1,7 @@
 import { DN, Filter, FilterParser } from 'ldapts';
 import { fieldError } from '@lockstep/contract/errors';
 
-/** What stands for itself in the filters that operators write. */
+/** Placeholders available in filter templates. */
 interface Named {
   readonly Username: string;
   readonly UserDN: string;
@@ -12,7 +12,7 @@ export const defaultUserFilter = '({{.UserAttr}}={{.Username}})';
 
 const placeholder = /\{\{\s*\.(\w+)\s*\}\}/g;
 
-/** The filter with what it names put in, each escaped (RFC 4515 §3), so that no name says more than itself. */
+/** Renders a filter template, escaping each value to prevent LDAP injection (RFC 4515 §3). */
 export function renderFilter(template: string, named: Partial<Named>): string {
   return template.replaceAll(placeholder, (_all, name: string) => {
     const value = Object.entries(named).find(([key]) => key === name)?.[1];
@@ -20,26 +20,26 @@ export function renderFilter(template: string, named: Partial<Named>): string {
   });
 }
 
-/** Refuses a filter that names what there is not, or that no directory would understand. */
+/** Validates a filter template. Throws a field error for unknown placeholders or invalid filter syntax. */
 export function requireFilter(field: string, template: string, names: readonly (keyof Named)[]): string {
   const known = names.map((name) => `{{.${name}}}`).join(', ');
   const strange = [...template.matchAll(placeholder)].find(([, name = '']) => !names.some((one) => one === name));
   if (strange !== undefined || template.replaceAll(placeholder, '').includes('{{'))
-    throw fieldError(field, `may name ${known} and nothing else in braces`);
+    throw fieldError(field, `may contain only the placeholders ${known}`);
   try {
     FilterParser.parseString(renderFilter(template, { Username: 'a', UserDN: 'cn=a', UserAttr: 'cn' }));
   } catch (cause) {
-    throw fieldError(field, 'is no filter such as (uid={{.Username}})', { cause });
+    throw fieldError(field, 'must be an LDAP filter such as (uid={{.Username}})', { cause });
   }
   return template;
 }
 
-/** `attribute=name` in front of `base` (RFC 4514 §2.4). */
+/** Builds the DN `attribute=name,base`, escaping the name (RFC 4514 §2.4). */
 export function dnOf({ attribute, name, base }: { attribute: string; name: string; base: string }): string {
   return `${new DN().addPairRDN(attribute, name).toString()},${base}`;
 }
 
-/** The name in front of a group's address, or the value itself where it is none. */
+/** Returns the leading CN of a DN, or the value unchanged if it does not start with one. */
 export function commonName(value: string): string {
   const [, name] = /^\s*cn\s*=((?:\\.|[^\\,+])*)/i.exec(value) ?? [];
   if (name === undefined) return value;

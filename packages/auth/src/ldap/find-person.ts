@@ -5,15 +5,15 @@ import type { LdapConfig } from './facts.generated.ts';
 import { commonName, defaultUserFilter, dnOf, renderFilter } from './filter.ts';
 import { groupsMax } from './limits.ts';
 
-/** Somebody whom the directory knows. */
+/** A user found in the LDAP directory. */
 export interface Person {
   readonly dn: string;
-  /** By which identity knows him, however he types his name. */
+  /** Name of the user's entity alias. */
   readonly alias: string;
   readonly groups: readonly string[];
 }
 
-/** Whether people are looked up by an account for that, or as nobody: then that works without their passwords too. */
+/** Reports whether users are found by a service-account or anonymous search, which works without their password. */
 export function looksPeopleUp({ discoversDn, bindDn, bindPassword }: LdapConfig): boolean {
   return discoversDn || (bindDn !== '' && bindPassword !== '');
 }
@@ -25,7 +25,7 @@ interface Attempt {
   readonly mayTry: (name: string) => boolean;
 }
 
-/** Who has this name and this password; undefined where there is nobody. */
+/** Verifies a username and password against the directory. Returns undefined if authentication fails. */
 export async function provePerson(
   directory: Directory,
   config: LdapConfig,
@@ -51,7 +51,7 @@ export async function provePerson(
   return await personOf(directory, config, { name, entry });
 }
 
-/** A direct bind needs no search, but a custom userfilter still says who may log in. */
+/** Checks a custom `userfilter` after a direct bind, which would otherwise bypass it. */
 async function matchesUserFilter(
   directory: Directory,
   config: LdapConfig,
@@ -67,7 +67,7 @@ async function matchesUserFilter(
   return searchEntries.length === 1;
 }
 
-/** The same without a password, for those who have shown theirs before. */
+/** Looks up a previously authenticated user without a password, for token renewal. */
 export async function findPerson(directory: Directory, config: LdapConfig, name: string): Promise<Person | undefined> {
   await bindForSearch(directory, config);
   const entry = await lookUp(directory, config, name);
@@ -76,7 +76,7 @@ export async function findPerson(directory: Directory, config: LdapConfig, name:
 
 async function bindForSearch(directory: Directory, { bindDn, bindPassword }: LdapConfig): Promise<void> {
   if (!(await isPasswordOf(directory, bindDn, bindPassword)))
-    throw new LockstepError('failed-precondition', 'the directory refuses binddn with its bindpass');
+    throw new LockstepError('failed-precondition', 'the LDAP server rejected binddn and bindpass');
 }
 
 async function lookUp(directory: Directory, config: LdapConfig, name: string): Promise<Entry | undefined> {
@@ -84,7 +84,7 @@ async function lookUp(directory: Directory, config: LdapConfig, name: string): P
   return await only(directory, config, filter);
 }
 
-/** Two who fit are nobody: which of them was meant can't be known. */
+/** Returns the only entry that matches the filter, or undefined if there are none or several. */
 async function only(directory: Directory, config: LdapConfig, filter: string): Promise<Entry | undefined> {
   const { searchEntries } = await directory.search(config.userDn, {
     scope: 'sub',
@@ -127,7 +127,7 @@ async function groupsOf(
   const names = searchEntries.flatMap((entry) => {
     const values = valuesOf(entry, config.groupAttribute);
     if (values.length === 0) return [commonName(entry.dn)];
-    // A cn is a name already: a group called `cn=admins` is not `admins`.
+    // Do not parse cn values as DNs: a group named `cn=admins` must not become `admins`.
     return config.groupAttribute.toLowerCase() === 'cn' ? values : values.map(commonName);
   });
   const groups = [...new Set(names)].sort();

@@ -1,4 +1,4 @@
-/** Layout of a mount: names of people and groups are kept as they were written, or in lower case where that makes no difference. */
+/** State keys of an LDAP mount. User and group names are lowercased unless the mount is case-sensitive. */
 export const configKey = 'config';
 export const userPrefix = 'user/';
 export const groupPrefix = 'group/';

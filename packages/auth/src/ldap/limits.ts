@@ -1,18 +1,18 @@
-/** Characters of a name, an address or a filter. */
+/** Maximum length of a name, DN or filter. */
 export const textMax = 1024;
-/** Servers of one directory, each tried in turn. */
+/** Maximum LDAP server URLs per mount. */
 export const serversMax = 16;
-/** PEM of an authority or a client's certificate. */
+/** Maximum length of a PEM certificate or key. */
 export const pemLengthMax = 65_536;
-/** Groups that somebody is in: more are refused, since some of them would be left out by chance. */
+/** Maximum groups per user. Above this the login fails, since truncation would drop arbitrary groups. */
 export const groupsMax = 1_000;
-/** Groups that are given to one user here, and policies of one user or group. */
+/** Maximum groups or policies in one user or group mapping. */
 export const listMax = 64;
-/** As Vault's: a connection that takes longer goes on to the next server. */
+/** Default connection timeout before the next server is tried, as in Vault. */
 export const connectSecondsUsual = 30;
-/** As Vault's: one question to the directory. The request itself ends sooner. */
+/** Default timeout of one LDAP operation, as in Vault. The API request's own deadline is shorter. */
 export const requestSecondsUsual = 90;
-/** No wait is longer than this, whatever is written. */
+/** Upper bound for the configurable timeouts. */
 export const secondsMax = 3_600;
-/** What most servers answer at once. */
+/** Maximum search page size, matching the limit of most LDAP servers. */
 export const pageSizeMax = 1_000;

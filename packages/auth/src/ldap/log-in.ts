@@ -10,7 +10,7 @@ import { findPerson, looksPeopleUp, type Person, provePerson } from './find-pers
 import { groupPrefix, userPrefix } from './keys.ts';
 import { findGroup, findUser, spelled } from './policies.ts';
 
-/** What a renewal needs: never the password. */
+/** Login data stored with a token for use at renewal. It never includes the password. */
 interface LoggedIn {
   readonly name: string;
   readonly person: Person | undefined;
@@ -20,16 +20,17 @@ const loggedIn: MessageCodec<LoggedIn> = message({
   person: embed(2, message({ dn: text(1), alias: text(2), groups: repeatedText(3) })),
 });
 
-/** A wrong password, an unknown user and one who is locked out are told the same. */
+/** Logs in with LDAP credentials. A wrong password, an unknown user and a locked-out user all get the same error. */
 export async function logIn(
   call: Call,
   { username, password }: { readonly username: string; readonly password: string },
 ): Promise<Decision<LdapFact>> {
-  // A directory takes a bind without a password for one as nobody, and agrees.
+  // LDAP servers accept an empty password as an anonymous bind.
   if (password === '') throw new LockstepError('invalid-input', 'missing password');
   const { config, unchanged: sameConfig } = findConfig(call);
   const refusal = new LockstepError('invalid-input', 'invalid username or password');
-  // The typed name, until the directory says whose it is: a userfilter may give one entry many names.
+  // Track lockout by the supplied name until the search returns the canonical one, since a userfilter may match an
+  // entry under many names.
   let name = spelled(call, username);
   if (isLockedOut(call, name)) return { refusal, reply: {} };
   const mayTry = (known: string): boolean => {
@@ -50,7 +51,9 @@ export async function logIn(
   };
 }
 
-/** By the groups as they are now, where people can be looked up; who has gone renews nothing. */
+/**
+ * Renews a token. If the mount can search for users, it refreshes the groups and fails if the user no longer exists.
+ */
 export async function renewLogin(call: Call, held: Held): Promise<Decision<LdapFact>> {
   const { config, unchanged: sameConfig } = findConfig(call);
   const before = loggedIn.decode(held.payload);
@@ -58,7 +61,7 @@ export async function renewLogin(call: Call, held: Held): Promise<Decision<LdapF
     ? await askDirectory(call, config, (directory) => findPerson(directory, config, before.name))
     : before.person;
   if (person === undefined || person.alias !== before.person?.alias)
-    throw new LockstepError('failed-precondition', 'the directory does not know the user any more');
+    throw new LockstepError('failed-precondition', 'the user no longer exists in the directory');
   const { login, expects } = grantOf(call, config, { name: before.name, person });
   return { expects: [sameConfig, ...expects], reply: {}, login };
 }

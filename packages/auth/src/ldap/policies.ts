@@ -11,17 +11,20 @@ import { listMax, textMax } from './limits.ts';
 
 const route = routesOf<LdapFact>();
 
-/** A name in one spelling only: what a directory takes for the same must not count as another here. */
+/** A user or group name in canonical form, so that names the directory treats as equal are also equal here. */
 export const personName: FieldSpec<string> = canonical(
-  textField({ description: 'As the directory knows him', required: true, max: textMax }),
+  textField({ description: 'Name in the LDAP directory', required: true, max: textMax }),
 );
 
-/** OpenLDAP lowercases U+0130 to "i" and JavaScript does not, so it would give a user a second identity and lockout counter. */
+/**
+ * The login username. U+0130 is rejected: OpenLDAP lowercases it to "i" and JavaScript does not, so it would give a
+ * user a second identity and lockout counter.
+ */
 export const loginName: FieldSpec<string> = {
   ...personName,
   parse: (field, raw) => {
     const name = personName.parse(field, raw);
-    if (name.includes('\u0130')) throw fieldError(field, 'must be spelled plainly: use "i" for a dotted capital I');
+    if (name.includes('\u0130')) throw fieldError(field, 'must be in canonical form: use "i" for a dotted capital I');
     return name;
   },
 };
@@ -35,13 +38,13 @@ function canonical(spec: FieldSpec<string>): FieldSpec<string> {
       name !== name.normalize('NFKC').trim() ||
       /[\p{Cc}\p{Default_Ignorable_Code_Point}]|\s\s/u.test(name)
     )
-      throw fieldError(field, 'must be spelled plainly: no spaces around it or together, no variants of characters');
+      throw fieldError(field, 'must be in canonical form: NFKC, without invisible characters or leading, trailing or repeated spaces');
     return name;
   };
   return { ...spec, parse };
 }
 
-/** Under which a name is kept. */
+/** Lowercases a name for storage, unless the mount is case-sensitive. */
 export function spelled(call: Pick<Call, 'state'>, name: string): string {
   return findConfig(call).config.isCaseSensitive ? name : name.toLowerCase();
 }
@@ -57,8 +60,8 @@ export function findGroup(call: Pick<Call, 'state'>, name: string): LdapGroup | 
 }
 
 const named = { name: caseInsensitiveField(personName) };
-const policies = listField({ description: 'Policies that he gets besides those of all', default: [], max: listMax });
-const groups = listField({ description: 'Groups that he is in besides', default: [], max: listMax });
+const policies = listField({ description: 'Policies to grant in addition to the mount\'s token_policies', default: [], max: listMax });
+const groups = listField({ description: 'Additional groups of the user', default: [], max: listMax });
 
 function writeUser(
   call: Call,
@@ -94,14 +97,14 @@ export const policyRoutes: readonly Route<LdapFact>[] = [
   route({
     operation: 'write',
     path: 'users/:name*',
-    summary: 'Say what somebody gets besides',
+    summary: 'Set an LDAP user\'s additional policies and groups',
     fields: { ...named, policies, groups },
     handle: writeUser,
   }),
   route({
     operation: 'read',
     path: 'users/:name*',
-    summary: 'Show that',
+    summary: 'Read an LDAP user\'s additional policies and groups',
     fields: named,
     handle: (call, { name }) => {
       const found = shown(findUser(call, name));
@@ -111,34 +114,34 @@ export const policyRoutes: readonly Route<LdapFact>[] = [
   route({
     operation: 'delete',
     path: 'users/:name*',
-    summary: 'Forget that; he can still log in',
+    summary: 'Delete an LDAP user mapping; the user can still log in',
     fields: named,
     handle: (call, { name }) => ({ facts: [{ type: 'userDeleted', name: spelled(call, name) }], reply: {} }),
   }),
   route({
     operation: 'write',
     path: 'groups/:name*',
-    summary: 'Say what all get who are in a group',
+    summary: 'Set an LDAP group\'s policies',
     fields: { ...named, policies },
     handle: writeGroup,
   }),
   route({
     operation: 'read',
     path: 'groups/:name*',
-    summary: 'Show that',
+    summary: 'Read an LDAP group\'s policies',
     fields: named,
     handle: (call, { name }) => ({ reply: { data: { policies: shown(findGroup(call, name)).policies } } }),
   }),
   route({
     operation: 'delete',
     path: 'groups/:name*',
-    summary: 'Forget that',
+    summary: 'Delete an LDAP group mapping',
     fields: named,
     handle: (call, { name }) => ({ facts: [{ type: 'groupDeleted', name: spelled(call, name) }], reply: {} }),
   }),
   ...[
-    { path: 'users', summary: 'List those who get something besides', prefix: userPrefix },
-    { path: 'groups', summary: 'List the groups that have policies', prefix: groupPrefix },
+    { path: 'users', summary: 'List LDAP user mappings', prefix: userPrefix },
+    { path: 'groups', summary: 'List LDAP group mappings', prefix: groupPrefix },
   ].map(({ path, summary, prefix }) =>
     route({
       operation: 'list',

@@ -8,7 +8,7 @@ import { certificate, privateKey } from '../signed-token/tls-server.fixture.ts';
 export interface RealDirectory {
   readonly url: string;
   readonly secureUrl: string;
-  /** Of the authority that signed its certificate. */
+  /** CA certificate that verifies the server, in PEM. */
   readonly authority: string;
   readonly admin: { readonly binddn: string; readonly bindpass: string };
   /** Adds, changes or deletes entries, as LDIF. */
@@ -19,7 +19,7 @@ export interface RealDirectory {
 const suffix = 'dc=example,dc=com';
 const admin = { binddn: `cn=admin,${suffix}`, bindpass: 'admin-password' };
 
-/** People and groups as most directories have them; the last two have names that filters and addresses must not fall for. */
+/** Typical users and groups. The last two users have names that need escaping in filters and DNs. */
 const entries = `
 dn: ${suffix}
 objectClass: dcObject
@@ -82,12 +82,12 @@ rootpw ${admin.bindpass}
 directory ${folder}/data
 `;
 
-/** Debian's slapd on loopback, with a folder of its own; undefined where it isn't installed. */
+/** Starts Debian's slapd on loopback in a temporary directory. Returns undefined if slapd is not installed. */
 export async function startDirectory(): Promise<RealDirectory | undefined> {
   const environment = { ...process.env, PATH: `${process.env['PATH'] ?? ''}:/usr/sbin` };
   const run = (program: string, words: readonly string[], input = '') =>
     spawnSync(program, words, { env: environment, input });
-  // With a single V it would go on, and serve.
+  // -VV prints the version and exits; -V would also start the server.
   if (run('slapd', ['-VV']).error !== undefined) return undefined;
   const folder = mkdtempSync(join(tmpdir(), 'lockstep-slapd-'));
   mkdirSync(join(folder, 'data'));

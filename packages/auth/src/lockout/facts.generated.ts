@@ -5,7 +5,10 @@ import * as wire from '@lockstep/contract/wire';
 export interface FailedLogin {
   readonly name: string;
   readonly atMs: number;
-  /** What the mount's lockout was; 0 in facts of before: five, for fifteen minutes. */
+  /**
+   * The mount's lockout threshold at the time of the failure. Older facts have 0, meaning five attempts and a 15-minute
+   * lockout.
+   */
   readonly threshold: number;
   readonly lockedMs: number;
   readonly resetMs: number;
@@ -18,7 +21,7 @@ export const failedLoginCodec: wire.MessageCodec<FailedLogin> = wire.message({
   resetMs: wire.uint(5),
 });
 
-/** What is stored of wrong passwords. */
+/** State record of a user's failed logins. */
 export interface Failures {
   readonly count: number;
   readonly lastMs: number;

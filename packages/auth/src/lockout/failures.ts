@@ -5,7 +5,7 @@ import { type FailedLogin, type Failures, failuresCodec } from './facts.generate
 
 export const failuresPrefix = 'failures/';
 
-/** Wrong passwords of a user, whatever the case of the name. */
+/** Returns the case-insensitive key of a user's failed-login counter. */
 export function failuresKey(name: string): string {
   return `${failuresPrefix}${name.toLowerCase()}`;
 }
@@ -19,7 +19,7 @@ export function hasFailed(state: Pick<ReadableState, 'get'>, name: string): bool
   return state.get(failuresKey(name)) !== undefined;
 }
 
-/** By the mount's settings as they are now. */
+/** Reports whether the user is locked out under the mount's current settings. */
 export function isLockedOut(call: Pick<Call, 'mount' | 'now'> & Pick<Call, 'state'>, name: string): boolean {
   const { isOff, threshold, lockedMs } = call.mount.lockout ?? usualLockout;
   const failed = readFailures(call.state, failuresKey(name));
@@ -31,7 +31,10 @@ export function failedNow(call: Pick<Call, 'mount' | 'now'>, name: string): Fail
   return { name, atMs: call.now, threshold, lockedMs, resetMs };
 }
 
-/** For apply. Once a lockout is over the count begins anew, or the next mistake would lock out again. */
+/**
+ * Applies a failed login. The count restarts after a lockout expires, so that one more failure does not lock the user
+ * out again.
+ */
 export function countFailure(state: WritableState, failed: FailedLogin): void {
   const key = failuresKey(failed.name);
   const before = readFailures(state, key);

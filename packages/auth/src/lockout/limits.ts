@@ -1,2 +1,2 @@
-/** Names with wrong passwords that one list looks at: a directory under attack has thousands. */
+/** Maximum failure records scanned when listing locked users. A mount under attack can have thousands. */
 export const lockedUsersMax = 10_000;

@@ -4,13 +4,13 @@ import { userpassFacts } from '../userpass/facts.generated.ts';
 import { failuresPrefix, isLockedOut } from './failures.ts';
 import { lockedUsersMax } from './limits.ts';
 
-/** Names that are locked out of a mount now, of the first `lockedUsersMax` that have failed lately. */
+/** Lists the mount's locked-out users, scanning at most `lockedUsersMax` failure records. */
 export async function lockedUsers(call: Pick<Call, 'mount' | 'now' | 'state'>): Promise<readonly string[]> {
   const keys = await call.state.keys({ prefix: failuresPrefix, limit: lockedUsersMax });
   return keys.map((key) => key.slice(failuresPrefix.length)).filter((name) => isLockedOut(call, name));
 }
 
-/** For each kind of mount that locks people out, the fact that lets somebody in again. */
+/** Encoders for the fact that unlocks a user, keyed by auth method. */
 export const forgivenFacts: { readonly [kind: string]: (name: string) => Uint8Array } = {
   ldap: (name) => ldapFacts.encode({ type: 'failuresReset', name }),
   userpass: (name) => userpassFacts.encode({ type: 'failuresReset', name }),

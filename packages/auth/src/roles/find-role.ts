@@ -18,7 +18,7 @@ export interface Roles<R> {
   readonly require: (state: ReadableState, name: string) => FoundRole<R>;
 }
 
-/** The roles of a method, whose records are written by `codec`. */
+/** Creates lookup functions for an auth method's roles, which are stored with `codec`. */
 export function rolesOf<R extends object & { readonly name: string }>(codec: Codec<R>): Roles<R> {
   const decode = memoise((bytes) => codec.decode(bytes));
   const at: Roles<R>['at'] = (state, key) => {

@@ -1,6 +1,6 @@
-/** Characters of a role's name: it stands in keys, in the audit and in each token's metadata. */
+/** Maximum length of a role name, which appears in state keys, audit records and token metadata. */
 export const roleNameLengthMax = 128;
-/** Names in one list. More are refused with a word on paging, since a cut list would look like a whole one. */
+/** Maximum names per list response. Larger lists fail with a pagination hint instead of being truncated silently. */
 export const listedNamesMax = 100_000;
-/** Keys that one range read returns while a list is made. */
+/** Number of keys fetched per range read while listing. */
 export const listPageKeys = 1000;

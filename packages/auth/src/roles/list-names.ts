@@ -4,11 +4,11 @@ import { type FieldSpec, integerField, textField } from '@lockstep/contract/fiel
 import { listedNamesMax, listPageKeys } from './limits.ts';
 
 export const pageFields: { readonly after: FieldSpec<string>; readonly limit: FieldSpec<number> } = {
-  after: textField({ description: 'Begin behind this one', default: '' }),
-  limit: integerField({ description: 'At most so many; 0 is all', default: 0, max: listedNamesMax }),
+  after: textField({ description: 'List only names after this one', default: '' }),
+  limit: integerField({ description: 'Maximum number of results; 0 returns all', default: 0, max: listedNamesMax }),
 };
 
-/** What follows `prefix` in the mount's keys, in byte order. As in Vault, an empty list is `not-found`. */
+/** Lists the names under `prefix` in byte order. As in Vault, an empty result throws `not-found`. */
 export async function listNames(
   call: Call,
   prefix: string,

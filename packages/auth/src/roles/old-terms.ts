@@ -5,7 +5,7 @@ import { aliasField } from '@lockstep/contract/canonical';
 
 type TermValues = FieldValues<typeof tokenTermFields>;
 
-/** What some of the `token_*` fields were called before Vault 1.2. Clients still write and read them. */
+/** Maps field names from before Vault 1.2, which clients still use, to their `token_*` equivalents. */
 const newNames = {
   policies: 'token_policies',
   ttl: 'token_ttl',
@@ -25,16 +25,16 @@ export const oldTermFields: {
   readonly num_uses: FieldSpec<number | undefined>;
   readonly bound_cidrs: FieldSpec<readonly string[] | undefined>;
 } = {
-  policies: aliasField('token_policies', listField({ description: 'Old name of token_policies' })),
-  ttl: aliasField('token_ttl', durationField({ description: 'Old name of token_ttl' })),
-  max_ttl: aliasField('token_max_ttl', durationField({ description: 'Old name of token_max_ttl' })),
-  period: aliasField('token_period', durationField({ description: 'Old name of token_period' })),
-  num_uses: aliasField('token_num_uses', integerField({ description: 'Old name of token_num_uses' })),
-  bound_cidrs: aliasField('token_bound_cidrs', listField({ description: 'Old name of token_bound_cidrs' })),
+  policies: aliasField('token_policies', listField({ description: 'Deprecated alias of token_policies' })),
+  ttl: aliasField('token_ttl', durationField({ description: 'Deprecated alias of token_ttl' })),
+  max_ttl: aliasField('token_max_ttl', durationField({ description: 'Deprecated alias of token_max_ttl' })),
+  period: aliasField('token_period', durationField({ description: 'Deprecated alias of token_period' })),
+  num_uses: aliasField('token_num_uses', integerField({ description: 'Deprecated alias of token_num_uses' })),
+  bound_cidrs: aliasField('token_bound_cidrs', listField({ description: 'Deprecated alias of token_bound_cidrs' })),
 };
 type OldValues = Partial<FieldValues<typeof oldTermFields>>;
 
-/** The terms that were given, under the names that they have now. Where both are, the new one counts. */
+/** Copies legacy field values to their `token_*` equivalents. If both are set, the `token_*` field wins. */
 export function underNewNames(given: TermValues & OldValues): TermValues {
   return {
     ...given,
@@ -47,14 +47,14 @@ export function underNewNames(given: TermValues & OldValues): TermValues {
   };
 }
 
-/** The old names by which a role is told too: those by which it was last written, so that who wrote them finds them again. */
+/** Returns the legacy names under which fields were last written, so that reads can return them too. */
 export function oldNamesUsed(before: readonly string[], given: TermValues & OldValues): readonly string[] {
   return oldNames.filter(
     (name) => given[newNames[name]] === undefined && (given[name] !== undefined || before.includes(name)),
   );
 }
 
-/** The `token_*` fields of a role as it is read, and the same under the old names that were used. */
+/** Formats a role's `token_*` fields, repeating them under the legacy names in `used`. */
 export function termsReplyWithOldNames(terms: TokenTerms, used: readonly string[]): JsonObject {
   const reply = termsReply(terms);
   const old = oldNames.filter((name) => used.includes(name)).map((name) => [name, reply[newNames[name]]]);

@@ -1,6 +1,6 @@
 import { LockstepError } from '@lockstep/contract/errors';
 
-/** What a refused request says: `invalid-input: missing role_id`. */
+/** Awaits a request and returns its error as text, such as `invalid-input: missing role_id`. */
 export async function refusal(asked: Promise<unknown>): Promise<string> {
   const fault = await asked.then(
     () => undefined,

@@ -16,7 +16,7 @@ function parsedName(spec: FieldSpec<string>): FieldSpec<string> {
     if (!namePattern.test(name))
       throw fieldError(
         field,
-        'must be ascii letters, digits, "_", "-" and ".", beginning and ending with none of the last two',
+        'must be ascii letters, digits, "_", "-" and ".", and must not start or end with "-" or "."',
       );
     return name;
   };
@@ -25,7 +25,7 @@ function parsedName(spec: FieldSpec<string>): FieldSpec<string> {
 
 export const rolePrefix = 'role/';
 
-/** `MyApp` and `myapp` are one role, as in Vault: both have this key. */
+/** Returns a role's state key. As in Vault, `MyApp` and `myapp` are the same role. */
 export function roleKey(name: string): string {
   return `${rolePrefix}${name.toLowerCase()}`;
 }

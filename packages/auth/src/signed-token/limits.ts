@@ -1,14 +1,17 @@
-/** Characters of a signed token: those with hundreds of groups have some ten thousand, and each is parsed before its sender is known. */
+/**
+ * Maximum length of a JWT, which is parsed before authentication. Tokens with hundreds of groups have roughly ten
+ * thousand characters.
+ */
 export const tokenLengthMax: number = 32 * 1024;
-/** Keys that one issuer may have: each is tried where a token doesn't name its own. */
+/** Maximum keys per issuer. All are tried if a token has no key ID. */
 export const keysMax = 32;
-/** Characters of a PEM file with keys or certificates: 32 RSA keys of 4096 bits have half of it. */
+/** Maximum length of a PEM bundle: about twice the size of 32 RSA-4096 public keys. */
 export const pemLengthMax: number = 64 * 1024;
-/** Fetched keys are taken as they are for so long: what an issuer has withdrawn is refused then. */
+/** Cache lifetime of fetched keys, which bounds how long a withdrawn key is accepted. */
 export const keysFreshMs = 300_000;
-/** And for so long while their issuer doesn't answer: an hour is time to repair it. */
+/** Maximum age of cached keys while their issuer is unreachable. */
 export const keysStaleMs = 3_600_000;
-/** A token may name a key that we don't have yet. Anybody can make up such names, so we ask again no sooner than this. */
+/** Minimum interval between refetches for an unknown key ID, since any client can trigger them. */
 export const keysRefetchMs = 2_000;
-/** For an answer with keys or about a token. Who waits longer holds a request that its client has given up. */
+/** Timeout for key and token requests to an issuer, so that a login does not outlast the client's own timeout. */
 export const answerMsMax = 10_000;

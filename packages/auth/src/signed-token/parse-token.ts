@@ -3,7 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import { tokenLengthMax } from './limits.ts';
 
-/** A JWT as it was sent. Nothing in it is to be believed before its signature was verified. */
+/** A decoded JWT. Its contents are untrusted until the signature is verified. */
 export interface ParsedToken {
   readonly text: string;
   readonly algorithm: string;
@@ -12,8 +12,8 @@ export interface ParsedToken {
 }
 
 /**
- * Takes a JWT apart. Refuses what could be understood in two ways: claims of one name, or of names that differ by case alone, as some
- * libraries check one and use the other; and extensions that change what was signed.
+ * Decodes a JWT without verifying it. Rejects duplicate claims and claims that differ only in case, which libraries
+ * interpret inconsistently, and the `crit` and `b64` headers, which change what is signed.
  */
 export function parseToken(text: string): ParsedToken {
   const parts = text.split('.');
@@ -46,7 +46,7 @@ function objectOf(part: string): JsonObject {
   return parsed as JsonObject;
 }
 
-/** The names of an object, each as often as it stands there. */
+/** Returns the top-level keys of a JSON object, including duplicates. */
 function topNames(json: string): readonly string[] {
   const names: string[] = [];
   let depth = 0;

@@ -6,12 +6,12 @@ import { answerMsMax, keysFreshMs, keysRefetchMs, keysStaleMs } from './limits.t
 import type { ParsedToken } from './parse-token.ts';
 import { jwksKeys, keysFor, type VerificationKey } from './verify-signature.ts';
 
-/** Where an issuer tells something to everybody. */
+/** Location of an issuer's JWKS or discovery document. */
 export interface DocumentSource {
   readonly url: string;
-  /** PEM; undefined trusts what the system does. */
+  /** CA certificate in PEM, or undefined for the system trust store. */
   readonly ca: string | undefined;
-  /** For an API server that tells only those who show a token. */
+  /** Bearer token, for servers that require authentication. */
   readonly bearer?: string;
 }
 
@@ -20,19 +20,22 @@ interface Fetched<T> {
   readonly atMs: number;
 }
 
-/** A JSON document of an issuer, as this node keeps it for a mount: fetched when it is needed, and by one request for all that wait. */
+/** Per-node cache of an issuer's JSON document. It is fetched on demand, and concurrent callers share one request. */
 export class RemoteDocument<T> {
   readonly #read: (json: unknown) => T | undefined;
   #of = '';
   #fetched: Fetched<T> | undefined;
   #underWay: { readonly fetched: Promise<Fetched<T>>; readonly signal: AbortSignal } | undefined;
 
-  /** `read` returns undefined for what is no such document. */
+  /** @param read - Parses the document, returning undefined if it is invalid. */
   constructor(read: (json: unknown) => T | undefined) {
     this.#read = read;
   }
 
-  /** Not older than `freshMs`, while the issuer answers. Rejects with `unavailable` where it doesn't, and we know nothing of it. */
+  /**
+   * Returns the document, refetching it if it is older than `freshMs`. If the fetch fails, returns a copy younger than
+   * `keysStaleMs` or throws `unavailable`.
+   */
   async get(call: Call, source: DocumentSource, freshMs: number): Promise<T> {
     const of = JSON.stringify([source.url, source.ca]);
     if (of !== this.#of) {
@@ -56,7 +59,7 @@ export class RemoteDocument<T> {
       try {
         return await other.fetched;
       } catch (fault) {
-        // Where its caller has hung up, that says nothing of the issuer: then we ask ourselves.
+        // If the shared fetch failed because its caller disconnected, start a new one.
         if (!other.signal.aborted) throw fault;
       }
     }
@@ -84,7 +87,7 @@ export class RemoteDocument<T> {
   }
 }
 
-/** Of an issuer's published keys, those that may have signed the token. One that we don't know yet is asked for. */
+/** Returns the issuer's keys that could have signed the token. Refetches the JWKS if no cached key matches. */
 export async function publishedKeys(
   call: Call,
   { configKey, ...source }: DocumentSource & { readonly configKey: string },
@@ -95,7 +98,9 @@ export async function publishedKeys(
   return known.length > 0 ? known : keysFor(await document.get(call, source, keysRefetchMs), token);
 }
 
-/** An empty set is valid: the issuer has withdrawn its keys. Treating it as an outage would keep them in use. */
+/**
+ * Parses a JWKS. An empty set means that the issuer withdrew its keys; treating it as an outage would keep them in use.
+ */
 function readKeySet(jwks: unknown): readonly VerificationKey[] | undefined {
   return isObject(jwks) && Array.isArray(jwks['keys']) ? jwksKeys(jwks) : undefined;
 }

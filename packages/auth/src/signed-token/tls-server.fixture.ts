@@ -29,12 +29,12 @@ export interface TlsServer {
   readonly close: () => Promise<void>;
 }
 
-/** An HTTPS server on loopback. */
+/** Starts an HTTPS server on loopback. */
 export async function listenTls(
-  answer: (request: IncomingMessage, response: ServerResponse) => Promise<void>,
+  handle: (request: IncomingMessage, response: ServerResponse) => Promise<void>,
 ): Promise<TlsServer> {
   const server = createServer({ key: privateKey, cert: certificate }, (request, response) => {
-    answer(request, response).catch((fault: unknown) => response.writeHead(500).end(String(fault)));
+    handle(request, response).catch((fault: unknown) => response.writeHead(500).end(String(fault)));
   });
   await new Promise<void>((resolve) => {
     server.listen(0, '127.0.0.1', resolve);
@@ -62,7 +62,7 @@ export function sendJson(response: ServerResponse, status: number, body: object)
   response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(body));
 }
 
-/** The way out for engines under trial: as a node's, over real TLS. */
+/** A `Call.fetch` implementation for engine tests that makes real HTTPS requests. */
 export const realFetch: Call['fetch'] = (url, asked = {}) =>
   new Promise((resolve, reject) => {
     const { method = 'GET', headers = {}, body, ca, timeoutMs = 5_000 } = asked;

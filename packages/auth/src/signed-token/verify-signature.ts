@@ -6,7 +6,7 @@ import { compactVerify } from 'jose';
 import { keysMax, pemLengthMax } from './limits.ts';
 import type { ParsedToken } from './parse-token.ts';
 
-/** What a token may be signed by. None of them has a secret in common with its verifier, so a public key is never taken for one. */
+/** Supported signature algorithms. All are asymmetric, so a public key can never be misused as an HMAC secret. */
 export const algorithms: readonly string[] = [
   'RS256',
   'RS384',
@@ -21,13 +21,13 @@ export const algorithms: readonly string[] = [
 ];
 
 export interface VerificationKey {
-  /** Undefined where it has no name: then it is tried for every token. */
+  /** Key ID. A key without one is tried for every token. */
   readonly id: string | undefined;
   readonly algorithm: string | undefined;
   readonly key: KeyObject;
 }
 
-/** Whether one of the keys has signed the token, by one of the algorithms. */
+/** Reports whether one of the keys signed the token with an allowed algorithm. */
 export async function isSignedBy(
   keys: readonly VerificationKey[],
   token: ParsedToken,
@@ -49,17 +49,17 @@ export function keysFor(keys: readonly VerificationKey[], token: ParsedToken): r
   );
 }
 
-/** Public keys or certificates in PEM. Refuses others, naming the field. */
+/** Parses PEM public keys or certificates. Throws an error that names `field` for any other input. */
 export function pemKeys(field: string, pems: readonly string[]): readonly VerificationKey[] {
   if (pems.length > keysMax) throw fieldError(field, `must have at most ${keysMax} elements`);
   return pems.map((pem) => {
-    // A private key would do too, and be stored.
+    // Reject private keys, which would otherwise be accepted and stored.
     if (pem.length > pemLengthMax || pem.includes('PRIVATE KEY')) throw fieldError(field, 'must hold public keys only');
     return { id: undefined, algorithm: undefined, key: parseUntrustedPublicKey(pem, field) };
   });
 }
 
-/** The keys of a JWKS (RFC 7517) that may sign; those of a kind that we don't know are left out, as it asks for. */
+/** Returns the signature keys of a JWKS, ignoring unsupported key types as RFC 7517 specifies. */
 export function jwksKeys(jwks: unknown): readonly VerificationKey[] {
   const listed = isObject(jwks) && Array.isArray(jwks['keys']) ? jwks['keys'] : [];
   return listed.slice(0, keysMax).flatMap((jwk: unknown) => {

@@ -16,11 +16,13 @@ import {
 } from './keys.ts';
 import { decodeTokenRecord, encodeTokenRecord, releasedRecord, type TokenRecord } from './token-record.ts';
 
-/** Returns, for an issued token, what a repeat of the request needs to supersede it. */
+/**
+ * Applies a token fact. For an issued token, returns its ID and accessor so that an idempotent retry can replace it.
+ */
 export function apply(state: WritableState, fact: TokenFact): JsonObject | undefined {
   switch (fact.type) {
     case 'tokenSaltGenerated':
-      // The first one stays: with another, no token would be found again.
+      // Never replace the salt: that would invalidate every token.
       if (state.get(saltKey) === undefined) state.put(saltKey, fact.salt);
       return undefined;
     case 'tokenIssued':
@@ -84,8 +86,9 @@ function revoke(state: WritableState, revoked: { readonly id: string; readonly o
   state.delete(usesKey(record.id));
   if (record.expiresMs > 0) state.delete(dueKey(record.expiresMs, record.id));
   if (record.isIndexed) unindex(state, record, revoked);
-  // Without its record a token's descendants are dead too: they ask for it. A released one leaves a mark for them, without an end,
-  // since theirs has none; it is rare (needs sudo) and small.
+  // Deleting the record invalidates all descendants, because lookups check their ancestors. `revoke-orphan` instead
+  // leaves a permanent tombstone, since the children may never expire. Tombstones are small and rare (they require
+  // sudo).
   if (revoked.orphansChildren) state.put(tokenKey(record.id), encodeTokenRecord(releasedRecord(record)));
   else state.delete(tokenKey(record.id));
 }
@@ -103,10 +106,10 @@ function unindex(
 }
 
 function spend(state: WritableState, id: string): undefined {
-  // A request that revokes its own token has spent its use on that.
+  // A request may have revoked its own token, leaving nothing to count.
   if (aliveRecord(state, id) === undefined) return;
   const key = usesKey(id);
-  // The record stays when the last use is spent: its absence would make the counter read as unused.
+  // Keep the token after its last use: deleting it would also reset the counter to unused.
   state.put(key, counterValue(readCounter(state.get(key)) + 1));
 }
 

@@ -5,12 +5,15 @@ import { batchTokenLengthMax } from './limits.ts';
 import { lookupToken, type Token } from './lookup.ts';
 import type { TokenHost } from './token-host.ts';
 
-/** In the form that Vault's clients and secret scanners know. */
+/** Batch token prefix that Vault clients and secret scanners recognize. */
 const batchHead = 'hvb.';
-/** Ids of batch tokens begin so: no record stands under them. */
+/** Prefix of batch token IDs, which have no stored record. */
 const batchIdHead = 'batch/';
 
-/** A batch token is its own record, sealed: it costs no entry of the log, and can't be renewed, revoked or counted. */
+/**
+ * Reports whether this is a batch token. A batch token contains its own encrypted record, so it needs no log entry but
+ * cannot be renewed, revoked or use-limited.
+ */
 export function isBatch(token: Pick<IssuedToken, 'id'>): boolean {
   return token.id.startsWith(batchIdHead);
 }
@@ -29,7 +32,10 @@ export function sealBatchToken(host: Pick<TokenHost, 'sealToken'>, issued: Issue
   return Secret.fromText(text);
 }
 
-/** The token, if it is a batch token of this cluster and alive, and so is the one that made it; undefined for every other text. */
+/**
+ * Decrypts a batch token. Returns undefined unless this cluster issued it, it has not expired and its parent is still
+ * valid.
+ */
 export function openBatchToken(
   host: Pick<TokenHost, 'openToken'>,
   state: Parameters<typeof lookupToken>[0],

@@ -3,7 +3,7 @@ import type { FieldSpec } from '@lockstep/contract/fields';
 import { aliasField } from '@lockstep/contract/canonical';
 import { displayNameLengthMax, usesMax } from './limits.ts';
 
-/** Of `create` and `create-orphan`, as Vault names them. */
+/** Request fields of `create` and `create-orphan`, named as in Vault. */
 export const createFields: {
   readonly id: FieldSpec<string>;
   readonly policies: FieldSpec<readonly string[]>;
@@ -21,26 +21,26 @@ export const createFields: {
   readonly entity_alias: FieldSpec<string>;
   readonly bound_cidrs: FieldSpec<readonly string[]>;
 } = {
-  id: textField({ description: 'The token itself, instead of a drawn one (root or sudo)', default: '' }),
-  policies: listField({ description: "Its policies; without any, the caller's own", default: [] }),
+  id: textField({ description: 'Custom token value instead of a generated one (root or sudo)', default: '' }),
+  policies: listField({ description: 'Token policies; defaults to the caller\'s', default: [] }),
   meta: mapField({ description: 'Metadata, shown in the audit log', default: {} }),
-  no_parent: booleanField({ description: "Not to end with the caller's token (root or sudo)", default: false }),
-  no_default_policy: booleanField({ description: 'Leave out the policy `default`', default: false }),
-  renewable: booleanField({ description: 'Whether it can be renewed', default: true }),
-  ttl: durationField({ description: "How long it lives; without it, the mount's default", default: 0 }),
-  lease: aliasField('ttl', durationField({ description: 'Old name of ttl', default: 0 })),
-  explicit_max_ttl: durationField({ description: 'When it ends whatever its renewals', default: 0 }),
-  display_name: textField({ description: 'A name for the audit log', default: '', max: 256 }),
-  num_uses: integerField({ description: 'Requests that it may make; 0 is any number', default: 0, max: usesMax }),
-  period: durationField({ description: 'Each renewal gives it this long, for ever (root or sudo)', default: 0 }),
+  no_parent: booleanField({ description: 'Create an orphan token (root or sudo)', default: false }),
+  no_default_policy: booleanField({ description: 'Omit the `default` policy', default: false }),
+  renewable: booleanField({ description: 'Whether the token can be renewed', default: true }),
+  ttl: durationField({ description: 'Token lifetime; defaults to the mount\'s default TTL', default: 0 }),
+  lease: aliasField('ttl', durationField({ description: 'Deprecated alias of ttl', default: 0 })),
+  explicit_max_ttl: durationField({ description: 'Maximum lifetime, regardless of renewals', default: 0 }),
+  display_name: textField({ description: 'Display name for the audit log', default: '', max: 256 }),
+  num_uses: integerField({ description: 'Maximum number of uses; 0 means unlimited', default: 0, max: usesMax }),
+  period: durationField({ description: 'TTL granted by each renewal of a periodic token, which can be renewed indefinitely (root or sudo)', default: 0 }),
   type: textField({
-    description: 'service, or batch: light, and gone only when its time is over',
+    description: 'Token type: service, or batch for a lightweight token that cannot be renewed or revoked',
     oneOf: ['service', 'batch', 'default-service', 'default-batch'],
   }),
   entity_alias: textField({
-    description: 'Whose it is: a name that the role allows (allowed_entity_aliases)',
+    description: 'Entity alias to associate with the token; must match the role\'s allowed_entity_aliases',
     default: '',
     max: displayNameLengthMax,
   }),
-  bound_cidrs: listField({ description: 'Networks that it may be used from; without any, all', default: [] }),
+  bound_cidrs: listField({ description: 'CIDR blocks from which the token may be used; an empty list allows all', default: [] }),
 };

@@ -6,14 +6,16 @@ import { saltBytes } from './limits.ts';
 import { tokenId } from './token-id.ts';
 
 /**
- * A token that may everything and never expires, with the facts that make it one: first the salt, when none was drawn before
- * (`saltKey`). The token is nowhere else: show it once, then wipe it. Only for the initialisation of a cluster.
+ * Creates a non-expiring root token during cluster initialization.
+ *
+ * @returns The token and the facts to record, starting with a new salt if none was supplied. This is the only copy of
+ * the token: display it once, then wipe it.
  */
 export function createRootToken(made: {
   readonly random: (size: number) => Buffer;
   readonly nowMs: number;
   readonly salt?: Uint8Array;
-  /** Drawn, unless given. */
+  /** Token value; generated if omitted. */
   readonly token?: Secret;
 }): { readonly token: Secret; readonly facts: readonly Buffer[] } {
   const { random, nowMs } = made;

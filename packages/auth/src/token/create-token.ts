@@ -26,15 +26,15 @@ import { grantTtl, type Ttl } from '@lockstep/contract/ttl';
 type CreateRequest = FieldValues<typeof createFields>;
 
 interface MadeAs {
-  /** The path says so, which policies can allow apart from the others. */
+  /** Set by the `create-orphan` path, which policies can grant separately. */
   readonly isOrphan: boolean;
   readonly path: string;
   readonly role?: TokenRole;
 }
 
 /**
- * Issues a token below the caller's own, or an orphan. Who has the capability sudo on the path may give it an id, a period and policies beyond
- * his own, as root may.
+ * Issues a child of the caller's token, or an orphan. With root or sudo on the path, the caller may also set an ID, a
+ * period and policies beyond its own.
  */
 export async function createToken(
   call: Call,
@@ -50,7 +50,7 @@ export async function createToken(
   const made = withRole(asked, { role: as.role, parent, address: call.from?.address ?? '' });
   requireAlias(request.entity_alias, as.role);
   const isBatchWanted = made.type === 'batch';
-  // All else is checked first: who is refused makes nobody.
+  // The decision runs once for validation before the alias is resolved, so a rejected request creates no entity.
   const decide = (aliasEntityId: string): Decision<TokenFact> =>
     isBatchWanted
       ? createBatch(call, made, { parent, as, host, aliasEntityId })
@@ -61,8 +61,8 @@ export async function createToken(
 }
 
 /**
- * With the policies that come of who it belongs to, and a word on those that there are not: they may be written later, so such a name is no
- * mistake for sure.
+ * Adds identity policies to the reply and warns about unknown policies. These are not errors, since they may be created
+ * later.
  */
 function told(decision: Decision<TokenFact>, host: TokenHost): Decision<TokenFact> {
   const { reply } = decision;
@@ -80,11 +80,11 @@ function told(decision: Decision<TokenFact>, host: TokenHost): Decision<TokenFac
 interface MadeFor {
   readonly parent: Token;
   readonly as: MadeAs;
-  /** Whose it is by the request's `entity_alias`; empty without one. */
+  /** Entity resolved from `entity_alias`, or empty if none was requested. */
   readonly aliasEntityId: string;
 }
 
-/** Only a role says whom tokens may be made for: otherwise anybody could become anybody. */
+/** Requires a role that allows the `entity_alias`. Otherwise any caller could impersonate any entity. */
 function requireAlias(alias: string, role: TokenRole | undefined): void {
   if (alias === '') return;
   if (role === undefined)
@@ -152,7 +152,10 @@ function policiesOf(
   return policiesOfNew(parent, { ...asked, maySurpass: call.caller?.hasSudo === true });
 }
 
-/** What a role says goes before what is asked for. Without one, a token that is bound to networks binds those that it makes as well. */
+/**
+ * Overrides the request with the role's settings. Without a role, the new token is restricted to its parent's bound
+ * CIDRs.
+ */
 function withRole(
   request: CreateRequest,
   { role, parent, address }: { readonly role: TokenRole | undefined; readonly parent: Token; readonly address: string },
@@ -189,7 +192,7 @@ function withinParent({ boundCidrs }: Token, asked: readonly string[]): readonly
   return asked;
 }
 
-/** Its record is in the token itself: nothing is stored. */
+/** Issues a batch token. Nothing is stored, because the token contains its own record. */
 function createBatch(
   call: Call,
   request: CreateRequest,
@@ -228,7 +231,10 @@ function createBatch(
   return { reply: { auth: authReply(issued, given), ...warningsOf(ttl) }, isSecret: true, leavesNoTrace: true };
 }
 
-/** Of either type. A role gives nobody these rights: it says itself whether its tokens are orphans, or periodic. */
+/**
+ * Rejects fields that require sudo, for both token types. A role does not waive this check; it sets orphan status and
+ * period itself.
+ */
 function refuseUnprivileged({ caller }: Call, request: CreateRequest, as: MadeAs): void {
   if (caller?.hasSudo === true) return;
   if (request.id !== '')
@@ -250,7 +256,7 @@ function requireFree(call: Call, made: { readonly id: string; readonly supersede
     throw new LockstepError('invalid-input', 'cannot create a token with a duplicate ID');
 }
 
-/** Only a root token may live for ever, and only below one that does. */
+/** Reports whether the new token never expires. Only a root token with a non-expiring parent qualifies. */
 function isEternal(made: {
   readonly request: CreateRequest;
   readonly parent: Token;
@@ -270,11 +276,11 @@ function ttlOfNew(call: Call, request: CreateRequest): Ttl {
     explicitMaxTtlSeconds: request.explicit_max_ttl,
     ageSeconds: 0,
   });
-  if (ttl.seconds === 0) throw new LockstepError('failed-precondition', 'the mount allows tokens no time to live');
+  if (ttl.seconds === 0) throw new LockstepError('failed-precondition', 'the mount\'s TTL limits leave the token with a TTL of zero');
   return ttl;
 }
 
-/** A child belongs to whom its parent does; an orphan to nobody. */
+/** Returns the parent fields of a new token. A child inherits its parent's entity; an orphan has none. */
 function ancestry(
   parent: Token,
   isOrphan: boolean,
@@ -283,7 +289,7 @@ function ancestry(
   if (parent.depth >= ancestorsMax)
     throw new LockstepError(
       'failed-precondition',
-      `this token has ${ancestorsMax} ancestors, which is the most; create an orphan instead`,
+      `this token has ${ancestorsMax} ancestors, which is the maximum; create an orphan instead`,
     );
   return { parentId: parent.id, parentAccessor: parent.accessor, depth: parent.depth + 1, entityId: parent.entityId };
 }
@@ -292,7 +298,7 @@ function displayName(given: string): string {
   return given === '' ? 'token' : `token-${given.replaceAll(/[^A-Za-z0-9-]+/g, '-')}`.slice(0, displayNameLengthMax);
 }
 
-/** The tokens that the first request with this idempotency key issued. */
+/** Returns the IDs of the tokens issued by an earlier request with this idempotency key. */
 function supersededIds(call: Call): readonly string[] {
   return (call.supersedes ?? []).map((result) => result?.['issuedTokenId']).filter((id) => typeof id === 'string');
 }

@@ -4,7 +4,7 @@ import { accessorLength, tokenBytes } from './limits.ts';
 
 type Random = (size: number) => Buffer;
 
-/** A new token, in the form that Vault's clients and secret scanners know. */
+/** Generates a service token with the `hvs.` prefix that Vault clients and secret scanners recognize. */
 export function drawToken(random: Random): Secret {
   return Secret.fromText(`hvs.${random(tokenBytes).toString('base64url')}`);
 }

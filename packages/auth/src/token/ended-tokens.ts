@@ -4,25 +4,25 @@ import { tokenFacts } from './facts.generated.ts';
 import { duePrefix, timeOfDue, tokenKey, tokenPrefix } from './keys.ts';
 import { lookupToken, mayBeUsedUp } from './lookup.ts';
 
-/** What the sweeper records to forget tokens that have ended, and where it goes on. */
+/** Facts that delete one batch of invalid tokens, and the cursor for the next batch. */
 export interface EndedTokens {
   readonly facts: readonly Buffer[];
-  /** Each token is as it was when it was found ended. */
+  /** Expectations that the tokens have not changed since the scan. */
   readonly expects: readonly Expect[];
-  /** Nothing before this key was left. */
+  /** Key at which the next scan resumes. */
   readonly next: string;
 }
 
 interface Stretch {
   readonly nowMs: number;
-  /** Where to begin: '' or the `next` of before. */
+  /** Start key: '' or the previous batch's `next`. */
   readonly from: string;
   readonly limit: number;
 }
 
 /**
- * At most `limit` tokens that were dead by their expiry at `nowMs`. Nothing changes for their holders: what has expired is refused
- * already, and so are its descendants. No later token can expire before one that has, so that a next search begins at `next`.
+ * Returns revocations for up to `limit` tokens that had expired at `nowMs`. This is only cleanup: expired tokens and
+ * their descendants are already rejected. New tokens expire later, so the next scan can resume at `next`.
  */
 export async function expiredTokens(state: ReadableState, { nowMs, from, limit }: Stretch): Promise<EndedTokens> {
   const keys = await state.keys({ prefix: duePrefix, limit, ...(from === '' ? {} : { from }) });
@@ -32,8 +32,8 @@ export async function expiredTokens(state: ReadableState, { nowMs, from, limit }
 }
 
 /**
- * Looks at the next `limit` tokens for those that are dead without an expiry of theirs: one they descend from has ended, or their uses
- * are spent, or may be since the state was restored. What has ended so never lives again. After the last token, `next` is ''.
+ * Scans the next `limit` tokens for those that are permanently invalid before their expiry: an ancestor is invalid,
+ * their uses are exhausted, or a restore at `rollbackMs` may have lost uses. `next` is '' when the scan is complete.
  */
 export async function deadTokens(
   state: ReadableState,

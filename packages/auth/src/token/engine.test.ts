@@ -25,7 +25,7 @@ import {
 import { authenticate, isTokenAlive, lookupToken, type Token, useOf } from './lookup.ts';
 import { tokenId } from './token-id.ts';
 
-/** Tokens that logged in are renewed by their method: here there is none. */
+/** A token engine without auth methods, so login tokens cannot be renewed. */
 const tokenEngine = tokenEngineOf({
   identityPolicies: () => [],
   unknownPolicies: (names) => names.filter((name) => name === 'misspelled'),
@@ -37,7 +37,7 @@ const tokenEngine = tokenEngineOf({
 
 type Body = { readonly [name: string]: unknown };
 
-/** A token store with its root token, and requests in anybody's name. */
+/** A token store with a root token, and methods to make requests with any token. */
 class Store {
   readonly options: { random: (size: number) => Buffer; caller?: Caller; presentedToken?: Secret; mountPath: string } =
     {
@@ -46,7 +46,7 @@ class Store {
     };
   readonly tried: TriedEngine;
   readonly root: string;
-  /** Of everybody, on every path. */
+  /** Grants sudo to every caller on every path. */
   hasSudo = false;
 
   constructor() {
@@ -105,21 +105,21 @@ async function withUser(body: Body = { policies: ['web', 'db'] }): Promise<{ sto
   return { store, user: (await store.create(store.root, body)).clientToken };
 }
 
-describe('a token belongs to', () => {
-  it.each(['service', 'batch'])('whom its role allows by name: %s', async (type) => {
+describe('a token\'s entity', () => {
+  it.each(['service', 'batch'])('comes from an entity_alias that the role allows: %s', async (type) => {
     const { store, user } = await withUser();
     await store.as(store.root, 'write', 'roles/nomad', { allowed_entity_aliases: 'Job-*,ann', orphan: true });
     const made = await store.create(user, { entity_alias: 'job-7', type }, 'create/nomad');
     expect(made.entityId).toBe('entity of job-7');
   });
 
-  it('nobody, where it is an orphan without a name', async () => {
+  it('is empty for an orphan without an alias', async () => {
     const { store } = await withUser();
     expect((await store.create(store.root, { no_parent: true })).entityId).toBe('');
   });
 });
 
-describe('create refuses', () => {
+describe('create rejects', () => {
   it.each<[Body, string]>([
     [{ policies: ['admin'] }, 'invalid-input: child policies must be subset of parent'],
     [{ policies: ['web', 'root'] }, 'invalid-input: child policies must be subset of parent'],
@@ -148,7 +148,7 @@ describe('create refuses', () => {
     expect(await store.refusal(user, 'write', 'create', body)).toContain(message);
   });
 
-  it('root from one that has sudo but is not root', async () => {
+  it('the root policy from a non-root caller with sudo', async () => {
     const { store, user } = await withUser();
     store.hasSudo = true;
     expect(await store.refusal(user, 'write', 'create', { policies: ['root'] })).toBe(
@@ -156,21 +156,21 @@ describe('create refuses', () => {
     );
   });
 
-  it('an orphan with policies that the caller has not: its path gives no more rights than that', async () => {
+  it('an orphan with policies that the caller lacks', async () => {
     const { store, user } = await withUser();
     expect(await store.refusal(user, 'write', 'create-orphan', { policies: ['other'] })).toBe(
       'invalid-input: child policies must be subset of parent',
     );
   });
 
-  it.each(['service', 'batch'])('children of a token with counted uses: %s', async (type) => {
+  it.each(['service', 'batch'])('children of a limited-use token: %s', async (type) => {
     const { store, user } = await withUser({ policies: ['web'], num_uses: 5 });
     expect(await store.refusal(user, 'write', 'create', { type })).toBe(
       'invalid-input: restricted use token cannot generate child tokens',
     );
   });
 
-  it('a name that the role does not allow', async () => {
+  it('an entity alias that the role does not allow', async () => {
     const { store, user } = await withUser();
     await store.as(store.root, 'write', 'roles/nomad', { allowed_entity_aliases: 'Job-*,ann', orphan: true });
     for (const entity_alias of ['bob', 'annie', 'my-job-1'])
@@ -179,7 +179,7 @@ describe('create refuses', () => {
       );
   });
 
-  it('by a role what the role does not say', async () => {
+  it('sudo-only fields even when a role is used', async () => {
     const { store, user } = await withUser();
     await store.as(store.root, 'write', 'roles/plain', { allowed_policies: 'web' });
     const needs = 'invalid-input: root or sudo privileges required to';
@@ -189,7 +189,7 @@ describe('create refuses', () => {
       expect(await store.create(user, { no_parent: true, type }, 'create/plain')).toMatchObject({ isOrphan: false });
   });
 
-  it('a child from more networks than its parent', async () => {
+  it('a child with wider bound CIDRs than its parent', async () => {
     const { store, user } = await withUser({ policies: ['web'], bound_cidrs: '10.1.0.0/16' });
     expect(store.find((await store.create(user)).clientToken)?.boundCidrs).toEqual(['10.1.0.0/16']);
     const narrow = await store.create(user, { bound_cidrs: '10.1.2.0/24' });
@@ -197,14 +197,14 @@ describe('create refuses', () => {
     expect(await store.refusal(user, 'write', 'create', { bound_cidrs: '0.0.0.0/0' })).toContain('is not within');
   });
 
-  it('an eternal root below one that ends', async () => {
+  it('a non-expiring root token from an expiring one', async () => {
     const { store, user } = await withUser({ policies: ['root'], ttl: '1h' });
     expect(await store.refusal(user, 'write', 'create')).toBe(
       'invalid-input: expiring root tokens cannot create non-expiring root tokens',
     );
   });
 
-  it('a chosen id that exists, and one that is none', async () => {
+  it('a duplicate or malformed custom ID', async () => {
     const store = new Store();
     expect((await store.create(store.root, { id: 'chosen' })).clientToken).toBe('chosen');
     expect(await store.refusal(store.root, 'write', 'create', { id: 'chosen' })).toBe(
@@ -214,7 +214,7 @@ describe('create refuses', () => {
       expect(await store.refusal(store.root, 'write', 'create', { id })).toContain('invalid-input: id must be');
   });
 
-  it('more policies, metadata or ancestors than there may be, and not as many', async () => {
+  it('policy, metadata and ancestor counts above their limits, but not at them', async () => {
     const store = new Store();
     const policies = (count: number): string[] => Array.from({ length: count }, (_, i) => `p${i}`);
     const meta = (count: number): Body => Object.fromEntries(policies(count).map((key) => [key, 'v']));
@@ -237,7 +237,7 @@ describe('create refuses', () => {
 });
 
 describe('create', () => {
-  it('gives more to whom policies grant sudo on it: any policy but root, a period, an id, no parent', async () => {
+  it('lets a sudo caller set any non-root policy, a period, an ID and no_parent', async () => {
     const { store, user } = await withUser();
     store.hasSudo = true;
     const wanted = { policies: ['other'], period: '1h', id: 'chosen', no_parent: true };
@@ -249,7 +249,7 @@ describe('create', () => {
     });
   });
 
-  it("gives a drawn token with the asked policies and default, in the form that Vault's clients know", async () => {
+  it('generates a Vault-format token with the requested policies and default', async () => {
     const store = new Store();
     const auth = await store.create(store.root, {
       policies: ['web', 'db', 'web'],
@@ -278,7 +278,7 @@ describe('create', () => {
     expect((await store.create(store.root)).policies).toEqual(['root']);
   });
 
-  // NT-052: what is asked, what the mount allows (768 h), what the token itself allows.
+  // NT-052: the requested TTL is capped by the mount's maximum (768h) and the token's explicit maximum.
   it.each<[Body, number, number]>([
     [{}, 768 * 3600, 0],
     [{ ttl: '2h' }, 7200, 0],
@@ -301,7 +301,7 @@ describe('create', () => {
     expect(store.find(token)).toBeUndefined();
   });
 
-  it('a repeat supersedes: the first token is dead once the second lives', async () => {
+  it('revokes the first token on an idempotent retry', async () => {
     const store = new Store();
     const first = (await store.create(store.root)).clientToken;
     store.become(store.root);
@@ -326,7 +326,7 @@ describe('create', () => {
 });
 
 describe('lookup', () => {
-  it('refuses what is no living token, and says no more', async () => {
+  it('rejects invalid tokens and accessors with a generic error', async () => {
     const { store, user } = await withUser();
     const accessor = store.find(user)?.accessor ?? '';
     expect(await store.refusal(store.root, 'write', 'lookup', { token: 'hvs.nothing' })).toBe('denied: bad token');
@@ -348,7 +348,7 @@ describe('lookup', () => {
     expect(store.find(user.toUpperCase())).toBeUndefined();
   });
 
-  it("answers in Vault's shape", async () => {
+  it('returns Vault\'s response format', async () => {
     const { store, user } = await withUser({ policies: ['web'], ttl: '1h', period: '30m', meta: { a: 'b' } });
     store.tried.advance(1500);
     const { data } = await store.as(store.root, 'write', 'lookup', { token: user });
@@ -384,7 +384,7 @@ describe('lookup', () => {
     });
   });
 
-  it("repeats the caller's own token, and no other", async () => {
+  it('echoes only the caller\'s own token', async () => {
     const { store, user } = await withUser();
     expect((await store.as(user, 'read', 'lookup-self')).data?.['id']).toBe(user);
     expect((await store.as(user, 'read', 'lookup-self', { token: store.root })).data?.['id']).toBe(user);
@@ -392,7 +392,7 @@ describe('lookup', () => {
     expect((await store.as(user, 'write', 'renew-self')).auth?.clientToken).toBe(user);
   });
 
-  it('lists accessors in pages, and answers not-found behind the last', async () => {
+  it('paginates accessors and returns not-found after the last one', async () => {
     const store = new Store();
     for (let i = 0; i < 4; i++) await store.create(store.root);
     const { data } = await store.as(store.root, 'list', 'accessors');
@@ -410,7 +410,7 @@ describe('lookup', () => {
 });
 
 describe('renew', () => {
-  it('refuses a token that may not be renewed, has no end, or is past its largest', async () => {
+  it('rejects a token that is non-renewable, non-expiring or past its maximum TTL', async () => {
     const { store, user } = await withUser({ policies: ['web'], renewable: false });
     const refused = 'failed-precondition: lease not found or lease is not renewable';
     expect(await store.refusal(user, 'write', 'renew-self')).toBe(refused);
@@ -425,7 +425,7 @@ describe('renew', () => {
     );
   });
 
-  it('gives the increment, the first ttl or the period anew, up to the maximum', async () => {
+  it('grants the increment, the original TTL or the period, up to the maximum', async () => {
     const store = new Store();
     const { clientToken } = await store.create(store.root, { ttl: '1h', explicit_max_ttl: '3h', policies: ['web'] });
     store.tried.advance(1800_000);
@@ -447,8 +447,8 @@ describe('renew', () => {
     expect(await store.refusal(periodic.clientToken, 'write', 'renew-self')).toBe('denied: permission denied');
   });
 
-  // NT-054
-  it('decided before a revocation that is ordered first does nothing', async () => {
+  // NT-054: a renewal must not revive a concurrently revoked token.
+  it('conflicts with a revocation that commits first', async () => {
     const { store, user } = await withUser();
     store.become(user);
     const renewal = await store.tried.decide('write', 'renew-self');
@@ -459,7 +459,7 @@ describe('renew', () => {
 });
 
 describe('revoke', () => {
-  it('of what is gone succeeds, so that it can be repeated', async () => {
+  it('succeeds for an unknown token, so that it is idempotent', async () => {
     const store = new Store();
     for (const path of ['revoke', 'revoke-orphan'])
       expect(await store.as(store.root, 'write', path, { token: 'hvs.nothing' })).toEqual({});
@@ -472,7 +472,7 @@ describe('revoke', () => {
   it.each([
     ['revoke', 'token'],
     ['revoke-accessor', 'accessor'],
-  ] as const)('%s ends a token, its children and their children, but no orphan', async (path, field) => {
+  ] as const)('%s revokes a token and its descendants, but not orphans', async (path, field) => {
     const { store, user } = await withUser();
     const child = (await store.create(user)).clientToken;
     const grandchild = (await store.create(child)).clientToken;
@@ -483,13 +483,13 @@ describe('revoke', () => {
     expect(store.find(orphan)).toBeDefined();
   });
 
-  it('revoke-self ends the caller', async () => {
+  it('revoke-self revokes the caller\'s token', async () => {
     const { store, user } = await withUser();
     await store.as(user, 'write', 'revoke-self');
     expect(await store.refusal(user, 'write', 'revoke-self')).toBe('denied: permission denied');
   });
 
-  it('revoke-orphan ends a token alone; its children are orphans then, and their ends are their own', async () => {
+  it('revoke-orphan revokes only the token and orphans its children', async () => {
     const { store, user } = await withUser();
     const child = (await store.create(user)).clientToken;
     const grandchild = (await store.create(child)).clientToken;
@@ -501,7 +501,7 @@ describe('revoke', () => {
     expect(store.find(grandchild)).toBeUndefined();
   });
 
-  it('a later token of the same chosen id does not revive the children of the first', async () => {
+  it('reusing a custom ID does not revive the earlier token\'s children', async () => {
     const store = new Store();
     await store.create(store.root, { id: 'chosen', policies: ['web'] });
     const child = (await store.create('chosen')).clientToken;
@@ -511,7 +511,7 @@ describe('revoke', () => {
     expect(store.find(child)).toBeUndefined();
   });
 
-  it('children end when a parent expires', async () => {
+  it('children become invalid when their parent expires', async () => {
     const { store, user } = await withUser({ policies: ['web'], ttl: '1h' });
     const child = store.find((await store.create(user, { ttl: '10h' })).clientToken);
     store.tried.advance(3600_000);
@@ -522,8 +522,8 @@ describe('revoke', () => {
   });
 });
 
-describe('counted uses', () => {
-  it('two requests cannot spend the last one', async () => {
+describe('limited-use tokens', () => {
+  it('two requests cannot both consume the last use', async () => {
     const { store, user } = await withUser({ policies: ['web'], num_uses: 2 });
     const spend = (): string => {
       const token = store.find(user);
@@ -557,15 +557,15 @@ describe('counted uses', () => {
     expect(store.tried.state.entries().filter(([key]) => key.startsWith('uses/'))).toEqual([]);
   });
 
-  it('a token without a bound spends nothing', () => {
+  it('an unlimited token records no uses', () => {
     const store = new Store();
     const root = store.find(store.root);
     expect(root === undefined ? 'dead' : useOf(root)).toBeUndefined();
   });
 });
 
-describe('what is kept', () => {
-  it('holds no token, in any form that gives it away', async () => {
+describe('stored state', () => {
+  it('contains no token in plaintext or as an unkeyed hash', async () => {
     const { store, user } = await withUser();
     const kept = Buffer.concat(
       store.tried.state.entries().flatMap(([key, value]) => [Buffer.from(key), Buffer.from(value)]),
@@ -578,7 +578,7 @@ describe('what is kept', () => {
     }
   });
 
-  it('is gone when all tokens are revoked, but for the salt, and the mark of one that others depended on', async () => {
+  it('retains only the salt and a cleanup marker after all tokens are revoked', async () => {
     const { store, user } = await withUser({ policies: ['web'], num_uses: 3, period: '1h' });
     const token = store.find(user);
     const use = token === undefined ? undefined : useOf(token);
@@ -651,7 +651,7 @@ describe('apply', () => {
       ),
     );
 
-  it('takes any facts in any order, and ends the same on every node', () => {
+  it('is deterministic for any sequence of facts', () => {
     fc.assert(
       fc.property(fc.array(fact, { maxLength: 20 }), (history) => {
         const [one, two] = [new MemoryState(), new MemoryState()];
@@ -663,7 +663,7 @@ describe('apply', () => {
     );
   });
 
-  it('a revoked token and what descends from it are dead, whatever else happens but a new issue', () => {
+  it('keeps a revoked token invalid unless it is issued again', () => {
     fc.assert(
       fc.property(fc.array(fact, { maxLength: 10 }), fc.array(fact, { maxLength: 10 }), (before, after) => {
         const state = new MemoryState();
@@ -674,7 +674,7 @@ describe('apply', () => {
     );
   });
 
-  it('the first salt stays', () => {
+  it('keeps the first salt', () => {
     const state = new MemoryState();
     fold(state, [
       { type: 'tokenSaltGenerated', salt: Buffer.from('one') },
@@ -685,7 +685,7 @@ describe('apply', () => {
 });
 
 describe('the sweeper', () => {
-  it('finds no token before its expiry, and those that expired in order of their expiry, a few at a time', async () => {
+  it('finds only expired tokens, in batches ordered by expiry', async () => {
     const { store } = await withUser();
     const made = [];
     for (const ttl of ['3s', '1s', '2s']) made.push(await store.create(store.root, { ttl, policies: ['default'] }));
@@ -705,7 +705,7 @@ describe('the sweeper', () => {
     expect(await expiredTokens(state, { nowMs, from: third.next, limit: 0 })).toMatchObject({ next: third.next });
   });
 
-  it('finds the state changed where a token was renewed before its decision was ordered', async () => {
+  it('conflicts with a renewal that commits first', async () => {
     const { store } = await withUser();
     const { clientToken } = await store.create(store.root, { ttl: '10s', policies: ['default'] });
     const nowMs = store.tried.nowMs() + 10_000;
@@ -715,7 +715,7 @@ describe('the sweeper', () => {
     expect(store.find(clientToken)).toBeDefined();
   });
 
-  it('finds what is dead without an expiry of its own, a stretch at a time: descendants of the ended, and tokens used up', async () => {
+  it('finds exhausted tokens and descendants of revoked ones, in batches', async () => {
     const { store, user } = await withUser({ policies: ['web'], ttl: '10h' });
     const { state } = store.tried;
     const parent = (await store.create(store.root, { policies: ['root'] })).clientToken;
@@ -742,7 +742,7 @@ describe('the sweeper', () => {
     expect((await deadTokens(state.readable, { nowMs: store.tried.nowMs(), from: '', limit: 9 })).facts).toEqual([]);
   });
 
-  it('leaves the mark of a token that released its children', async () => {
+  it('keeps the tombstone left by revoke-orphan', async () => {
     const { store, user } = await withUser();
     const child = (await store.create(user)).clientToken;
     await store.as(store.root, 'write', 'revoke-orphan', { token: user });

@@ -1,4 +1,4 @@
-// START HERE: one row for each route. Mounted at auth/token/.
+// Routes of the token store, mounted at auth/token/.
 import { type Call, type Decision, defineEngine, type Engine, type Route, routesOf } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { durationField, integerField, textField } from '@lockstep/contract/fields';
@@ -18,7 +18,7 @@ import type { TokenHost } from './token-host.ts';
 
 const token = textField({ description: 'The token', default: '', max: batchTokenLengthMax });
 const accessor = textField({ description: "The token's accessor", default: '', max: tokenLengthMax });
-const increment = durationField({ description: 'The time to live asked for', default: 0 });
+const increment = durationField({ description: 'Requested TTL', default: 0 });
 const route = routesOf<TokenFact>();
 
 function lookup(
@@ -27,7 +27,7 @@ function lookup(
   { shownToken, host }: { readonly shownToken: string; readonly host: TokenHost },
 ): Decision<TokenFact> {
   if (found === undefined) throw new LockstepError('denied', 'bad token');
-  // Clients tell none from an empty list.
+  // Omit the identity fields if empty: clients distinguish a missing list from an empty one.
   const identity = host.identityPolicies(found.entityId);
   const more = identity.length === 0 ? {} : { identity_policies: identity, external_namespace_policies: {} };
   return { reply: { data: { ...lookupReply(call, found, shownToken), ...more } } };
@@ -43,7 +43,7 @@ const creating = (host: TokenHost): readonly Route<TokenFact>[] => [
   route({
     operation: 'write',
     path: 'create',
-    summary: "Issue a token that ends with the caller's",
+    summary: 'Create a child of the caller\'s token',
     fields: createFields,
     onRepeat: 'supersede',
     handle: (call, fields) => createToken(call, fields, { host, as: { isOrphan: false, path: 'auth/token/create' } }),
@@ -51,7 +51,7 @@ const creating = (host: TokenHost): readonly Route<TokenFact>[] => [
   route({
     operation: 'write',
     path: 'create-orphan',
-    summary: "Issue a token that doesn't end with the caller's",
+    summary: 'Create an orphan token',
     fields: createFields,
     onRepeat: 'supersede',
     handle: (call, fields) =>
@@ -60,12 +60,12 @@ const creating = (host: TokenHost): readonly Route<TokenFact>[] => [
 ];
 
 const lookingUp = (host: TokenHost): readonly Route<TokenFact>[] => [
-  // Go's client reads it; older ones write.
+  // The Go client uses GET; older clients use POST.
   ...(['read', 'write'] as const).map((operation) =>
     route({
       operation,
       path: 'lookup-self',
-      summary: "Show the caller's token",
+      summary: 'Look up the caller\'s token',
       fields: {},
       handle: (call) => lookup(call, requireCaller(call, host), { shownToken: ownToken(call), host }),
     }),
@@ -74,7 +74,7 @@ const lookingUp = (host: TokenHost): readonly Route<TokenFact>[] => [
     route({
       operation,
       path: 'lookup',
-      summary: 'Show a token',
+      summary: 'Look up a token',
       fields: { token },
       handle: (call, fields) =>
         fields.token === ''
@@ -85,7 +85,7 @@ const lookingUp = (host: TokenHost): readonly Route<TokenFact>[] => [
   route({
     operation: 'write',
     path: 'lookup-accessor',
-    summary: 'Show the token of an accessor, but not the token itself',
+    summary: 'Look up a token by accessor, without revealing the token',
     fields: { accessor },
     handle: (call, fields) => lookup(call, requireByAccessor(call, fields.accessor), { shownToken: '', host }),
   }),
@@ -94,8 +94,8 @@ const lookingUp = (host: TokenHost): readonly Route<TokenFact>[] => [
     path: 'accessors',
     summary: 'List the accessors of all tokens',
     fields: {
-      after: textField({ description: 'Begin behind this accessor', default: '' }),
-      limit: integerField({ description: 'At most so many; 0 is all', default: 0, max: listedAccessorsMax }),
+      after: textField({ description: 'List only accessors after this one', default: '' }),
+      limit: integerField({ description: 'Maximum number of results; 0 returns all', default: 0, max: listedAccessorsMax }),
     },
     needsSudo: true,
     handle: async (call, fields) => ({ reply: { data: { keys: await listAccessors(call, fields) } } }),
@@ -140,7 +140,7 @@ const renewing = (host: TokenHost): readonly Route<TokenFact>[] => [
   route({
     operation: 'write',
     path: 'renew-accessor',
-    summary: 'Renew the token of an accessor',
+    summary: 'Renew a token by accessor',
     fields: { accessor, increment },
     onRepeat: 'supersede',
     handle: (call, fields) =>
@@ -160,7 +160,7 @@ const revoking = (host: TokenHost): readonly Route<TokenFact>[] => [
   route({
     operation: 'write',
     path: 'revoke-self',
-    summary: "Revoke the caller's token and all that it issued",
+    summary: 'Revoke the caller\'s token and its descendants',
     allowedWhenDiskFull: true,
     fields: {},
     handle: (call) => revokeToken(requireCaller(call, host), { orphansChildren: false }),
@@ -168,7 +168,7 @@ const revoking = (host: TokenHost): readonly Route<TokenFact>[] => [
   route({
     operation: 'write',
     path: 'revoke',
-    summary: 'Revoke a token and all that it issued',
+    summary: 'Revoke a token and its descendants',
     allowedWhenDiskFull: true,
     fields: { token },
     handle: (call, fields) => revokeToken(findNamed(call, fields.token, host), { orphansChildren: false }),
@@ -176,7 +176,7 @@ const revoking = (host: TokenHost): readonly Route<TokenFact>[] => [
   route({
     operation: 'write',
     path: 'revoke-accessor',
-    summary: 'Revoke the token of an accessor and all that it issued',
+    summary: 'Revoke a token and its descendants by accessor',
     allowedWhenDiskFull: true,
     fields: { accessor },
     handle: (call, fields) =>
@@ -189,7 +189,7 @@ const revoking = (host: TokenHost): readonly Route<TokenFact>[] => [
   route({
     operation: 'write',
     path: 'revoke-orphan',
-    summary: 'Revoke a token alone; those that it issued become orphans',
+    summary: 'Revoke a token and orphan its children',
     allowedWhenDiskFull: true,
     fields: { token },
     needsSudo: true,
@@ -197,33 +197,33 @@ const revoking = (host: TokenHost): readonly Route<TokenFact>[] => [
   }),
 ];
 
-/** For scripts that ask for it. */
+/** No-op route for compatibility with scripts that call Vault's tidy endpoint. */
 const tidying = route({
   operation: 'write',
   path: 'tidy',
-  summary: 'Tidy up; there is never anything to tidy',
+  summary: 'Do nothing; expired tokens are deleted automatically',
   fields: {},
   handle: () => ({
     reply: {
-      warnings: ['Tokens that have ended are forgotten by themselves: there is nothing to tidy.'],
+      warnings: ['Expired tokens are deleted automatically; there is nothing to tidy.'],
       http: { status: 202, headers: {} },
     },
   }),
 });
 
-/** The engine of a node, which has `host` to give. */
+/** Creates the token engine, using the node services in `host`. */
 export function tokenEngineOf(host: TokenHost): Engine {
   return defineEngine<TokenFact>({
     class: 'auth',
     kind: 'token',
-    description: 'tokens: who asks',
+    description: 'Token-based authentication',
     facts: tokenFacts,
     routes: [...creating(host), ...roleRoutes(host), ...lookingUp(host), ...renewing(host), ...revoking(host), tidying],
     apply,
   });
 }
 
-/** What folds the facts of tokens; it needs no host. */
+/** Applies token facts without requiring a `TokenHost`. */
 export const applyToken: Pick<Engine, 'apply'> = {
   apply: (state, fact) => apply(state, tokenFacts.decode(fact)),
 };

@@ -4,7 +4,7 @@ import { type StoredTokenTerms, storedTokenTermsCodec } from '@lockstep/contract
 
 /** Recorded once, when the cluster is initialized. */
 export interface TokenSaltGenerated {
-  /** Secret: 32 random bytes. */
+  /** Secret HMAC key of 32 random bytes. */
   readonly salt: Uint8Array;
 }
 export const tokenSaltGeneratedCodec: wire.MessageCodec<TokenSaltGenerated> = wire.message({
@@ -35,12 +35,12 @@ export interface IssuedToken {
   readonly explicitMaxTtlSeconds: number;
   /** 0 if the token is not periodic. */
   readonly periodSeconds: number;
-  /** 0 is unlimited. */
+  /** Maximum number of uses, or 0 for unlimited. */
   readonly numUses: number;
   readonly isRenewable: boolean;
   /** The API path that issued the token. */
   readonly path: string;
-  /** Empty for an orphan. */
+  /** ID of the parent token. Empty for an orphan. */
   readonly parentId: string;
   /** Distinguishes the parent from a later token with the same custom ID. */
   readonly parentAccessor: string;
@@ -48,7 +48,7 @@ export interface IssuedToken {
   readonly depth: number;
   /** The token is indexed by parent and by login mount. False for older tokens. */
   readonly isIndexed: boolean;
-  /** Empty for a token that another one made. */
+  /** Auth mount that issued the token. Empty if another token created it. */
   readonly loginMount: string;
   /** Passed to the login mount's engine on renewal. */
   readonly loginPayload: Uint8Array;
@@ -124,7 +124,7 @@ export const tokenDependentAddedCodec: wire.MessageCodec<TokenDependentAdded> = 
   id: wire.text(1),
 });
 
-/** Nothing depends on these any more, which have ended. */
+/** Records that the leases and cubbyholes of these expired or revoked tokens have been cleaned up. */
 export interface DependentsCleanedUp {
   readonly ids: readonly string[];
 }
@@ -132,7 +132,7 @@ export const dependentsCleanedUpCodec: wire.MessageCodec<DependentsCleanedUp> = 
   ids: wire.repeatedText(1),
 });
 
-/** What tokens may be made by whoever may use it. Stored as it is. */
+/** Constraints on the tokens created through a role. Used both in the log and in the state. */
 export interface TokenRole {
   readonly name: string;
   readonly allowedPolicies: readonly string[];
@@ -190,9 +190,9 @@ export const tokenFacts: wire.Codec<TokenFact> = wire.facts({
 
 export interface TokenRecord {
   readonly issued: IssuedToken | undefined;
-  /** 0 is never. */
+  /** Time of the last renewal, or 0 if never renewed. */
   readonly renewedMs: number;
-  /** Revoked, but its children live on. */
+  /** Whether the token was revoked without revoking its children. */
   readonly isReleased: boolean;
 }
 export const tokenRecordCodec: wire.MessageCodec<TokenRecord> = wire.message({

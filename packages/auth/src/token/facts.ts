@@ -1,6 +1,6 @@
 import type { IssuedToken } from './facts.generated.ts';
 
-/** What an `IssuedToken` says where nothing was said. */
+/** Default values for the optional settings of an `IssuedToken`. */
 export const plainToken: Pick<
   IssuedToken,
   'isIndexed' | 'loginMount' | 'loginPayload' | 'maxTtlSeconds' | 'boundCidrs' | 'entityId' | 'role'

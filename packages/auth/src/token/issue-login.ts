@@ -15,23 +15,28 @@ import { metaPairs } from './token-metadata.ts';
 import type { TokenHost } from './token-host.ts';
 import { readSalt, tokenId } from './token-id.ts';
 
-/** A token for somebody who has logged in: what to record in the tokens' mount, and what to answer. */
+/** A token issued for a login: the fact for the token mount, and the response. */
 export interface LoginToken {
-  /** Undefined for a batch token: nothing is stored of it. */
+  /** Undefined for a batch token, which is not stored. */
   readonly record: { readonly fact: Buffer; readonly expect: Expect } | undefined;
   readonly auth: AuthReply;
   readonly warnings: readonly string[];
 }
 
-/** An orphan with the login's policies, which lives as long as the role and the login's mount allow. */
+/**
+ * Issues an orphan token with the login's policies and a TTL bounded by the role and the auth mount.
+ *
+ * @throws {LockstepError} `denied` if the client address is outside the bound CIDRs; `failed-precondition` if the
+ * policies or TTL are not allowed.
+ */
 export function issueLogin(of: {
   readonly tokens: Pick<ReadableState, 'get'>;
   readonly host: Pick<TokenHost, 'sealToken'>;
   readonly mount: MountView;
-  /** `auth/approle/login`. */
+  /** Login path, such as `auth/approle/login`. */
   readonly path: string;
   readonly login: LoginGrant;
-  /** Where the request came from. */
+  /** Client IP address. */
   readonly address: string;
   readonly entityId: string;
   readonly now: number;
@@ -44,7 +49,7 @@ export function issueLogin(of: {
   const makesBatch = kindOf(mount, terms.kind) === 'batch';
   const token = drawToken(random);
   const ttl = grantTtl(mount, { ...lifeOf(login), ageSeconds: 0 });
-  if (ttl.seconds === 0) throw new LockstepError('failed-precondition', 'the mount allows tokens no time to live');
+  if (ttl.seconds === 0) throw new LockstepError('failed-precondition', 'the mount\'s TTL limits leave the token with a TTL of zero');
   const issued: IssuedToken = {
     ...plainToken,
     id: makesBatch ? batchId(random) : tokenId(readSalt(of.tokens), token),
@@ -86,13 +91,15 @@ export function issueLogin(of: {
   };
 }
 
-/** As in Vault: a mount that names a kind goes before each role, and otherwise the role before the mount's default. */
+/**
+ * Resolves the token type as Vault does: a type forced by the mount, then the role's type, then the mount's default.
+ */
 function kindOf({ tokenKind = 'default' }: Pick<MountView, 'tokenKind'>, ofRole: TokenKind): 'service' | 'batch' {
   const decisive = tokenKind === 'service' || tokenKind === 'batch' || ofRole === 'default' ? tokenKind : ofRole;
   return decisive === 'batch' || decisive === 'default-batch' ? 'batch' : 'service';
 }
 
-/** The bounds of a login's life, for `grantTtl`: a role's largest time holds for what is not periodic. */
+/** Returns a login's TTL bounds for `grantTtl`. The role's maximum TTL applies only to non-periodic tokens. */
 export function lifeOf({ terms }: Pick<LoginGrant, 'terms'>): {
   readonly ttlSeconds: number;
   readonly periodSeconds: number;

@@ -1,45 +1,48 @@
-/** Layout of the token mount. `<id>` is a token's keyed hash, never the token. */
+/** State keys of the token mount. `<id>` is a token's keyed hash, never the token itself. */
 
-/** The secret key of that hash. */
+/** State key of the HMAC key that derives token IDs. */
 export const saltKey = 'salt';
 
 export const accessorPrefix = 'accessor/';
 
 export const tokenPrefix = 'token/';
 
-/** The token's record. */
+/** Returns the key of a token's record. */
 export function tokenKey(id: string): string {
   return `${tokenPrefix}${id}`;
 }
 
-/** Holds the id. */
+/** Returns the index key that maps an accessor to its token ID. */
 export function accessorKey(accessor: string): string {
   return `${accessorPrefix}${accessor}`;
 }
 
-/** A counter; only for tokens with a bounded number of uses. */
+/** Returns the key of a limited-use token's use counter. */
 export function usesKey(id: string): string {
   return `uses/${id}`;
 }
 
-/** Children of a token, of which one must not outlive the other; empty value. */
+/** Returns the index prefix of a token's children. Values are empty. */
 export function childPrefix(parentId: string): string {
   return `child/${parentId}/`;
 }
 
-/** Tokens that logged in at a mount; empty value. */
+/** Returns the index prefix of the tokens issued by an auth mount. Values are empty. */
 export function loginPrefix(mount: string): string {
   return `login/${mount}/`;
 }
 
-/** Stands while something depends on the token: children, leases, a cubbyhole; empty value. */
+/** Returns the key of an empty marker that is set once a token has children, leases or cubbyhole data. */
 export function heldKey(id: string): string {
   return `held/${id}`;
 }
 
 export const endedPrefix = 'ended/';
 
-/** A token that has ended before what depends on it; its value is `releasesChildren` where they live on. */
+/**
+ * Returns the marker key of a revoked token whose dependents await cleanup. The value is `releasesChildren` if its
+ * children stay valid.
+ */
 export function endedKey(id: string): string {
   return `${endedPrefix}${id}`;
 }
@@ -52,12 +55,15 @@ export function roleKey(name: string): string {
 
 export const duePrefix = 'due/';
 
-/** An index by expiry for the sweeper; empty value. Fifteen digits order as numbers do, to the year 33658. */
+/**
+ * Returns a key in the sweeper's expiry index. Padding to 15 digits preserves numeric order until the year 33658.
+ * Values are empty.
+ */
 export function dueKey(expiresMs: number, id: string): string {
   return `${duePrefix}${String(expiresMs).padStart(15, '0')}/${id}`;
 }
 
-/** When that key's token expires. */
+/** Extracts the expiry time, in epoch milliseconds, from a key built by `dueKey`. */
 export function timeOfDue(key: string): number {
   return Number(key.slice(duePrefix.length, duePrefix.length + 15));
 }

@@ -1,32 +1,36 @@
-/** Random bytes of a token: 192 bits, as many as Vault's, can't be guessed. */
+/** Random bytes in a token: 192 bits, as in Vault. */
 export const tokenBytes = 24;
-/** Characters of an accessor: 142 bits, since it names a token without giving it, and must not be guessed either. */
+/** Length of an accessor in characters (142 bits). Accessors must also be unguessable. */
 export const accessorLength = 24;
-/** Bytes of the secret salt: the key of HMAC-SHA256, as long as its output. */
+/** Size of the secret salt. It is an HMAC-SHA256 key, so it matches the hash output size. */
 export const saltBytes = 32;
-/** Characters of a token that is presented or chosen by root: ours have 36; what is longer is no token. */
+/** Maximum length of a presented service token. Generated tokens have 36 characters. */
 export const tokenLengthMax = 256;
-/** Ancestors that a token may have. Each request looks at every one of them, so a longer chain would cost each request. */
+/** Maximum ancestors per token. Every request checks all of them. */
 export const ancestorsMax = 16;
-/** Policies of one token: each request reads and expects every one of them. */
+/** Maximum policies per token. Every request reads and depends on all of them. */
 export const policiesPerTokenMax = 64;
-/** Metadata of a token travels in every audit line: as many as OpenBao takes for custom metadata. */
+/**
+ * Maximum metadata entries per token, which appear in every audit record. Matches OpenBao's limit for custom metadata.
+ */
 export const metaKeysMax = 64;
-/** Characters of a metadata key. */
+/** Maximum length of a metadata key, in characters. */
 export const metaKeyLengthMax = 128;
-/** Characters of a metadata value. */
+/** Maximum length of a metadata value, in characters. */
 export const metaValueLengthMax = 512;
-/** Characters of a display name: it stands in every audit line. */
+/** Maximum length of a display name, which appears in every audit record. */
 export const displayNameLengthMax = 128;
-/** Uses that may be counted: 2^31-1, as in Vault. */
+/** Maximum use limit of a token, as in Vault. */
 export const usesMax: number = 2 ** 31 - 1;
-/** A batch token is its record, sealed: with the most policies and metadata that one may have, it is some kilobytes. */
+/** Maximum length of a batch token, which embeds its encrypted record, including policies and metadata. */
 export const batchTokenLengthMax: number = 8 * 1024;
-/** Characters of a role's name. */
+/** Maximum length of a token role name. */
 export const roleNameLengthMax = 128;
-/** Roles that one list answers. */
+/** Maximum roles per list response. */
 export const rolesListedMax = 10_000;
-/** Accessors in one list. More are refused with a word on paging, since a cut list would look like a whole one. */
+/**
+ * Maximum accessors per list response. Larger lists fail with a pagination hint instead of being truncated silently.
+ */
 export const listedAccessorsMax = 100_000;
-/** Keys that one range read returns while a list is made. */
+/** Number of keys fetched per range read while listing. */
 export const listPageKeys = 1000;

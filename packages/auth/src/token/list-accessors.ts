@@ -3,7 +3,10 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { accessorPrefix } from './keys.ts';
 import { listedAccessorsMax, listPageKeys } from './limits.ts';
 
-/** Accessors in byte order, of tokens that have expired too as long as they aren't swept. Refuses a list that would be too long. */
+/**
+ * Lists accessors in byte order, including those of expired tokens that are not yet swept. Throws if the list is empty
+ * or exceeds the limit.
+ */
 export async function listAccessors(
   call: Call,
   page: { readonly after: string; readonly limit: number },

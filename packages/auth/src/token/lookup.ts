@@ -8,17 +8,20 @@ import { ancestorsMax, tokenLengthMax } from './limits.ts';
 import { tokenId } from './token-id.ts';
 import { decodeTokenRecord, type TokenRecord } from './token-record.ts';
 
-/** A token that was found alive. `id` is its keyed hash; the token itself is nowhere. */
+/** A validated token. `id` is its keyed hash; the token value is not stored. */
 export type Token = TokenRecord;
 
 export type TokenLookup =
   | { readonly kind: 'alive'; readonly token: Token }
-  /** `ancestor`: one of those that it descends from has expired, was used up or revoked. */
+  /** The reason `ancestor` means that an ancestor token is expired, exhausted or revoked. */
   | { readonly kind: 'refused'; readonly reason: 'unknown' | 'expired' | 'used-up' | 'ancestor' };
 
 type TokenState = Pick<ReadableState, 'get'>;
 
-/** The token that was presented, if it is alive at `nowMs`. Callers are told nothing but that it isn't. */
+/**
+ * Returns the presented service token's record if it is valid at `nowMs`. The reason for a failure is deliberately not
+ * reported.
+ */
 export function authenticate(state: TokenState, presented: Secret, nowMs: number): Token | undefined {
   const salt = state.get(saltKey);
   const bytes = presented.reveal();
@@ -27,21 +30,24 @@ export function authenticate(state: TokenState, presented: Secret, nowMs: number
   return found.kind === 'alive' ? found.token : undefined;
 }
 
-/** The token of an accessor, if it is alive at `nowMs`. */
+/** Returns the accessor's token if it is valid at `nowMs`. */
 export function tokenOfAccessor(state: TokenState, accessor: string, nowMs: number): Token | undefined {
   const id = state.get(accessorKey(accessor));
   const found = id === undefined ? undefined : lookupToken(state, Buffer.from(id).toString('utf8'), nowMs);
   return found?.kind === 'alive' ? found.token : undefined;
 }
 
-/** Whether the token and everything that it descends from are alive at `nowMs`. Reads points only, so apply may ask it too. */
+/**
+ * Reports whether the token and all its ancestors are valid at `nowMs`. Uses only point reads, so it is safe to call
+ * from apply.
+ */
 export function isTokenAlive(state: TokenState, id: string, nowMs: number): boolean {
   return lookupToken(state, id, nowMs).kind === 'alive';
 }
 
 /**
- * Looks a token up by its id. It is alive while it hasn't expired, has uses left, and so are its parent and all before it, up to an
- * orphan or to a parent that was revoked alone (`revoke-orphan`).
+ * Looks up a token by ID. It is valid if it and all its ancestors are unexpired and have uses left. The ancestor check
+ * stops at an orphan or at a parent revoked with `revoke-orphan`.
  */
 export function lookupToken(state: TokenState, id: string, nowMs: number): TokenLookup {
   const token = readRecord(state, id);
@@ -60,7 +66,7 @@ export function lookupToken(state: TokenState, id: string, nowMs: number): Token
   return { kind: 'alive', token };
 }
 
-/** A living token, and all that it ends with. */
+/** Returns a valid token followed by the ancestors that its validity depends on. */
 export function lineageOf(state: TokenState, token: Token): readonly Token[] {
   const lineage = [token];
   let child = token;
@@ -93,20 +99,20 @@ function readRecord(state: TokenState, id: string): TokenRecord | undefined {
   return bytes === undefined ? undefined : decodeRecord(bytes);
 }
 
-/** As it was issued, alive or not; undefined for one that is gone or has released its children. */
+/** Reads a token's record without checking its validity. Returns undefined if it is unknown or revoked. */
 export function tokenAt(state: TokenState, id: string): Token | undefined {
   const token = readRecord(state, id);
   return token?.isReleased === true ? undefined : token;
 }
 
-/** Uses that are left; 0 also for a token that counts none (see `numUses`). */
+/** Returns the number of remaining uses. Also returns 0 for an unlimited token, so check `numUses` first. */
 export function usesLeft(state: TokenState, token: Token): number {
   return Math.max(0, token.numUses - readCounter(state.get(usesKey(token.id))));
 }
 
 /**
- * What a request made with this token must record before it is answered, even if it records nothing else; undefined for a token with
- * unlimited uses. Two requests can't spend the same use: the second finds the counter at its limit.
+ * Returns the fact that consumes one use, or undefined for an unlimited token. Every request, even a read, must record
+ * it before responding. The expectation prevents concurrent requests from exceeding the limit.
  */
 export function useOf(token: Token): { readonly fact: Buffer; readonly expect: Expect } | undefined {
   if (token.numUses === 0) return undefined;
@@ -116,7 +122,10 @@ export function useOf(token: Token): { readonly fact: Buffer; readonly expect: E
   };
 }
 
-/** Whether an alive token ends with another one: not an orphan, nor a child that `revoke-orphan` left behind. */
+/**
+ * Reports whether a valid token has a parent, meaning that it was neither created as an orphan nor orphaned by
+ * `revoke-orphan`.
+ */
 export function hasLivingParent(state: TokenState, token: Token): boolean {
   return token.parentId !== '' && readRecord(state, token.parentId)?.isReleased === false;
 }

@@ -13,8 +13,8 @@ import type { TokenHost } from './token-host.ts';
 import { grantTtl } from '@lockstep/contract/ttl';
 
 /**
- * Gives a token a new time to live from now on: `incrementSeconds`, or what it was issued with, or its period. A renewal and a revocation
- * can't both happen: whichever is ordered second finds the record changed.
+ * Resets a token's TTL to `incrementSeconds`, its default TTL or its period. The renewal expects the record to be
+ * unchanged, so it cannot undo a concurrent revocation.
  */
 export async function renewToken(
   call: Call,
@@ -50,7 +50,7 @@ export async function renewToken(
   };
 }
 
-/** The bounds that hold now: for a login's token those of the method that it logged in by, which may refuse. */
+/** Returns the current TTL bounds. For a login token they come from its auth method, which may reject the renewal. */
 async function lifeNow(
   call: Call,
   token: Token,

@@ -24,19 +24,19 @@ export function authReply(
   };
 }
 
-/** With the policies that come of who somebody is, beside those of the token. */
+/** Merges identity policies into an auth response, and lists token and identity policies separately. */
 export function withIdentity(auth: AuthReply, identityPolicies: readonly string[]): AuthReply {
   if (identityPolicies.length === 0) return auth;
   const policies = [...new Set([...auth.policies, ...identityPolicies])].sort();
   return { ...auth, policies, tokenPolicies: auth.policies, identityPolicies };
 }
 
-/** The part of a reply that warns; nothing where there is nothing to warn of, since clients tell null from an empty list. */
+/** Returns the reply's `warnings` field, or omits it if empty, since clients distinguish null from an empty list. */
 export function warningsOf(ttl: Ttl | undefined): { readonly warnings?: readonly string[] } {
   return ttl === undefined || ttl.warnings.length === 0 ? {} : { warnings: ttl.warnings };
 }
 
-/** The answer to a lookup, in Vault's shape. `shownToken` is empty where the caller named an accessor. */
+/** Builds a token lookup response in Vault's format. `presentedToken` is empty for a lookup by accessor. */
 export function lookupReply(call: Call, token: Token, shownToken: string): JsonObject {
   const hasEnd = token.expiresMs > 0;
   return {
@@ -53,7 +53,7 @@ export function lookupReply(call: Call, token: Token, shownToken: string): JsonO
       ? { last_renewal: rfc3339(token.renewedMs), last_renewal_time: Math.floor(token.renewedMs / 1000) }
       : {}),
     meta: token.meta.length === 0 ? null : metadataOf(token),
-    // The use that asks is spent with the answer.
+    // A self-lookup consumes one use, so subtract it.
     num_uses: Math.max(0, usesLeft(call.state, token) - (call.caller?.tokenId === token.id ? 1 : 0)),
     orphan: !hasLivingParent(call.state, token),
     path: token.path,

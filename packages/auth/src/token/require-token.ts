@@ -6,7 +6,7 @@ import { lookupToken, tokenOfAccessor, type Token } from './lookup.ts';
 import type { TokenHost } from './token-host.ts';
 import { readSalt, tokenId } from './token-id.ts';
 
-/** The token that asks. */
+/** Returns the caller's token. Throws `denied` if it is invalid. */
 export function requireCaller(call: Call, host: Pick<TokenHost, 'openToken'>): Token {
   const batch =
     call.presentedToken && openBatchToken(host, call.state, { presented: call.presentedToken, nowMs: call.now });
@@ -16,7 +16,10 @@ export function requireCaller(call: Call, host: Pick<TokenHost, 'openToken'>): T
   return found.token;
 }
 
-/** The token that a request names in its field `token`; what a dead or unknown one is answered with is the operation's own. */
+/**
+ * Looks up the value of a request's `token` field. Returns undefined if the token is invalid, so each route can choose
+ * its response.
+ */
 export function findNamed(call: Call, named: string, host: Pick<TokenHost, 'openToken'>): Token | undefined {
   if (named === '') throw new LockstepError('invalid-input', 'missing token ID');
   const batch = openBatchToken(host, call.state, { presented: Secret.fromText(named), nowMs: call.now });
@@ -25,7 +28,7 @@ export function findNamed(call: Call, named: string, host: Pick<TokenHost, 'open
   return found.kind === 'alive' ? found.token : undefined;
 }
 
-/** The token of an accessor; throws what Vault's clients look for when there is none alive. */
+/** Returns the accessor's token, or throws the error that Vault clients expect if there is no valid one. */
 export function requireByAccessor(call: Call, accessor: string): Token {
   const found = findByAccessor(call, accessor);
   if (found === undefined) throw new LockstepError('invalid-input', 'invalid accessor');
@@ -37,7 +40,7 @@ export function findByAccessor(call: Call, accessor: string): Token | undefined 
   return tokenOfAccessor(call.state, accessor, call.now);
 }
 
-/** The caller's own token as text, for replies that repeat it. */
+/** Returns the caller's token as text, for responses that echo it. */
 export function ownToken(call: Call): string {
   return call.presentedToken?.revealText() ?? '';
 }

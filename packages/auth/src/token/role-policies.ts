@@ -5,13 +5,16 @@ import type { TokenRole } from './facts.generated.ts';
 import { policiesPerTokenMax } from './limits.ts';
 import type { Token } from './lookup.ts';
 
-/** Whether a role says itself which policies its tokens may have; otherwise the caller's own bound them. */
+/** Reports whether the role has policy allow or deny lists. If not, the caller's own policies are the limit. */
 export function boundsPolicies(role: TokenRole): boolean {
   const { allowedPolicies, disallowedPolicies, allowedGlobs, disallowedGlobs } = role;
   return [allowedPolicies, disallowedPolicies, allowedGlobs, disallowedGlobs].some((list) => list.length > 0);
 }
 
-/** The policies of a token that is made by such a role. Without any asked for, those that it allows by name, or the caller's own. */
+/**
+ * Resolves a new token's policies and checks them against the role. Defaults to the role's allowed policies, or else to
+ * the caller's.
+ */
 export function policiesByRole(
   parent: Token,
   asked: { readonly policies: readonly string[]; readonly wantsDefault: boolean; readonly role: TokenRole },

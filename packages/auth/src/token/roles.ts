@@ -16,16 +16,16 @@ const name = textField({ description: 'Name of the role', required: true, max: r
 const { token_ttl: _ttl, token_max_ttl: _max, token_policies: _policies, ...terms } = tokenTermFields;
 const fields = {
   role_name: name,
-  allowed_policies: listField({ description: 'Policies that its tokens may have' }),
-  disallowed_policies: listField({ description: 'Policies that its tokens may not have' }),
-  allowed_policies_glob: listField({ description: 'The same, with * at an end' }),
-  disallowed_policies_glob: listField({ description: 'The same, with * at an end' }),
-  orphan: booleanField({ description: 'Its tokens do not end with the caller\u2019s' }),
-  renewable: booleanField({ description: 'Whether its tokens can be renewed' }),
+  allowed_policies: listField({ description: 'Policies that tokens may have' }),
+  disallowed_policies: listField({ description: 'Policies that tokens must not have' }),
+  allowed_policies_glob: listField({ description: 'Glob patterns for allowed policies' }),
+  disallowed_policies_glob: listField({ description: 'Glob patterns for disallowed policies' }),
+  orphan: booleanField({ description: 'Create orphan tokens' }),
+  renewable: booleanField({ description: 'Whether tokens can be renewed' }),
   allowed_entity_aliases: listField({
-    description: 'Names that its tokens may be made for (entity_alias), with * at an end',
+    description: 'Allowed values of entity_alias, with * wildcards',
   }),
-  path_suffix: textField({ description: 'Ends the path that its tokens say they come from' }),
+  path_suffix: textField({ description: 'Suffix appended to the creation path of tokens' }),
   period: aliasField('token_period', durationField({ description: 'Deprecated: use token_period' })),
   explicit_max_ttl: aliasField(
     'token_explicit_max_ttl',
@@ -35,7 +35,7 @@ const fields = {
   ...terms,
 };
 
-/** The role of that name; undefined where there is none. */
+/** Returns the named token role, or undefined if it does not exist. */
 export function readRole(call: Pick<Call, 'state'>, role: string): TokenRole | undefined {
   const stored = call.state.get(roleKey(role));
   return stored === undefined ? undefined : withLowerCasePolicies(tokenRoleCodec.decode(stored));
@@ -117,7 +117,7 @@ function roleReply(role: TokenRole): JsonObject {
     renewable: role.isRenewable,
     path_suffix: role.pathSuffix,
     allowed_entity_aliases: orNull(role.allowedAliases),
-    // By their older names too, for clients that wrote them so.
+    // Also return the deprecated field names, for clients that use them.
     period: rest['token_period'] ?? 0,
     explicit_max_ttl: rest['token_explicit_max_ttl'] ?? 0,
     ...(role.terms?.boundCidrs.length === 0 ? {} : { bound_cidrs: role.terms?.boundCidrs }),
@@ -126,20 +126,20 @@ function roleReply(role: TokenRole): JsonObject {
   };
 }
 
-/** `auth/token/roles`, and tokens made by one. */
+/** Returns the routes that manage token roles and create tokens from them. */
 export function roleRoutes(host: TokenHost): readonly Route<TokenFact>[] {
   return [
     route({
       operation: 'write',
       path: 'roles/:role_name',
-      summary: 'Make or change a role that tokens are made by',
+      summary: 'Create or update a token role',
       fields,
       handle: writeRole,
     }),
     route({
       operation: 'read',
       path: 'roles/:role_name',
-      summary: 'Show a role',
+      summary: 'Read a token role',
       fields: { role_name: name },
       handle: (call, given) => {
         const role = readRole(call, given.role_name);
@@ -150,7 +150,7 @@ export function roleRoutes(host: TokenHost): readonly Route<TokenFact>[] {
     route({
       operation: 'list',
       path: 'roles',
-      summary: 'List the roles',
+      summary: 'List token roles',
       fields: {},
       handle: async (call) => {
         const keys = await call.state.keys({ prefix: rolePrefix, limit: rolesListedMax });
@@ -160,14 +160,14 @@ export function roleRoutes(host: TokenHost): readonly Route<TokenFact>[] {
     route({
       operation: 'delete',
       path: 'roles/:role_name',
-      summary: 'Remove a role; tokens that it made live on',
+      summary: 'Delete a token role; existing tokens are not revoked',
       fields: { role_name: name },
       handle: (_call, given) => ({ facts: [{ type: 'roleRemoved', name: given.role_name }], reply: {} }),
     }),
     route({
       operation: 'write',
       path: 'create/:role_name',
-      summary: 'Issue a token by a role',
+      summary: 'Create a token from a role',
       fields: { ...createFields, role_name: name },
       onRepeat: 'supersede',
       handle: async (call, given) => {

@@ -1,22 +1,25 @@
 import type { Call, LoginGrant, MountView } from '@lockstep/contract/engine';
 import type { Token } from './lookup.ts';
 
-/** What the tokens' engine needs of the node beyond what every engine gets. */
+/** Node services that the token engine needs in addition to the standard engine interface. */
 export interface TokenHost {
-  /** Seals a batch token's record: only this cluster's unsealed nodes can open it. */
+  /** Encrypts a batch token's record. Only this cluster's unsealed nodes can decrypt it. */
   readonly sealToken: (record: Uint8Array) => Uint8Array;
-  /** Undefined for what this cluster has not sealed. */
+  /** Decrypts a batch token's record. Returns undefined if this cluster did not encrypt it. */
   readonly openToken: (sealed: Uint8Array) => Uint8Array | undefined;
-  /** What its owner may do by who he is, beside the token's own policies. */
+  /** Returns the policies granted to an entity directly or through its groups. */
   readonly identityPolicies: (entityId: string) => readonly string[];
-  /** Those of the names that no policy has. */
+  /** Returns the names for which no policy exists. */
   readonly unknownPolicies: (names: readonly string[]) => readonly string[];
   /**
-   * The entity that the tokens' own mount knows by this name. It is made where there is none, and recorded at once. Rejects with `denied` where
-   * it is disabled.
+   * Returns the ID of the entity with this alias on the token mount, creating and committing it immediately if needed.
+   * Rejects with `denied` if the entity is disabled.
    */
   readonly entityOfAlias: (call: Call, name: string) => Promise<string>;
-  /** Asks the method that this token logged in by what it grants now. Rejects where the method refuses, or is gone. */
+  /**
+   * Revalidates a token with the auth method that issued it. Rejects if the method denies the renewal or no longer
+   * exists.
+   */
   readonly renewLogin: (call: Call, token: Token, incrementSeconds: number) => Promise<RenewedLogin>;
 }
 

@@ -5,15 +5,15 @@ import type { ReadableState } from '@lockstep/contract/state';
 import { saltKey } from './keys.ts';
 
 /**
- * A token's id in the state: HMAC-SHA256 under the cluster's secret salt. So the state doesn't hold tokens, and looking an id up
- * tells nothing, by time either, about any other token.
+ * Derives a token's storage ID with HMAC-SHA256 keyed by the cluster's secret salt. The state therefore contains no
+ * tokens, and lookup timing reveals nothing about other tokens.
  */
 export function tokenId(salt: Uint8Array, token: Secret): string {
-  // As a key object: Node needs 12 µs more to make a key of plain bytes.
+  // Pass a KeyObject: Node takes 12 µs longer with raw key bytes.
   return createHmac('sha256', createSecretKey(salt)).update(token.reveal()).digest('base64url');
 }
 
-/** The salt that was drawn when the cluster was initialised. */
+/** Returns the salt generated at cluster initialization. Throws `not-initialized` if there is none. */
 export function readSalt(state: Pick<ReadableState, 'get'>): Uint8Array {
   const salt = state.get(saltKey);
   if (salt === undefined) throw new LockstepError('not-initialized', 'the cluster has no tokens yet');

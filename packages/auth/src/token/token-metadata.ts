@@ -6,7 +6,10 @@ export function metadataOf(token: IssuedToken): { readonly [key: string]: string
   return Object.fromEntries(token.meta.map(({ key, value }) => [key, value]));
 }
 
-/** In order of their keys. Refuses what would be too long for every audit line. */
+/**
+ * Returns metadata as entries sorted by key. Throws if it exceeds the size limits, since it appears in every audit
+ * record.
+ */
 export function metaPairs(meta: { readonly [key: string]: string }): readonly MetaPair[] {
   const pairs = Object.entries(meta).map(([key, value]) => ({ key, value }));
   if (pairs.length > metaKeysMax)

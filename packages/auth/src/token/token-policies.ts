@@ -7,8 +7,8 @@ const rootPolicy = 'root';
 const defaultPolicy = 'default';
 
 /**
- * The policies of a new token. Without any asked for, its parent's. A caller without sudo can give only what it has itself; nobody but
- * root can give `root`.
+ * Resolves a new token's policies, defaulting to the parent's. Without sudo they must be a subset of the parent's, and
+ * only root can grant `root`.
  */
 export function policiesOfNew(
   parent: Token,

@@ -1,10 +1,10 @@
 import { type IssuedToken, issuedTokenCodec, tokenRecordCodec } from './facts.generated.ts';
 
-/** What is stored for a token. */
+/** The stored state of a token. */
 export interface TokenRecord extends IssuedToken {
-  /** 0 is never renewed. */
+  /** Time of the last renewal, or 0 if never renewed. */
   readonly renewedMs: number;
-  /** Revoked, but its children live on: all that is left is the answer to their question about their parent. */
+  /** Whether this is a tombstone left by `revoke-orphan`, which keeps the token's children valid. */
   readonly isReleased: boolean;
 }
 
@@ -18,7 +18,7 @@ export function decodeTokenRecord(bytes: Uint8Array): TokenRecord {
   return { ...(issued ?? issuedTokenCodec.initial), renewedMs, isReleased };
 }
 
-/** What `revoke-orphan` leaves of a token. */
+/** Returns the tombstone that replaces a token after `revoke-orphan`. */
 export function releasedRecord(token: TokenRecord): TokenRecord {
   return { ...issuedTokenCodec.initial, id: token.id, accessor: token.accessor, renewedMs: 0, isReleased: true };
 }

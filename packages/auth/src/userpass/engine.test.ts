@@ -16,18 +16,18 @@ async function withAnn() {
 const refusal = { code: 'invalid-input', message: 'invalid username or password' };
 
 describe('a login', () => {
-  it('with the right password is the user, whatever the case of the name', async () => {
+  it('succeeds with the correct password and a username in any case', async () => {
     const login = await (await withAnn()).logIn('login/Ann', { password: 'right' });
     expect(login).toMatchObject({ alias: { name: 'ann' }, displayName: 'ann', terms: { policies: ['web'] } });
   });
 
-  it('is told the same for an unknown user and for a wrong password', async () => {
+  it('returns the same error for an unknown user and a wrong password', async () => {
     const tried = await withAnn();
     await expect(tried.logIn('login/ann', { password: 'wrong' })).rejects.toMatchObject(refusal);
     await expect(tried.logIn('login/bob', { password: 'right' })).rejects.toMatchObject(refusal);
   });
 
-  it('is refused after too many wrong ones, the right one too, until the time is over', async () => {
+  it('is rejected during a lockout, even with the correct password', async () => {
     const tried = await withAnn();
     for (let n = 0; n < failuresMax; n++)
       await expect(tried.logIn('login/ann', { password: 'wrong' })).rejects.toMatchObject(refusal);
@@ -39,8 +39,8 @@ describe('a login', () => {
   });
 });
 
-describe('guesses that are made all at once', () => {
-  it('are no more than those made one after the other', async () => {
+describe('concurrent password guesses', () => {
+  it('cannot exceed the lockout threshold', async () => {
     const tried = await withAnn();
     const wrong = Array.from({ length: failuresMax }, () => tried.logIn('login/ann', { password: 'wrong' }));
     const right = tried.logIn('login/ann', { password: 'right' });
@@ -50,7 +50,7 @@ describe('guesses that are made all at once', () => {
 });
 
 describe('a user', () => {
-  it('may bring a hash of bcrypt along', async () => {
+  it('can be imported with a bcrypt hash', async () => {
     const tried = await withAnn();
     await tried.request('write', 'users/carl', { password_hash: hashSync('moved', 4) });
     expect((await tried.logIn('login/carl', { password: 'moved' })).displayName).toBe('carl');
@@ -65,7 +65,7 @@ describe('a user', () => {
     await expect((await withAnn()).request('write', 'users/new', fields)).rejects.toThrow(message);
   });
 
-  it('gains nothing but a password where only that may be changed, and no password where only policies may', async () => {
+  it('cannot change other fields through the password or policies endpoint', async () => {
     const tried = await withAnn();
     await tried.request('write', 'users/ann/password', {
       password: 'next',
@@ -79,7 +79,7 @@ describe('a user', () => {
     expect((await tried.logIn('login/ann', { password: 'last' })).terms.policies).toEqual(['ops']);
   });
 
-  it('is read without his password, and changed in parts', async () => {
+  it('is read without the password and supports partial updates', async () => {
     const tried = await withAnn();
     await tried.request('write', 'users/ann/password', { password: 'next' });
     await tried.request('write', 'users/ann/policies', { token_policies: 'ops' });

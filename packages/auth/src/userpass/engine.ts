@@ -1,4 +1,4 @@
-// START HERE: people log in with a name and a password. One row for each route.
+// Routes of the userpass auth method.
 import { defineEngine, type Engine, routesOf } from '@lockstep/contract/engine';
 import { textField } from '@lockstep/contract/fields';
 import { listNames, pageFields } from '../roles/list-names.ts';
@@ -15,20 +15,20 @@ const named = { username: userFields.username };
 export const userpass: Engine = defineEngine<UserpassFact>({
   class: 'auth',
   kind: 'userpass',
-  description: 'people log in with a name and a password',
+  description: 'Login with a username and password',
   facts: userpassFacts,
   routes: [
     route({
       operation: 'list',
       path: 'users',
-      summary: 'List the users',
+      summary: 'List users',
       fields: pageFields,
       handle: async (call, page) => ({ reply: { data: { keys: await listNames(call, rolePrefix, page) } } }),
     }),
     route({
       operation: 'write',
       path: 'users/:username',
-      summary: 'Make or change a user',
+      summary: 'Create or update a user',
       fields: userFields,
       exists: (call, fields) => users.find(call.state, fields.username) !== undefined,
       handle: writeUser,
@@ -36,35 +36,35 @@ export const userpass: Engine = defineEngine<UserpassFact>({
     route({
       operation: 'read',
       path: 'users/:username',
-      summary: 'Read what a user\u2019s tokens are',
+      summary: 'Read a user\'s token settings',
       fields: named,
       handle: (call, fields) => readUser(call, fields.username),
     }),
     route({
       operation: 'delete',
       path: 'users/:username',
-      summary: 'Remove a user; tokens that he has live on until they end or are revoked',
+      summary: 'Delete a user; existing tokens remain valid until they expire or are revoked',
       fields: named,
       handle: (_call, fields) => ({ facts: [{ type: 'userRemoved', name: fields.username }], reply: {} }),
     }),
     route({
       operation: 'write',
       path: 'users/:username/password',
-      summary: 'Change the password of a user alone',
+      summary: 'Update a user\'s password',
       fields: passwordFields,
       handle: changeUser,
     }),
     route({
       operation: 'write',
       path: 'users/:username/policies',
-      summary: 'Change the policies of a user alone',
+      summary: 'Update a user\'s policies',
       fields: policyFields,
       handle: changeUser,
     }),
     route({
       operation: 'write',
       path: 'login/:username',
-      summary: 'Log in',
+      summary: 'Log in with a username and password',
       fields: {
         username: roleNameField,
         password: textField({ description: 'The password', default: '', max: passwordBytesMax }),

@@ -3,12 +3,12 @@ import * as wire from '@lockstep/contract/wire';
 import { type StoredTokenTerms, storedTokenTermsCodec } from '@lockstep/contract/token-terms.generated';
 import { type FailedLogin, failedLoginCodec } from '../lockout/facts.generated.ts';
 
-/** Stored as it is. */
+/** A userpass account. Used both in the log and in the state. */
 export interface User {
   readonly name: string;
   /** Distinguishes the user from a later user with the same name. */
   readonly uid: string;
-  /** Argon2id or bcrypt, in the form that names both and their costs. */
+  /** Argon2id or bcrypt hash string, including the algorithm and cost parameters. */
   readonly passwordHash: string;
   readonly terms: StoredTokenTerms | undefined;
   readonly legacyFieldNames: readonly string[];

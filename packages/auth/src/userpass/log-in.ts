@@ -5,12 +5,12 @@ import { failedNow, failuresKey, hasFailed, isLockedOut } from '../lockout/failu
 import type { User, UserpassFact } from './facts.generated.ts';
 import { users, worker } from './users.ts';
 
-/** Nobody's: it is compared with where there is no such user, so that an answer takes as long. */
+/** Hash verified for unknown users, so that response time does not reveal whether a user exists. */
 const nobodysHash = `$argon2id$v=19$m=19456,t=2,p=1$${'A'.repeat(22)}$${'A'.repeat(43)}`;
 
 /**
- * A wrong password, an unknown user and one who is locked out are told the same. Wrong ones are counted in the log, so that asking other
- * nodes in turn gains nothing.
+ * Logs in with a password. A wrong password, an unknown user and a locked-out user all get the same error. Failures are
+ * replicated, so switching nodes does not bypass the lockout.
  */
 export async function logIn(
   call: Call,
@@ -23,7 +23,7 @@ export async function logIn(
   const hadFailed = hasFailed(call.state, fields.username);
   const argument = { password: fields.password, hash: found?.role.passwordHash ?? nobodysHash };
   const isRight = await call.offload<boolean>({ module: worker, exportName: 'verifyPassword', argument });
-  // Nothing is changed by it. It is recorded for the time that it takes, or the quick answers would tell which users there are.
+  // Record a no-op fact so that this takes as long as a wrong password, which prevents user enumeration by timing.
   if (found === undefined || isOut)
     return { facts: [{ type: 'failuresReset', name: '' }], refusal: refused(), reply: {} };
   if (!isRight)
@@ -40,7 +40,7 @@ function refused(): LockstepError {
   return new LockstepError('invalid-input', 'invalid username or password');
 }
 
-/** By the user's terms as they are now; one that was removed, or made anew, renews nothing. */
+/** Renews a token with the user's current settings. Fails if the user was deleted or recreated. */
 export async function renewLogin(call: Call, held: Held): Promise<Decision<UserpassFact>> {
   const [name = '', uid = ''] = Buffer.from(held.payload).toString().split('/');
   const found = users.find(call.state, name);

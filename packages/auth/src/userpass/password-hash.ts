@@ -1,4 +1,4 @@
-// Runs in worker threads: each call takes a core for a tenth of a second, on purpose.
+// Runs in a worker thread, because each hash deliberately takes about 100 ms of CPU time.
 import { argon2Sync, timingSafeEqual } from 'node:crypto';
 import { compareSync } from 'bcryptjs';
 import { argon2Memory, argon2Passes, hashBytes } from './limits.ts';
@@ -16,13 +16,13 @@ function argon2(password: string, salt: Uint8Array): Buffer {
   });
 }
 
-/** In the form of RFC 9106's reference program: `$argon2id$v=19$m=…,t=…,p=1$salt$hash`. */
+/** Hashes a password with Argon2id (RFC 9106). Returns a PHC string: `$argon2id$v=19$m=…,t=…,p=1$salt$hash`. */
 export function hashPassword({ password, salt }: { readonly password: string; readonly salt: Uint8Array }): string {
   const plain = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64').replaceAll('=', '');
   return `${head}${plain(salt)}$${plain(argon2(password, salt))}`;
 }
 
-/** Whether a password has this hash, ours or one of bcrypt's that was brought along. */
+/** Reports whether a password matches an Argon2id hash or an imported bcrypt hash. */
 export function verifyPassword({ password, hash }: { readonly password: string; readonly hash: string }): boolean {
   if (!hash.startsWith(head)) return compareSync(password, hash);
   const [salt = '', expected = ''] = hash.slice(head.length).split('$');

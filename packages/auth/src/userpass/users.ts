@@ -10,7 +10,7 @@ import { roleKey, roleNameField } from '../roles/role-name.ts';
 import { type User, userCodec, type UserpassFact } from './facts.generated.ts';
 import { bcryptCostMax, passwordBytesMax, saltBytes } from './limits.ts';
 
-/** Names of users are found whatever their case, as in Vault. */
+/** User lookup. Usernames are case-insensitive, as in Vault. */
 export const users: Roles<User> = rolesOf(userCodec);
 export const worker: URL = new URL('./password-hash.ts', import.meta.url);
 
@@ -24,10 +24,13 @@ export const userFields: typeof tokenTermFields &
   ...oldTermFields,
   username: lowerCaseField(roleNameField),
   password: textField({ description: 'The password', default: '', max: passwordBytesMax }),
-  password_hash: textField({ description: 'Or what bcrypt made of it', default: '' }),
+  password_hash: textField({ description: 'bcrypt hash to use instead of password', default: '' }),
 };
 
-/** Who may change a password alone, as people may their own, must not give themselves policies; nor the other way round. */
+/**
+ * Fields of the password endpoint. They are separate from `policyFields`, so that permission to change one cannot be
+ * used to change the other.
+ */
 export const passwordFields: Pick<typeof userFields, 'username' | 'password' | 'password_hash'> = {
   username: roleNameField,
   password: userFields.password,
@@ -42,7 +45,7 @@ export const policyFields: Pick<typeof userFields, 'username' | 'token_policies'
 type Given = FieldValues<typeof userFields>;
 const nothingGiven: Omit<Given, 'username'> = parseFields(userFields, { username: 'nobody' }).values;
 
-/** Makes a user, or changes what is given. */
+/** Creates a user, or updates the supplied fields of an existing one. */
 export async function writeUser(call: Call, fields: Given): Promise<Decision<UserpassFact>> {
   const before = users.find(call.state, fields.username)?.role;
   const given = fields.password !== '' || fields.password_hash !== '';
@@ -62,7 +65,7 @@ export async function writeUser(call: Call, fields: Given): Promise<Decision<Use
   };
 }
 
-/** What is given, and nothing else, for a user that is there. */
+/** Updates the supplied fields of a user. Throws `invalid-input` if the user does not exist. */
 export async function changeUser(
   call: Call,
   fields: Partial<Given> & Pick<Given, 'username'>,

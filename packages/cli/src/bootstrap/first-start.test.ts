@@ -16,7 +16,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { stringify } from 'yaml';
 import { run } from '../program.ts';
 
-// From nothing to three unsealed nodes: each a process of its own, all with one file, and no step by hand.
+// Starts three node processes from one cluster file and expects an unsealed cluster without manual steps.
 const home = mkdtempSync(join(tmpdir(), 'lockstep-first-start-'));
 const file = join(home, 'cluster.yaml');
 const names = ['node-1', 'node-2', 'node-3'] as const;
@@ -102,13 +102,13 @@ async function lockstep(
   return { code, out, err };
 }
 
-/** What mia may: all that the page's example has her do, and all that the file needs. */
+/** A policy that lets the test user run the documented example and apply the file. */
 const everything = `
   operator: |
     path "*" { capabilities = ["create", "read", "update", "delete", "list", "sudo"] }
 `;
 
-test('a stranger who relays the other nodes’ ports to the first node makes it found nothing', {
+test('does not bootstrap if an attacker relays the other nodes’ ports to the first node', {
   timeout: withinMs,
 }, async () => {
   const portOf = (name: Name): number => Number(new URL(addresses.get(name) ?? '').port);
@@ -122,14 +122,14 @@ test('a stranger who relays the other nodes’ ports to the first node makes it 
     );
   writeFileSync(file, cluster);
   start('node-1');
-  await until('it has its own answers', () => /founding|answers as/.test(logOf('node-1')));
+  await until('the node receives its own responses', () => /founding|answers as/.test(logOf('node-1')));
   await end('node-1');
   for (const relay of relays) relay.close();
   expect(logOf('node-1')).not.toContain('founding');
 });
 
-test('the other nodes finish the first start of a founder that is killed half-way', { timeout: withinMs }, async () => {
-  // The last object can't be made yet.
+test('the other nodes finish the setup if the bootstrap node is killed', { timeout: withinMs }, async () => {
+  // Make the last object invalid, so that the setup stalls.
   const early = example
     .replace('policies:\n', `policies:${everything}`)
     .replace('token_ttl: 1h }', 'token_policies: [operator] }');
@@ -144,20 +144,20 @@ test('the other nodes finish the first start of a founder that is killed half-wa
   const keys = gatheringKeys(Secret.fromText(readFileSync(join(home, 'secret'), 'utf8')));
   const rootToken = firstRootToken({ nodes: [], keys }, clusterId).revealText();
   expect((await lockstep('node-1', 'login', rootToken)).code).toBe(0);
-  await until('all vote', allVote);
+  await until('all nodes are voters', allVote);
   await end('node-1');
   writeFileSync(file, `${cluster}${early}`);
-  await until('it is done', () => names.some((name) => logOf(name).includes('first-start-done')));
+  await until('the setup finishes', () => names.some((name) => logOf(name).includes('first-start-done')));
   expect((await lockstep('node-2', 'token', 'lookup')).err).toMatch(/permission denied/);
   expect(names.map(logOf).join()).not.toContain(rootToken);
   start('node-1');
   await until('node-1 serves', async () => (await lockstep('node-1', 'status')).code === 0);
-  // The same refusal holds from the moment that a node listens.
+  // A node rejects manual initialization from the moment it starts listening.
   for (const name of names)
     expect((await lockstep(name, 'write', '-force', 'sys/init')).err).toMatch(/initializes itself/);
 });
 
-test('all of the file is there, on each node, for whom the file lets in', { timeout: withinMs }, async () => {
+test('every node serves the declared resources to a declared user', { timeout: withinMs }, async () => {
   await until('node-3 serves', async () => (await lockstep('node-3', 'status')).code === 0);
   const login = await lockstep(
     'node-3',
@@ -172,7 +172,7 @@ test('all of the file is there, on each node, for whom the file lets in', { time
     'BEGIN CERTIFICATE',
   );
   expect(await lockstep('node-2', 'drift', '-f', file)).toEqual({ code: 0, out: 'Nothing differs.\n', err: '' });
-  await until('all vote', allVote);
+  await until('all nodes are voters', allVote);
 });
 
 async function allVote(): Promise<boolean> {
@@ -180,7 +180,7 @@ async function allVote(): Promise<boolean> {
   return names.every((name) => new RegExp(`${name} +voter`).test(out));
 }
 
-test('a change by hand is found, and mended', { timeout: withinMs }, async () => {
+test('detects and reverts a manual change', { timeout: withinMs }, async () => {
   await lockstep('node-1', 'delete', 'pki/roles/web');
   expect(await lockstep('node-3', 'drift', '-f', file)).toMatchObject({
     code: 2,
@@ -190,7 +190,7 @@ test('a change by hand is found, and mended', { timeout: withinMs }, async () =>
   expect((await lockstep('node-1', 'drift', '-f', file)).code).toBe(0);
 });
 
-test('a founder that lost its disk founds no second cluster, and comes back once its old self is removed', {
+test('a bootstrap node that lost its disk creates no second cluster, and rejoins once its old member is removed', {
   timeout: withinMs,
 }, async () => {
   await end('node-1');
@@ -198,7 +198,7 @@ test('a founder that lost its disk founds no second cluster, and comes back once
   rmSync(join(home, 'node-1.log'));
   start('node-1');
   const why = /node-1 at \S+ is a member already, with another disk: remove it first \(lockstep cluster remove \d+\)/;
-  await until('it says why it waits', () => why.test(logOf('node-1')));
+  await until('the node logs why it is waiting', () => why.test(logOf('node-1')));
   await until('it is removed', async () => (await lockstep('node-2', 'cluster', 'remove', 'node-1')).code === 0);
   await until(
     'it serves',

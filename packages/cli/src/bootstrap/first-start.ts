@@ -7,14 +7,15 @@ import { Failure, localFailure } from '../failure.ts';
 import { readSettings } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 
-/** Between two tries: a database that comes up, or a file that is being mended. */
+/** Delay before retrying, for example while a database starts or the file is being corrected. */
 const againMs = 5_000;
 const leaderAgainMs = 1_000;
 
 /**
- * Makes a new cluster what the file says, and revokes the root token that it did so by: from then on only those get in whom the file lets
- * in. Goes on where it stopped, after a restart too, and reads the file anew after each failure. Every node runs this, and the leader
- * does the work: the root token must not outlive a founder that is lost.
+ * Applies the cluster file to a new cluster, then revokes the initial root token, leaving only the declared logins.
+ * Rereads the file after each failure and resumes after a restart.
+ *
+ * Every node runs this and the leader does the work, so the token is revoked even if the bootstrap node is lost.
  */
 export async function firstStart(
   file: string,
@@ -22,7 +23,7 @@ export async function firstStart(
   terminal: Terminal,
 ): Promise<void> {
   const environment = { VAULT_TOKEN: rootToken.revealText() };
-  // The door is this process's own: nobody else can listen there.
+  // TLS verification is unnecessary, because this process owns the listener.
   const api = openApi(readSettings({ address, tlsSkipVerify: true }, { ...terminal, environment }));
   for (;;) {
     try {
@@ -39,7 +40,7 @@ export async function firstStart(
   }
 }
 
-/** Returns false as soon as another node leads. */
+/** Applies the file and revokes the root token. Returns false as soon as this node is not the leader. */
 async function applyAsLeader(
   api: Api,
   { file, log, terminal }: { readonly file: string; readonly log: NewCluster['log']; readonly terminal: Terminal },
@@ -49,7 +50,7 @@ async function applyAsLeader(
   const declared = readDeclared(file, terminal.environment);
   if (!declared.some(({ path }) => path.startsWith('sys/auth/')))
     throw localFailure(
-      `${file}: auth must have a login method: when the root token is revoked, nobody else could come in`,
+      `${file}: auth must have a login method, because the root token is revoked after setup`,
     );
   for (const step of await plan(api, declared, { prunes: false })) {
     if (!(await isLeader())) return false;
@@ -60,7 +61,7 @@ async function applyAsLeader(
   return true;
 }
 
-/** The token was revoked: everything was done before. */
+/** Returns whether the root token is revoked, which means that the setup has finished. */
 async function isOver(api: Api): Promise<boolean> {
   try {
     await api.call('read', 'auth/token/lookup-self');

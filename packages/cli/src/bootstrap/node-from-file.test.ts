@@ -24,9 +24,9 @@ cluster:
 `;
 
 test.each([
-  ['its whole name', 'node-2.example.com'],
-  ['the first part of it', 'node-2'],
-])('a machine is known by %s', (_, hostname) => {
+  ['its full hostname', 'node-2.example.com'],
+  ['its short hostname', 'node-2'],
+])('selects the node by %s', (_, hostname) => {
   expect(nodeOf(three, undefined, hostname)).toEqual({
     node: { name: 'node-2' },
     data_dir: '/var/lib/lockstep',
@@ -42,24 +42,24 @@ test.each([
   });
 });
 
-test('a node has its own settings before those of all', () => {
+test('node settings override shared settings', () => {
   expect(nodeOf(three, 'node-3')).toMatchObject({ data_dir: '/data', http: { address: '10.0.0.3:443' } });
 });
 
 test.each<readonly [string, string, string | undefined, RegExp]>([
-  ['no section', 'mounts: {}', undefined, /cluster must say who the nodes are/],
-  ['no file of YAML', ': : :\n\t- {', undefined, /cluster\.yaml/],
-  ['no nodes', 'cluster: { secret_file: secret }', undefined, /cluster\.nodes must be names with their hosts/],
+  ['no cluster section', 'mounts: {}', undefined, /cluster must list the nodes/],
+  ['invalid YAML', ': : :\n\t- {', undefined, /cluster\.yaml/],
+  ['no nodes', 'cluster: { secret_file: secret }', undefined, /cluster\.nodes must map names to hosts/],
   ['a node that is a number', 'cluster: { nodes: { a: 5 } }', 'a', /cluster\.nodes\.a must be a host, or/],
   [
-    'a machine that it does not name',
+    'no node for this hostname',
     three.replaceAll('node-2', 'other'),
     undefined,
-    /say which node this is by --node/,
+    /select a node with --node/,
   ],
-  ['a name that is not there', three, 'node-9', /has no node-9, but node-1, node-2, node-3/],
+  ['no node of the requested name', three, 'node-9', /has no node-9; choose from node-1, node-2, node-3/],
   ['no secret', three.replace('secret_file: secret', ''), 'node-1', /cluster\.secret_file must name a file/],
-])('with %s it is refused', (_, text, asked, why) => {
+])('rejects a file with %s', (_, text, asked, why) => {
   expect(() => nodeOf(text, asked)).toThrow(why);
 });
 

@@ -12,8 +12,8 @@ const defaults = {
 } as const;
 
 /**
- * The configuration of one node, from the `cluster` section of the file that says what the whole cluster is. All its nodes have the same
- * file; `asked` is this node's name, or else the machine's name tells.
+ * Builds one node's configuration from the `cluster` section of the file that all nodes share. Selects the node by
+ * `nodeName`, or by `hostname` if no name is given.
  */
 export function nodeFromFile(file: string, asked: string | undefined, hostname: string): JsonObject {
   const refuse = (name: string, rule: string): never => {
@@ -22,10 +22,10 @@ export function nodeFromFile(file: string, asked: string | undefined, hostname: 
   const content: unknown = strictYaml(file, readText(file)).document.toJS();
   const cluster = isObject(content) ? content['cluster'] : undefined;
   if (!isObject(cluster))
-    return refuse('cluster', 'must say who the nodes are: nodes: { node-1: node-1.example.com, … }');
+    return refuse('cluster', 'must list the nodes: nodes: { node-1: node-1.example.com, … }');
   const { nodes, secret_file: secretFile, ...common } = cluster;
   if (!isObject(nodes))
-    return refuse('cluster.nodes', 'must be names with their hosts: { node-1: node-1.example.com }');
+    return refuse('cluster.nodes', 'must map names to hosts: { node-1: node-1.example.com }');
   const all = Object.entries(nodes).map(([name, given]) => {
     const own = typeof given === 'string' ? listeners(given) : given;
     return isObject(own) ? { name, own } : refuse(`cluster.nodes.${name}`, 'must be a host, or a node’s own settings');
@@ -37,8 +37,8 @@ export function nodeFromFile(file: string, asked: string | undefined, hostname: 
     return refuse(
       'cluster.nodes',
       asked === undefined
-        ? `has no ${hostname}, as this machine is called: say which node this is by --node`
-        : `has no ${asked}, but ${all.map(({ name }) => name).join(', ')}`,
+        ? `has no entry for hostname ${hostname}: select a node with --node`
+        : `has no ${asked}; choose from ${all.map(({ name }) => name).join(', ')}`,
     );
   if (secretFile === undefined)
     return refuse('cluster.secret_file', 'must name a file, the same on each node: openssl rand -base64 32');
@@ -83,7 +83,7 @@ function hostOf(own: JsonObject): string {
     .replace(/:\d+$/, '');
 }
 
-/** `node-1` is the machine that calls itself `node-1.example.com`, and the other way round. */
+/** Compares hostnames, treating `node-1` and `node-1.example.com` as equal. */
 function isMachine(name: string, hostname: string): boolean {
   return name === hostname || name === hostname.split('.')[0] || name.split('.')[0] === hostname;
 }

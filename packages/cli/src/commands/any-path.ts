@@ -7,7 +7,7 @@ interface FieldOption {
   readonly field?: string;
 }
 
-/** `read`, `write`, `patch`, `list`, `scan`, `delete`: any route of the API. */
+/** Builds `read`, `write`, `patch`, `list`, `scan` and `delete`, which work on any API path. */
 export function anyPathCommands(connect: Connect): readonly Command[] {
   const read = command('read', 'read any path', [
     'lockstep read pki/roles/web',

@@ -4,7 +4,7 @@ import { command, type Connect } from '../command.ts';
 import { parseKeyValues } from '../key-values.ts';
 import { grid, json, printAnswer, spelled } from '../output.ts';
 
-/** Where the cluster writes its audit: as Vault's command line has it. */
+/** Builds the Vault-compatible `audit enable`, `audit disable` and `audit list` commands. */
 export function auditDeviceCommands(connect: Connect): readonly Command[] {
   return [enableCommand(connect), disableCommand(connect), listCommand(connect)];
 }

@@ -7,7 +7,7 @@ import { Failure, localFailure } from '../failure.ts';
 import { json } from '../output.ts';
 import type { Terminal } from '../terminal.ts';
 
-/** What the cluster remembers of its nodes' audits, to be kept elsewhere. */
+/** Builds `audit heads`, which prints the latest hash of each audit chain for storage outside the cluster. */
 export function headsCommand(connect: Connect): Command {
   return command('heads', 'show the latest audit line of each node and device, for use with audit verify --heads', [
     'lockstep audit heads > heads.json',
@@ -22,7 +22,7 @@ export interface HeadsOptions {
   readonly offline?: boolean;
 }
 
-/** From a file, or from the cluster; undefined, after a warning, where that can't be asked. */
+/** Loads the audit chain heads from a file or the cluster. Warns and returns undefined if the cluster request fails. */
 export async function knownHeads(
   options: HeadsOptions,
   of: { readonly connect: Connect; readonly terminal: Terminal; readonly self: Command },
@@ -31,7 +31,7 @@ export async function knownHeads(
   if (options.heads !== undefined) return headsIn(readHeadsFile(options.heads), options.heads);
   try {
     const { data } = await of.connect(of.self).api.call('read', 'sys/audit-heads');
-    return headsIn(data, 'the answer');
+    return headsIn(data, 'the response');
   } catch (error) {
     if (!(error instanceof Failure)) throw error;
     of.terminal.printError(
@@ -49,7 +49,7 @@ function readHeadsFile(file: string): unknown {
   }
 }
 
-/** As the command printed it, or as the API answered. */
+/** Parses the output of `audit heads` or the raw API response. */
 function headsIn(given: unknown, from: string): readonly KnownHead[] {
   const members = isObject(given) && isObject(given['data']) ? given['data'] : given;
   const heads: unknown = isObject(members) ? members['heads'] : undefined;

@@ -47,7 +47,7 @@ export function queryCommand(connect: Connect, terminal: Terminal): Command {
     });
 }
 
-/** As the API names its members. */
+/** A matching request, with the API's field names. */
 type Found = { readonly [name: string]: string };
 
 async function searchFiles(
@@ -60,7 +60,7 @@ async function searchFiles(
   const { actionFields, queryTrail } = await import('@lockstep/audit/query-trail');
   let unreadable = 0;
   await reading(async () => {
-    // Each as it is found: files may be larger than the memory.
+    // Print matches as they are found, because the files may not fit in memory.
     for await (const action of queryTrail(await oldestFirst(files), query, () => unreadable++))
       print(actionFields(action));
   });
@@ -68,11 +68,11 @@ async function searchFiles(
     terminal.printError(`WARNING! ${unreadable} lines are not valid audit lines: lockstep audit verify lists them\n`);
 }
 
-/** The newest that fit, oldest first, as files tell them. */
+/** Returns the node's most recent matching requests, oldest first. */
 async function askNode(api: Api, options: QueryOptions): Promise<readonly Found[]> {
   const { path, operation, accessor, entity, displayName, since, until } = options;
   const limit = Number(options.limit);
-  if (!Number.isSafeInteger(limit) || limit < 1) throw localFailure('limit must be a number from 1');
+  if (!Number.isSafeInteger(limit) || limit < 1) throw localFailure('limit must be a positive integer');
   const asked = { path, operation, accessor, entity_id: entity, display_name: displayName, since, until };
   const given = Object.fromEntries(Object.entries(asked).flatMap(([name, value]) => (value ? [[name, value]] : [])));
   const found: Found[] = [];
@@ -89,7 +89,7 @@ async function askNode(api: Api, options: QueryOptions): Promise<readonly Found[
   return found.toReversed();
 }
 
-/** As many as a node gives at once. */
+/** Maximum page size of `sys/audit-query`. */
 const pageMax = 200;
 
 function queryOf({ path, operation, accessor, entity, displayName, since, until }: QueryOptions): TrailQuery {
@@ -99,7 +99,7 @@ function queryOf({ path, operation, accessor, entity, displayName, since, until 
     );
   return {
     path: path?.replace(/^\/+/, ''),
-    // Vault's audit knows no other name for it.
+    // Vault's audit format records writes as `update`.
     operation: operation === 'write' ? 'update' : operation,
     accessor,
     entity,
@@ -127,12 +127,12 @@ function lineOf(found: Found): string {
   return `${printable(`${time}  ${who} (${address})  ${operation.padEnd(6)}  ${path}  ${outcome}${why}`)}\n`;
 }
 
-/** A path or an error may hold what a stranger sent, for a terminal to obey. */
+/** Replaces control characters, because untrusted paths and errors may contain terminal escape sequences. */
 function printable(text: string): string {
   return text.replaceAll(/\p{Cc}/gu, ' ');
 }
 
-/** A file that can't be read is told in a line. */
+/** Runs `read` and converts file system errors to one-line CLI failures. */
 export async function reading<T>(read: () => Promise<T>): Promise<T> {
   try {
     return await read();

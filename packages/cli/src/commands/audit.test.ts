@@ -9,7 +9,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { run } from '../program.ts';
 
 let folder: string;
-/** A run of the node over two files, the older one compressed, and the beginning of the next run. */
+/** Audit files from two runs of a node. The older file is compressed. */
 let [older, newer] = ['', ''];
 const day = Date.parse('2026-03-01T00:00:00Z');
 const hour = 3_600_000;
@@ -52,7 +52,7 @@ async function writeRun(name: string, requests: readonly Asked[]): Promise<void>
     const members = `"auth":${JSON.stringify(auth)},"request":${JSON.stringify({ id, operation, path, remote_address: '10.0.0.1' })}`;
     await trail.record('request', members);
     nowMs += 5;
-    // The last one was never answered.
+    // The last request has no response.
     if (id !== 'c') await trail.record('response', `${members},"error":${JSON.stringify(error ?? '')}`);
   }
   await trail.close();
@@ -72,7 +72,7 @@ async function audit(what: string, ...args: readonly string[]): Promise<{ code: 
   return { code, out, err };
 }
 
-test('whole files verify in any order', async () => {
+test('verifies intact files given in any order', async () => {
   expect(await audit('verify', newer, older)).toEqual({
     code: 0,
     out: '5 lines, 2 runs of the node, 0 problems\n',
@@ -81,14 +81,14 @@ test('whole files verify in any order', async () => {
   expect((await audit('verify', join(folder, 'none'))).code).toBe(1);
 });
 
-test('each damage is named by file and line, with status 2', async () => {
+test('reports each corruption by file and line, and exits with 2', async () => {
   const lines = gunzipped(older).split(/(?<=\n)/);
   const damaged = join(folder, 'damaged.log');
   const cases: readonly [string, readonly string[], number, RegExp][] = [
     ['removed', lines.toSpliced(1, 1), 2, /1 missing: 2 to 2/],
-    ['changed', lines.with(1, (lines[1] ?? '').replace('ann', 'bob')), 3, /line 2 of its run: that was changed/],
+    ['changed', lines.with(1, (lines[1] ?? '').replace('ann', 'bob')), 3, /line 2 of its run: that line was modified/],
     ['moved', [lines[0] ?? '', lines[2] ?? '', lines[1] ?? '', lines[3] ?? ''], 3, /sequence 2 after 3/],
-    ['torn', lines.with(3, (lines[3] ?? '').slice(0, 40)), 4, /cut short/],
+    ['torn', lines.with(3, (lines[3] ?? '').slice(0, 40)), 4, /truncated/],
   ];
   for (const [, content, line, problem] of cases) {
     writeFileSync(damaged, content.join(''));
@@ -98,10 +98,10 @@ test('each damage is named by file and line, with status 2', async () => {
   }
   writeFileSync(damaged, gzipSync(lines.join('')).subarray(0, -20));
   const { code, out } = await audit('verify', damaged);
-  expect([code, out]).toEqual([2, expect.stringMatching(/damaged\.log:\d: can't be decompressed/)]);
+  expect([code, out]).toEqual([2, expect.stringMatching(/damaged\.log:\d: cannot be decompressed/)]);
 });
 
-test('with what the cluster remembers, lines that were cut off show, and a chain that was written anew', async () => {
+test('detects a truncated or rewritten chain from the recorded heads', async () => {
   const [cut, kept] = [join(folder, 'tail.log'), join(folder, 'heads.json')];
   const lines = gunzipped(older).split(/(?<=\n)/);
   const links = lines.map((line) => JSON.parse(line).chain);
@@ -117,23 +117,23 @@ test('with what the cluster remembers, lines that were cut off show, and a chain
   const newest = hashOf(lines.at(-1) ?? '');
   expect(await verify(lines, newest)).toMatch(/^0 .*0 problems/);
   expect(await verify(lines.slice(0, -1), newest)).toMatch(
-    new RegExp(`^2 .*is the end, but 1 more were written until .*: lines ${sequence} to ${sequence} of run ${name}`),
+    new RegExp(`^2 .*is the last line, but 1 more were written by .*: lines ${sequence} to ${sequence} of run ${name}`),
   );
-  expect(await verify(lines, 'another')).toMatch(/^2 .*is not the line that the cluster remembers/);
-  expect(await verify([], newest)).toMatch(/^2 .*there is no line, and the cluster remembers some/);
+  expect(await verify(lines, 'another')).toMatch(/^2 .*does not match the hash recorded by the cluster/);
+  expect(await verify([], newest)).toMatch(/^2 .*no audit lines found, but the cluster recorded some/);
   writeFileSync(kept, JSON.stringify({ heads: [{ ...head, run: 'other', hash: newest }] }));
-  expect((await audit('verify', '--heads', kept, newer)).out).toMatch(/are of no node that the cluster remembers/);
+  expect((await audit('verify', '--heads', kept, newer)).out).toMatch(/belong to no node known to the cluster/);
 });
 
-test('lines that are missing at the beginning of a later run show', async () => {
+test('detects missing lines at the start of a later run', async () => {
   const cut = join(folder, 'cut.log');
   const [, second = ''] = gunzipped(older).split(/(?<=\n)/);
   writeFileSync(cut, readFileSync(newer, 'utf8') + second);
   const { code, out } = await audit('verify', cut);
-  expect([code, out]).toEqual([2, expect.stringContaining(`${cut}:2: comes after 1 missing: 1 to 1`)]);
+  expect([code, out]).toEqual([2, expect.stringContaining(`${cut}:2: follows a gap of 1: lines 1 to 1`)]);
 });
 
-test('who did what is found by path, operation, accessor, entity and time', async () => {
+test('filters requests by path, operation, accessor, entity and time', async () => {
   const ids = async (...options: readonly string[]): Promise<readonly string[]> => {
     const { code, out } = await audit('query', '-format=json', ...options, newer, older);
     expect(code).toBe(0);
@@ -153,7 +153,7 @@ test('who did what is found by path, operation, accessor, entity and time', asyn
   expect(await ids('--until', '2026-03-01T01:00:00Z')).toEqual(['a', 'b']);
 });
 
-test('a request is told once, with its outcome, and nothing that a terminal obeys', async () => {
+test('prints each request once, with its outcome and without control characters', async () => {
   expect((await audit('query', older, newer)).out.split('\n')).toEqual([
     '2026-03-01T00:00:00.000Z  ann (10.0.0.1)  read    secret/data/web/db  answered',
     '2026-03-01T00:00:00.000Z  bob (10.0.0.1)  update  secret/data/mail  refused: permission-denied: no [2J',
@@ -165,6 +165,6 @@ test('a request is told once, with its outcome, and nothing that a terminal obey
 test.each([
   ['--accessor', 'plain', /accessor must be a fingerprint/],
   ['--since', 'yesterday', /since must be like/],
-])('%s %s is refused', async (option, value, message) => {
+])('rejects %s %s', async (option, value, message) => {
   expect(await audit('query', option, value, newer)).toMatchObject({ code: 1, err: expect.stringMatching(message) });
 });

@@ -9,7 +9,7 @@ import { auditDeviceCommands } from './audit-devices.ts';
 import { headsCommand, type HeadsOptions, knownHeads } from './audit-heads.ts';
 import { filesHelp, queryCommand, reading } from './audit-query.ts';
 
-/** Where a cluster writes its audit, and what is found in the files. */
+/** Builds `audit`, which manages audit devices and verifies and searches their logs. */
 export function auditCommand(connect: Connect, terminal: Terminal, exitWith: (code: number) => void): Command {
   const made = command('audit', 'manage audit devices, and verify and search audit logs', []);
   for (const device of auditDeviceCommands(connect)) made.addCommand(device);
@@ -29,7 +29,7 @@ function verifyCommand(connect: Connect, terminal: Terminal, exitWith: (code: nu
     .option('--offline', 'verify without heads; a truncated log is not detected')
     .action(async (files: readonly string[], options: HeadsOptions, self: Command) => {
       const format = readFormat(self.optsWithGlobals<GlobalOptions>(), terminal);
-      // Before the files are read: they must have come at least that far.
+      // Load the heads first, so that the files read afterwards must contain them.
       const heads = await knownHeads(options, { connect, terminal, self });
       const { oldestFirst } = await import('@lockstep/audit/read-trail');
       const { verifyTrail } = await import('@lockstep/audit/verify-trail');

@@ -7,7 +7,7 @@ import { grid, json, printAnswer, spelled } from '../output.ts';
 
 const configuration = 'sys/storage/raft/autopilot/configuration';
 
-/** `cluster autopilot`: what the leader does about members by itself, and how it finds them. */
+/** Builds `cluster autopilot`, which shows member health and configures automatic membership changes. */
 export function autopilotCommand(connect: Connect): Command {
   const made = command('autopilot', 'show member health, and configure automatic promotion and removal', [
     'lockstep cluster autopilot state',
@@ -17,7 +17,7 @@ export function autopilotCommand(connect: Connect): Command {
   return made.addCommand(state(connect)).addCommand(config(connect));
 }
 
-/** `operator raft autopilot`: the same under Vault's names. */
+/** Builds `operator raft autopilot`, the Vault-compatible form of `cluster autopilot`. */
 export function raftAutopilotCommand(connect: Connect): Command {
   const made = command('autopilot', 'Vault-compatible autopilot commands', [
     'lockstep operator raft autopilot state',
@@ -36,7 +36,7 @@ function getConfig(connect: Connect): Command {
   );
 }
 
-/** By the option's name as commander gives it. */
+/** API field names, keyed by Commander option name. */
 const settings: { readonly [option: string]: string } = {
   cleanupDeadServers: 'cleanup_dead_servers',
   deadServerLastContactThreshold: 'dead_server_last_contact_threshold',
@@ -82,8 +82,8 @@ function stateText(data: JsonObject): string {
     spelled(server['last_index']),
     server['healthy'] === true ? `since ${spelled(server['stable_since'])}` : `no: ${spelled(server['ailment'])}`,
   ]);
-  const heldBy = data['held_by'] === '' ? '' : `Nothing is changed now: ${spelled(data['held_by'])}.\n`;
-  return `${grid(['Id', 'Name', 'Status', 'Last heard', 'Last entry', 'Healthy'], rows)}
+  const heldBy = data['held_by'] === '' ? '' : `Membership changes are paused: ${spelled(data['held_by'])}.\n`;
+  return `${grid(['Id', 'Name', 'Status', 'Last contact', 'Last entry', 'Healthy'], rows)}
 The cluster is ${data['healthy'] === true ? '' : 'not '}healthy: ${spelled(data['failure_tolerance'])} healthy voters may be lost.
 ${heldBy}`;
 }

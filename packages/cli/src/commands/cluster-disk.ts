@@ -5,14 +5,14 @@ import { json, rowsOf, table } from '../output.ts';
 import { type GlobalOptions, readFormat } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 
-// What is done to a node's disk while the node is down: no node is asked.
+// This command works on a stopped node's data directory and makes no API requests.
 
 interface DiskOptions extends GlobalOptions {
   readonly config: string;
   readonly dryRun?: boolean;
 }
 
-/** `cluster found`. */
+/** Builds the command that bootstraps a cluster in the first node's data directory. */
 export function foundCommand(terminal: Terminal): Command {
   return command(
     'found',
@@ -39,12 +39,12 @@ export function foundCommand(terminal: Terminal): Command {
       if (readFormat(options, terminal) === 'json') terminal.print(json(told));
       else
         terminal.print(
-          `${table(rowsOf(told))}\n${options.dryRun === true ? 'Nothing was made: this is what would be, under other ids.' : 'Next: lockstep server with the same --config, then lockstep init.'}\n`,
+          `${table(rowsOf(told))}\n${options.dryRun === true ? 'Nothing was created. A real run generates different ids.' : 'Next: lockstep server with the same --config, then lockstep init.'}\n`,
         );
     });
 }
 
-/** What goes wrong on this machine exits with 1, in a line. */
+/** Converts any error from `run` to a one-line failure with exit code 1. */
 async function here<T>(run: () => Promise<T>): Promise<T> {
   try {
     return await run();

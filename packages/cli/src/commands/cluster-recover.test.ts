@@ -21,14 +21,14 @@ async function recover(...args: readonly string[]): Promise<readonly [number, st
 }
 
 test.each<readonly [string, readonly string[], RegExp]>([
-  ['no disk', [], /one of --config and --dir must be given/],
-  ['two disks', ['--config', 'a.json', '--dir', 'b'], /one of --config and --dir must be given/],
-  ['a configuration that is not there', ['--config', join(folder, 'none.json'), '-dry-run'], /none\.json/],
+  ['neither --config nor --dir', [], /one of --config and --dir must be given/],
+  ['both --config and --dir', ['--config', 'a.json', '--dir', 'b'], /one of --config and --dir must be given/],
+  ['a missing configuration file', ['--config', join(folder, 'none.json'), '-dry-run'], /none\.json/],
   [
-    'a directory that no node used',
+    'a directory without node data',
     ['--dir', folder, '-yes-lose-unreplicated-writes'],
     /is not the data directory of a/,
   ],
-])('recovering %s is refused, with 1', async (_, args, why) => {
+])('exits with 1 given %s', async (_, args, why) => {
   expect(await recover(...args)).toEqual([1, expect.stringMatching(why)]);
 });

@@ -17,7 +17,7 @@ interface RecoverCommandOptions extends GlobalOptions {
   readonly yesLoseUnreplicatedWrites?: boolean;
 }
 
-/** `cluster recover`: on the disk of a node that is down; no node is asked. */
+/** Builds `cluster recover`, which works offline on a stopped node's data directory. */
 export function recoverCommand(terminal: Terminal): Command {
   return command('recover', 'recover from a permanent loss of quorum by making this stopped node the only member', [
     'lockstep cluster recover --config /etc/lockstep/node.json -dry-run',
@@ -47,7 +47,7 @@ export function recoverCommand(terminal: Terminal): Command {
 async function recover(options: RecoverCommandOptions, isConfirmed: boolean): Promise<RecoveredNode> {
   const { surviving = [] } = options;
   const at = whereIn(options);
-  // As the server's own start: LevelDB makes its files by the mask.
+  // Use the server's umask, because it determines the permissions of LevelDB's files.
   process.umask(0o077);
   const { recoverNode } = await import('@lockstep/server/node/recovery/recover-node');
   const place = 'configFile' in at ? `--config ${at.configFile}` : `--dir ${at.directory}`;
@@ -115,7 +115,7 @@ function told(of: RecoveredNode): string {
     member.name,
     roleIn(of, member.node),
     member.peerAddress,
-    member.node === self.node ? 'the only member' : 'left behind for good',
+    member.node === self.node ? 'the only member' : 'removed permanently',
   ]);
   return `${table(rows)}\n${grid(['Id', 'Name', 'Role', 'Peers', 'Then'], members)}\n${of.isDone ? next : meaning(of)}`;
 }
@@ -138,7 +138,7 @@ highest last_index. The others rejoin, with empty directories. Nothing was chang
 `;
 }
 
-const next = `Done. Start the node, unseal it as usual, and look: lockstep cluster members.
+const next = `Done. Start the node, unseal it as usual, and check it with lockstep cluster members.
 Leases and changes to external systems are paused. Review them with lockstep lease resume -dry-run, then run lockstep lease resume.
 The nodes that were left behind must never start again with their old directories. New ones join by lockstep cluster invite.
 `;

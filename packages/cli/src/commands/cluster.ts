@@ -10,7 +10,7 @@ import { autopilotCommand } from './cluster-autopilot.ts';
 import { foundCommand } from './cluster-disk.ts';
 import { recoverCommand } from './cluster-recover.ts';
 
-/** `cluster`: who is in it. */
+/** Builds `cluster`, which manages cluster membership. */
 export function clusterCommand(connect: Connect, terminal: Terminal): Command {
   const made = command('cluster', 'manage cluster members', [
     'lockstep cluster members',
@@ -66,7 +66,7 @@ Membership ${spelled(data['membership_index'])}${data['is_joint'] === true ? ', 
 `;
 }
 
-/** As it stands in an answer, with the voters counted. */
+/** Returns a response's quorum state, with the voter and learner lists replaced by counts. */
 function quorumIn(data: JsonObject, name: string): JsonObject {
   const state = objectIn(data, name) ?? {};
   const { voters, learners } = state;
@@ -118,9 +118,9 @@ function invites(connect: Connect): Command {
     }
     const info = objectIn(answer.data ?? {}, 'key_info') ?? {};
     const rows = Object.entries(info).map(([id, value]) => {
-      const made = isObject(value) ? value : {};
-      const use = made['used_by'] === '' ? 'nobody' : spelled(made['used_by']);
-      return [id, spelled(made['expires_at']), use, spelled(made['note'])];
+      const invitation = isObject(value) ? value : {};
+      const use = invitation['used_by'] === '' ? 'nobody' : spelled(invitation['used_by']);
+      return [id, spelled(invitation['expires_at']), use, spelled(invitation['note'])];
     });
     terminal.print(grid(['Id', 'Ends', 'Used by', 'Note'], rows));
   });
@@ -170,7 +170,7 @@ function changeFields(options: ChangeOptions): JsonObject {
   };
 }
 
-/** `promote`, `demote`, `remove`. */
+/** Builds a `promote`, `demote` or `remove` command. */
 export function change(
   connect: Connect,
   of: { readonly name: string; readonly summary: string; readonly done: string; readonly route?: string },
@@ -218,7 +218,7 @@ function transfer(connect: Connect): Command {
     });
 }
 
-/** What a change does or did to the quorum. A dry run that would be refused exits with 2, as the change would. */
+/** Prints a change's effect on the quorum. A dry run exits with 2 if the change would be rejected. */
 function printPlan({ terminal, format, exitWith }: Session, answer: Answer, done: string): void {
   const data = answer.data ?? {};
   const isDryRun = data['dry_run'] === true;

@@ -5,7 +5,7 @@ import { json } from '../output.ts';
 
 const exitUnfit = 2;
 
-/** `database`: what databases need besides the paths that `read` and `write` reach. */
+/** Builds `database`, which tests a role against the real database. */
 export function databaseCommand(connect: Connect, exitWith: (code: number) => void): Command {
   const database = command('database', 'test database credentials', ['lockstep database try postgresql app']);
   database.addCommand(

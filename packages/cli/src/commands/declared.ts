@@ -16,12 +16,12 @@ interface FileOptions {
 
 const exitDrifted = 2;
 
-/** `plan`, `apply` and `drift`: what a file says there is; `export` and `schema`: how one gets such a file. */
+/** Builds the cluster file commands: `plan`, `apply`, `drift`, `export` and `schema`. */
 export function declaredCommands(connect: Connect): readonly Command[] {
   const make = (name: string, summary: string): Command =>
     command(name, summary, [`lockstep ${name} -f cluster.yaml`, `lockstep ${name} -f cluster.yaml --prune`])
       .requiredOption('-f, --file <file>', 'the cluster file, in YAML')
-      .option('--prune', 'delete what the file does not name beside what it names; never a secret');
+      .option('--prune', 'delete undeclared resources in the collections that the file manages; secrets are never deleted');
   return [
     make('plan', 'show what apply would change').action(async (options: FileOptions, self: Command) => {
       const session = connect(self);
@@ -68,7 +68,7 @@ async function stepsOf({ api, terminal }: Session, { file, prune }: FileOptions)
 
 const done = { create: 'created', change: 'changed', delete: 'deleted' } as const;
 
-/** One after the other: who runs it again goes on where it stopped. */
+/** Applies the steps in order. After a failure, running `apply` again continues with the remaining changes. */
 export async function applySteps(
   { api, terminal }: Pick<Session, 'api' | 'terminal'>,
   steps: readonly Step[],
@@ -79,7 +79,9 @@ export async function applySteps(
   }
 }
 
-/** A write can succeed without effect, for example on a field that is fixed at creation. */
+/**
+ * Throws if a changed resource still differs. A write can succeed without effect, for example on an immutable field.
+ */
 async function verifyChanges({ api }: Session, steps: readonly Step[]): Promise<void> {
   const changed = steps.flatMap(({ kind, declared }) =>
     kind === 'change' && declared !== undefined ? [declared] : [],
@@ -95,7 +97,7 @@ async function verifyChanges({ api }: Session, steps: readonly Step[]): Promise<
 
 const signs = { create: '+', change: '~', delete: '-' } as const;
 
-/** Secrets are named, and never shown. */
+/** Prints the plan. Sensitive fields are listed without their values. */
 function show({ terminal, format }: Session, steps: readonly Step[]): void {
   const rows = steps.map(({ path, declared, kind, differences }) => ({
     path,

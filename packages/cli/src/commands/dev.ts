@@ -21,7 +21,7 @@ interface DevOptions {
 
 const nodesMax = 9;
 
-/** `dev`. The nodes' code is loaded only here and in `server`: all other commands start faster. */
+/** Builds `dev`. Server code is imported lazily so that other commands start faster. */
 export function devCommand(terminal: Terminal): Command {
   return command('dev', 'run a local development cluster', [
     'lockstep dev',

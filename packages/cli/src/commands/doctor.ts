@@ -11,7 +11,7 @@ import { json, spelled } from '../output.ts';
 
 const exitProblem = 2;
 
-/** `doctor`: what is wrong, or soon will be, with the command that mends it. */
+/** Builds `doctor`, which reports current and upcoming problems and suggests a fix for each. */
 export function doctorCommand(connect: Connect): Command {
   return command('doctor', 'check the cluster for current and upcoming problems; exits with 2 if it finds a problem', [
     'lockstep doctor',
@@ -26,7 +26,7 @@ export function doctorCommand(connect: Connect): Command {
     });
 }
 
-/** Reports as much as the cluster still answers. `sys/health` needs neither a token nor a quorum, so it comes first. */
+/** Runs as many checks as the cluster can serve. `sys/health` needs neither a token nor a quorum, so it comes first. */
 async function clusterWide(api: Api): Promise<readonly Finding[]> {
   const read = async (path: string): Promise<JsonObject> => (await api.call('read', path)).data ?? {};
   const now = new Date();

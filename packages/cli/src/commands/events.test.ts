@@ -37,9 +37,9 @@ const paths = (printed: string): readonly string[] =>
     .filter((line) => line !== '')
     .map((line) => JSON.parse(line).data.event.metadata.path);
 
-test('events are printed as they happen, and none is missed while the node starts again', async () => {
+test('streams events without missing any across a node restart', async () => {
   await put('app/a');
-  // From the first event that there ever was.
+  // `-after=0-0` starts at the first event.
   const listening = lockstep('events', 'subscribe', 'kv*', '-path=secret/data/app', '-after=0-0', '-count=3');
   await until(() => Promise.resolve(listening.printed !== ''));
   await node.stop();
@@ -47,10 +47,10 @@ test('events are printed as they happen, and none is missed while the node start
   for (const name of ['other/x', 'app/b', 'app/c', 'app/d']) await put(name);
   expect(await listening.code).toBe(0);
   expect(paths(listening.printed)).toEqual(['secret/data/app/a', 'secret/data/app/b', 'secret/data/app/c']);
-  expect(listening.errors).toMatch(/^the node went away \(.*\); going on after \d+-\d+\n$/);
+  expect(listening.errors).toMatch(/^disconnected from the node \(.*\); resuming after \d+-\d+\n$/);
 });
 
-test('what is refused is told, with the reason', async () => {
+test('reports why a subscription is rejected', async () => {
   const refused = lockstep('events', 'subscribe', 'kv*', '-after=x');
   expect([await refused.code, refused.errors]).toEqual([
     2,

@@ -5,7 +5,7 @@ import { command, type Connect } from '../command.ts';
 import { exitRemote, Failure, localFailure } from '../failure.ts';
 import type { Terminal } from '../terminal.ts';
 
-/** Between tries to reach a node again, and how many there are: longer than a restart takes. */
+/** Delay between reconnection attempts. All attempts together outlast a node restart. */
 const againMs = 1_000;
 const triesMax = 60;
 
@@ -15,7 +15,7 @@ interface Options {
   readonly count?: string;
 }
 
-/** `events`: what happens in the cluster, as it happens. */
+/** Builds `events`, which streams cluster events. */
 export function eventsCommand(connect: Connect): Command {
   return command('events', 'subscribe to events: changed secrets, expiring certificates, stuck leases', []).addCommand(
     command('subscribe', 'print events as they happen, one line of JSON each', [
@@ -23,10 +23,10 @@ export function eventsCommand(connect: Connect): Command {
       "lockstep events subscribe '*' -path=secret/data/app",
       "lockstep events subscribe 'kv-v2/data-*' -after=1204-1 -count=1",
     ])
-      .argument('<types>', 'of events, such as kv-v2/data-write; * stands for any text')
-      .option('--path <path>', 'only what happens there or below')
-      .option('--after <id>', 'go on after this event, as long as it is remembered')
-      .option('--count <number>', 'end after so many')
+      .argument('<types>', 'an event type such as kv-v2/data-write; * is a wildcard')
+      .option('--path <path>', 'only events at or below this path')
+      .option('--after <id>', 'resume after this event, if it is still retained')
+      .option('--count <number>', 'exit after this number of events')
       .action(async (types: string, options: Options, self: Command) => {
         const { api, terminal } = connect(self);
         await subscribe({ api, terminal, types }, options);
@@ -57,24 +57,25 @@ async function subscribe(
     const ended = await listening.catch((fault: unknown) => notYet(fault, { isLater: tries > 0 }));
     if (left === 0) return;
     if (ended.kind === 'ended') {
-      // "Policy violation": the token has ended, or what was missed is gone.
+      // WebSocket close code 1008 (policy violation): the token is no longer valid, or missed events are no longer
+      // retained.
       if (ended.code === 1008 || ended.code === 1003) throw new Failure(exitRemote, ended.reason);
       position = ended.position === '' ? position : ended.position;
       tries = 0;
-      terminal.printError(`the node went away (${ended.reason || ended.code}); going on after ${position}\n`);
+      terminal.printError(`disconnected from the node (${ended.reason || ended.code}); resuming after ${position}\n`);
     } else if (position === '' || tries === triesMax) throw new Failure(exitRemote, ended.message);
     tries += 1;
     await setTimeout(againMs);
   }
 }
 
-/** A node that starts again is sealed first, or has no leader. */
+/** Treats a 5xx on reconnection as retryable, because a restarting node is briefly sealed or has no leader. */
 function notYet(fault: unknown, { isLater }: { readonly isLater: boolean }): { kind: 'not-sent'; message: string } {
   if (!isLater || !(fault instanceof Failure) || (fault.status ?? 0) < 500) throw fault;
   return { kind: 'not-sent', message: fault.message };
 }
 
 function countOf(text: string): number {
-  if (!/^[1-9]\d{0,8}$/.test(text)) throw localFailure(`--count must be a number from 1 on, not "${text}"`);
+  if (!/^[1-9]\d{0,8}$/.test(text)) throw localFailure(`--count must be a number greater than 0, not "${text}"`);
   return Number(text);
 }

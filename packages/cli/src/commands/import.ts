@@ -35,35 +35,35 @@ interface ImportOptions extends GlobalOptions {
   readonly byTimes?: boolean;
 }
 
-/** `import vault`: what a Vault or an OpenBao has, here as well. */
+/** Builds `import vault`, which copies data from a Vault or OpenBao server. */
 export function importCommand(terminal: Terminal, exitWith: (code: number) => void): Command {
   const vault = command(
     'vault',
-    'take over what a Vault or an OpenBao has; it is only read, and nothing here is replaced',
+    'import data from Vault or OpenBao; the source is only read, and existing data is not overwritten by default',
     [
       'lockstep import vault --dry-run',
       'lockstep import vault --mount secret',
       'lockstep import vault --secrets passwords.yaml --json',
     ],
   )
-    .option('--from <url>', 'the old Vault (VAULT_ADDR)')
-    .option('--from-ca-cert <file>', 'the authority that signed its certificate (VAULT_CACERT)')
-    .option('--from-token-file <file>', 'its token, - for stdin (VAULT_TOKEN)')
-    .option('--mount <path>', 'this mount alone, such as secret or auth/approle', singleMount)
-    .option('--forward', 'copy nothing; have the old Vault answer for its mounts, through this cluster')
-    .option('--switch', 'with --mount, one that is forwarded: answer for it here from then on')
+    .option('--from <url>', 'the source Vault\'s address (VAULT_ADDR)')
+    .option('--from-ca-cert <file>', 'the source\'s CA certificate (VAULT_CACERT)')
+    .option('--from-token-file <file>', 'a file with the source\'s token; - reads stdin (VAULT_TOKEN)')
+    .option('--mount <path>', 'import only this mount, such as secret or auth/approle', singleMount)
+    .option('--forward', 'forward requests for the source\'s mounts to it instead of copying data')
+    .option('--switch', 'with --mount: stop forwarding the mount and serve it from this cluster')
     .option('--accept-loss <names...>', 'switch without these restrictions: paths or field names from the report')
-    .option('--secrets <file>', 'passwords and keys that no Vault tells, by their paths, in YAML')
-    .option('--used <file>', 'an audit file of the old Vault: name the paths in use that Lockstep lacks')
-    .option('--dry-run', 'change nothing; list what would move, and what cannot')
+    .option('--secrets <file>', 'a YAML file of passwords and keys that Vault does not return, by path')
+    .option('--used <file>', 'an audit file from the source; reports paths in use that Lockstep does not support')
+    .option('--dry-run', 'only list what would be imported and what is unsupported')
     .option(
       '--overwrite',
-      'take the old Vault’s side of a difference; with --switch, also delete what only this cluster has in the mount',
+      'resolve differences in favor of the source; with --switch, also delete entries of the mount that exist only in this cluster',
     )
-    .option('--by-times', 'take versions of the same number and time as the same, without reading them')
+    .option('--by-times', 'treat versions with the same number and timestamp as equal, without reading them')
     .option('--json', 'print the report as JSON')
-    .addOption(new Option('--parallel <number>', 'requests at once').default(String(parallelDefault)))
-    .addHelpText('after', '\nThe cluster here is LOCKSTEP_ADDR or --address, its token LOCKSTEP_TOKEN.')
+    .addOption(new Option('--parallel <number>', 'the number of concurrent requests').default(String(parallelDefault)))
+    .addHelpText('after', '\nSet the destination with LOCKSTEP_ADDR or --address, and its token with LOCKSTEP_TOKEN.')
     .action(async (_options: object, self: Command) => {
       const options: ImportOptions = self.optsWithGlobals();
       const move = await openMove(options, terminal);
@@ -75,7 +75,7 @@ export function importCommand(terminal: Terminal, exitWith: (code: number) => vo
       terminal.print(isJson ? json(report.asJson(isDryRun)) : report.asText(isDryRun));
       if (!report.isWhole) exitWith(exitRemote);
     });
-  return command('import', 'move in from another server', []).addCommand(vault);
+  return command('import', 'import data from another server', []).addCommand(vault);
 }
 
 function singleMount(path: string, previous: string | undefined): string {
@@ -107,19 +107,19 @@ async function openMove(options: ImportOptions, terminal: Terminal): Promise<Mov
   if (!Number.isInteger(parallel) || parallel < 1 || parallel > parallelMax)
     throw localFailure(`--parallel must be from 1 to ${parallelMax}, not "${options.parallel}"`);
   const { VAULT_ADDR, VAULT_TOKEN, VAULT_CACERT, ...environment } = terminal.environment;
-  // Vault's variables name the old one here, and that alone.
+  // In this command, VAULT_ADDR, VAULT_TOKEN and VAULT_CACERT apply only to the source.
   const settings = readSettings(options, { ...terminal, environment });
   const address = options.from ?? VAULT_ADDR;
-  if (address === undefined) throw localFailure('which Vault to import from is not known', 'Set VAULT_ADDR or --from.');
+  if (address === undefined) throw localFailure('no source Vault is specified', 'Set VAULT_ADDR or --from.');
   const token =
     options.fromTokenFile === undefined
       ? VAULT_TOKEN
       : (await readSource(options.fromTokenFile, terminal.readStdin)).trim();
   const caFile = options.fromCaCert ?? VAULT_CACERT;
   const from = sideOf({ ...settings, address, token, caFile, serverName: undefined }, 'VAULT_TOKEN');
-  // A mount that is forwarded is filled here all the same.
+  // Write to the local mount even if its requests are being forwarded.
   const to = sideOf(settings, 'LOCKSTEP_TOKEN', { 'X-Vault-No-Request-Forwarding': 'true' });
-  if (from.address === to.address) throw localFailure(`both are ${to.address}`, 'Set LOCKSTEP_ADDR or --address.');
+  if (from.address === to.address) throw localFailure(`the source and the destination are both ${to.address}`, 'Set LOCKSTEP_ADDR or --address.');
   return {
     from,
     to,

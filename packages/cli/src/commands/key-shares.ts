@@ -7,7 +7,7 @@ import { json, printAnswer, rowsOf, table } from '../output.ts';
 import { pgpKeysIn } from './pgp-key-files.ts';
 import { shareOf } from './seal.ts';
 
-/** `rekey` and `generate-root`: what operators do together, each with a share of the key. */
+/** Builds `rekey` and `generate-root`, which require a threshold of key shares. */
 export function keyShareCommands(connect: Connect): readonly Command[] {
   return [rekey(connect), generateRoot(connect)];
 }

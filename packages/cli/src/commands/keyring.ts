@@ -3,7 +3,7 @@ import { command, type Connect } from '../command.ts';
 import { parseKeyValues } from '../key-values.ts';
 import { printAnswer } from '../output.ts';
 
-/** `rotate` and `key-status`: the keys that everything written is sealed by. */
+/** Builds `rotate` and `key-status` for the encryption keyring, and `step-down`. */
 export function keyringCommands(connect: Connect): readonly Command[] {
   return [rotate(connect), keyStatus(connect), stepDown(connect)];
 }

@@ -13,15 +13,15 @@ export function kvSubcommand(name: string, summary: string, examples: readonly s
     .option('--mount <path>', 'where the engine is mounted');
 }
 
-/** Where a secret lies. */
+/** The location of a secret in a KV mount. */
 export interface KvPlace {
-  /** Version 2 of the engine. Version 1 has secrets alone. */
+  /** True for KV version 2. */
   readonly hasVersions: boolean;
-  /** The API's path: `secret/app/db` → `secret/data/app/db`, or as it is where there are no versions. */
+  /** Returns the API path. KV version 2 inserts `kind`: `secret/app/db` becomes `secret/data/app/db`. */
   readonly path: (kind: string) => string;
 }
 
-/** Asks the node where the mount ends, which may have slashes, and whether it keeps versions. */
+/** Looks up the secret's mount path, which may contain slashes, and its KV version. */
 export async function kvPlace(session: Session, path: string, { mount }: MountOption): Promise<KvPlace> {
   const whole = trimmed(path);
   const found = await mountOf(session, mount === undefined ? whole : `${trimmed(mount)}/${whole}`);
@@ -33,7 +33,7 @@ export async function kvPlace(session: Session, path: string, { mount }: MountOp
   };
 }
 
-/** The path for what only version 2 has. */
+/** Returns the API path of a KV version 2 operation. Throws for a version 1 mount. */
 export async function kvPath(session: Session, kind: string, path: string, option: MountOption): Promise<string> {
   const place = await kvPlace(session, path, option);
   requireVersions(place);
@@ -44,7 +44,7 @@ export function requireVersions(place: KvPlace): void {
   if (!place.hasVersions)
     throw localFailure(
       'the secrets there have no versions (kv version 1)',
-      'lockstep kv enable-versioning <mount> begins to keep them.',
+      'Enable versioning with lockstep kv enable-versioning <mount>.',
     );
 }
 
@@ -56,7 +56,7 @@ async function mountOf({ api }: Session, path: string): Promise<{ mount: string;
     if (data === undefined || typeof mount !== 'string' || !`${path}/`.startsWith(mount)) return likely;
     return { mount: trimmed(mount), hasVersions: objectIn(data, 'options')?.['version'] === '2' };
   } catch (fault) {
-    // A token may use a secret without being allowed to ask where it lies; then the first segment is the likely mount.
+    // A token may have access to a secret but not to the mount lookup. Assume that the first segment is the mount.
     if (fault instanceof Failure && !fault.message.startsWith('cannot connect')) return likely;
     throw fault;
   }

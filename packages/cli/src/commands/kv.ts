@@ -9,7 +9,7 @@ import { versionList, wholeNumber } from '../option-values.ts';
 import { kvMetadataCommand } from './kv-metadata.ts';
 import { kvPath, kvPlace, kvSubcommand, type MountOption, requireVersions } from './kv-path.ts';
 
-/** `kv`: secrets, with versions or without. */
+/** Builds `kv`, which reads and writes secrets in KV version 1 and 2 mounts. */
 export function kvCommand(connect: Connect): Command {
   return command('kv', 'read and write key/value secrets', [
     'lockstep kv put secret/app/db user=app password=@password.txt',
@@ -92,14 +92,14 @@ function get(connect: Connect): Command {
     );
 }
 
-/** The secret under a heading, its version under another, as Vault prints them. */
+/** Prints the metadata and the data in separate sections, as Vault does. */
 function printSecret({ terminal, format }: Session, answer: Answer, field: string | undefined): void {
   const secret = answer.data === undefined ? undefined : objectIn(answer.data, 'data');
   const metadata = answer.data === undefined ? undefined : objectIn(answer.data, 'metadata');
   if (field !== undefined) printField(terminal, secret, field);
   else if (format === 'json') terminal.print(json(answer.body));
   else if (secret === undefined)
-    throw new Failure(2, 'this version was deleted', 'lockstep kv undelete brings it back.');
+    throw new Failure(2, 'this version was deleted', 'Restore it with lockstep kv undelete.');
   else terminal.print(`${section('Metadata', metadata ?? {})}\n${section('Data', secret)}`);
 }
 

@@ -9,7 +9,7 @@ interface RevokeOptions {
   readonly sync?: boolean;
 }
 
-/** `lease`: what was given out and ends by itself. */
+/** Builds `lease`, which inspects, renews and revokes leases. */
 export function leaseCommand(connect: Connect): Command {
   return command('lease', 'manage leases', [
     'lockstep lease lookup database/creds/web/4pSj…',

@@ -3,10 +3,10 @@ import type { Answer } from '../api.ts';
 import type { Session } from '../command.ts';
 import { localFailure } from '../failure.ts';
 
-/** A login to one method: how it is asked for, with the `key=value` fields of the command line. */
+/** The input to a login method, including the command line's `key=value` fields. */
 export interface LoginInput {
   readonly session: Session;
-  /** Where the method is mounted, without `auth/`. */
+  /** The auth method's mount path, without `auth/`. */
   readonly mount: string;
   readonly fields: JsonObject;
 }
@@ -17,7 +17,7 @@ export function textIn({ fields }: LoginInput, name: string): string | undefined
   return value;
 }
 
-/** Without the token that is at hand: it may be an old one. */
+/** Sends a request to the auth mount without the current token, which may be stale. */
 export async function post({ session, mount }: LoginInput, path: string, data: JsonObject): Promise<Answer> {
   return await session.api.withToken(undefined).call('write', `auth/${mount}/${path}`, data);
 }

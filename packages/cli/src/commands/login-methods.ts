@@ -5,7 +5,7 @@ import { loginByBrowser } from './login-oidc.ts';
 
 type LogIn = (input: LoginInput) => Promise<Answer>;
 
-/** As `vault login -method` names them, and those that it leaves to `vault write`. */
+/** Login handlers by `-method` name, including methods for which Vault's CLI requires `vault write`. */
 export const loginMethods: { readonly [method: string]: LogIn } = {
   userpass: loginByPassword,
   ldap: loginByPassword,
@@ -32,7 +32,7 @@ async function loginByPassword(input: LoginInput): Promise<Answer> {
   return await post(input, `login/${username}`, { password });
 }
 
-/** Where a node looks for its own as well. */
+/** Reads the pod's service account token from the same location that the server uses. */
 async function readPodToken({ session }: LoginInput): Promise<string> {
   const { environment, readStdin } = session.terminal;
   const folder = environment['LOCKSTEP_POD_FILES'] ?? '/var/run/secrets/kubernetes.io/serviceaccount';
@@ -43,7 +43,7 @@ function missing(name: string): never {
   throw localFailure(`${name} is missing`, `Give it as ${name}=…`);
 }
 
-/** What shouldn't stand in the shell's history. */
+/** Reads a secret from a hidden prompt or stdin, to keep it out of the shell history. */
 async function ask({ session }: LoginInput, what: string): Promise<string> {
   const { terminal } = session;
   const typed =

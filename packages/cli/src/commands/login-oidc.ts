@@ -7,14 +7,15 @@ import type { Answer } from '../api.ts';
 import { Failure, localFailure } from '../failure.ts';
 import { type LoginInput, post, textIn } from './login-input.ts';
 
-/** How long people may take at their provider: as long as the server waits for them. */
+/** Time allowed for logging in at the provider. Matches the server's timeout. */
 const waitMsMax = 300_000;
 const callbackPath = '/oidc/callback';
 
 /**
- * Sends the browser to the provider. Usually it comes back to this machine with a code, and that ends the login. Where it can't
- * (`callbackmode=direct` or `device`, as the role has it) the node is asked until the user has agreed. Fields as in Vault: role, listenaddress,
- * port, callbackhost, callbackport, skip_browser.
+ * Logs in through an OIDC provider in the browser. By default, a local listener receives the authorization code. With
+ * `callbackmode=direct` or `device`, which must match the role, the node is polled until the user approves.
+ *
+ * Accepts Vault's fields: role, listenaddress, port, callbackhost, callbackport and skip_browser.
  */
 export async function loginByBrowser(input: LoginInput): Promise<Answer> {
   const mode = textIn(input, 'callbackmode') ?? 'client';
@@ -58,7 +59,7 @@ function newNonce(): string {
   return randomBytes(20).toString('hex');
 }
 
-/** Has the node name the provider's address, and shows it. */
+/** Requests the authorization URL from the node and shows it to the user. */
 async function begin(
   input: LoginInput,
   { redirectUri, nonce }: { readonly redirectUri: string; readonly nonce: string },
@@ -92,7 +93,7 @@ async function show(input: LoginInput, url: string, code: string | undefined): P
 
 interface Listener {
   readonly port: number;
-  /** The parameters with which the provider has sent the browser back. */
+  /** Resolves with the query parameters of the provider's redirect. */
   readonly returned: Promise<{ readonly [name: string]: string }>;
   readonly close: () => void;
 }
@@ -100,7 +101,7 @@ interface Listener {
 async function listen(host: string, port: number): Promise<Listener> {
   const server = createServer();
   const returned = waitFor(server);
-  // Until it is awaited; a login that fails before has its own reason.
+  // Avoid an unhandled rejection if the login fails before this promise is awaited.
   returned.catch(() => undefined);
   await new Promise<void>((resolve, reject) => {
     server.once('error', (cause: NodeJS.ErrnoException) =>
@@ -136,7 +137,7 @@ function waitFor(server: Server): Promise<{ readonly [name: string]: string }> {
         return;
       }
       response.writeHead(200, { 'Content-Type': 'text/html; charset=utf-8', Connection: 'close' });
-      // The command goes on when the page is out: it closes the connection.
+      // Resolve only after the page is sent, because the caller then closes the connection.
       response.end(page, () =>
         resolve(Object.fromEntries([...url.searchParams].filter(([name]) => told.includes(name)))),
       );
@@ -144,9 +145,9 @@ function waitFor(server: Server): Promise<{ readonly [name: string]: string }> {
   });
 }
 
-/** What of it the node is told; providers add more. */
+/** Callback parameters to pass to the node. Provider-specific parameters are dropped. */
 const told: readonly string[] = ['state', 'code', 'error', 'error_description'];
 
 const page = `<!doctype html><title>Lockstep</title>
-<p>Your provider has answered. The command line says whether you are logged in; you can close this window.</p>
+<p>See your terminal for the login result; you can close this window.</p>
 `;

@@ -19,7 +19,7 @@ interface LoginOptions {
   readonly field?: string;
 }
 
-/** `login`: gets or tries a token, and keeps it in the file that every later command reads. */
+/** Builds `login`, which obtains or verifies a token and stores it for later commands. */
 export function loginCommand(connect: Connect): Command {
   return command('login', 'log in, and store the token in ~/.vault-token for later commands', [
     'lockstep login',
@@ -64,7 +64,7 @@ async function logIn(session: Session, input: readonly string[], { method, path 
   const fields = await parseKeyValues(input, session.terminal.readStdin);
   const answer = await by({ session, mount, fields });
   const token = answer.auth?.['client_token'];
-  if (typeof token !== 'string' || token === '') throw new Failure(exitRemote, 'the node answers without a token');
+  if (typeof token !== 'string' || token === '') throw new Failure(exitRemote, 'the login response contains no token');
   const { terminal, format } = session;
   return { token, show: ({ field }) => printAnswer(terminal, answer, { format, field, done: '' }) };
 }
@@ -75,7 +75,7 @@ async function tryToken(session: Session, [given, ...more]: readonly string[]): 
   const answer = await session.api.withToken(presented).call('read', 'auth/token/lookup-self');
   const token = answer.data?.['id'];
   if (typeof token !== 'string' || token === '')
-    throw new Failure(exitRemote, 'the node does not tell the token that it was shown, so it is not kept');
+    throw new Failure(exitRemote, 'the lookup response contains no token, so nothing was stored');
   return { token, show: (options) => printLogin(session, answer, options) };
 }
 
@@ -90,7 +90,7 @@ async function tokenOf(given: string | undefined, terminal: Session['terminal'])
   return typed.trim();
 }
 
-/** Whole or not at all, and readable by its owner only, whatever stood there before. */
+/** Atomically replaces the token file with one that only its owner can read. */
 function keepToken({ terminal }: Session, token: string): void {
   const file = tokenFilePath(terminal.homeDirectory);
   const unfinished = `${file}.${process.pid}`;
@@ -114,7 +114,7 @@ function printLogin({ terminal, format }: Session, answer: Answer, { field }: Lo
   else terminal.print(table(Object.entries(fields)));
 }
 
-/** Under the names that Vault's command line shows. */
+/** Maps a token lookup to the field names that Vault's CLI prints. */
 function loginFields(data: JsonObject): JsonObject {
   return {
     token: data['id'],

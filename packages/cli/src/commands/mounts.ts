@@ -13,11 +13,11 @@ interface EnableOptions {
   readonly version?: string;
 }
 
-/** Engines for secrets and methods of logging in are mounted alike, at two places. */
+/** The differences between the `secrets` and `auth` commands, which otherwise manage mounts identically. */
 interface Mounts {
   readonly command: 'secrets' | 'auth';
   readonly api: string;
-  /** As Vault's command line calls one. */
+  /** The term that Vault's CLI uses for this kind of mount. */
   readonly called: string;
   readonly types: string;
   readonly examples: { readonly enable: readonly string[]; readonly at: string };
@@ -38,12 +38,12 @@ const auth: Mounts = {
   examples: { enable: ['approle', '-path=people oidc'], at: 'approle' },
 };
 
-/** `secrets`: engines and where they are mounted. */
+/** Builds `secrets`, which manages secrets engine mounts. */
 export function secretsCommand(connect: Connect): Command {
   return mountsCommand(connect, secrets, 'manage secrets engines');
 }
 
-/** `auth`: ways to log in, and where they are mounted. */
+/** Builds `auth`, which manages auth method mounts. */
 export function authCommand(connect: Connect): Command {
   return mountsCommand(connect, auth, 'manage auth methods');
 }

@@ -1,7 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { localFailure } from '../failure.ts';
 
-/** Public keys in files, separated by commas: as `gpg --export` writes them, armoured or not, or in base64. The API takes base64. */
+/**
+ * Reads PGP public keys from a comma-separated list of binary, ASCII-armored or base64 files. Returns them in base64.
+ */
 export function pgpKeysIn(files: string): readonly string[] {
   return files.split(',').map((file) => inBase64(read(file.trim())));
 }
@@ -16,7 +18,7 @@ function read(file: string): Buffer {
 
 function inBase64(content: Buffer): string {
   const text = content.toString('latin1');
-  // RFC 9580 6.2: headers, an empty line, the key in base64, and perhaps a checksum.
+  // ASCII armor (RFC 9580, section 6.2): headers, a blank line, base64 data and an optional checksum.
   const armoured =
     /^-----BEGIN PGP PUBLIC KEY BLOCK-----\r?\n(?:.+\r?\n)*\r?\n([A-Za-z0-9+/=\r\n]+?)(?:\r?\n=.{4})?\r?\n-----END/m.exec(
       text,

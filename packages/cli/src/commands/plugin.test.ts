@@ -24,26 +24,26 @@ async function plugin(verb: string, name: string): Promise<{ readonly code: numb
   return { code, out };
 }
 
-test('a folder that is there is not written over', async () => {
+test('does not overwrite an existing directory', async () => {
   expect((await plugin('new', 'ledger')).code).toBe(0);
-  expect(await plugin('new', 'ledger')).toMatchObject({ code: 1, out: expect.stringContaining('is there already') });
+  expect(await plugin('new', 'ledger')).toMatchObject({ code: 1, out: expect.stringContaining('already exists') });
 });
 
-test('a check without a plugin, or with broken settings, says which file it is about', async () => {
+test('names the file when the plugin is missing or its settings are invalid', async () => {
   expect((await plugin('check', 'missing')).out).toMatch(/cannot read .*missing\/plugin\.ts/);
   await plugin('new', 'broken');
   writeFileSync(join(home, 'broken', 'check.json'), '{}');
   expect((await plugin('check', 'broken')).out).toMatch(/check\.json: creation_statements must be a list/);
 });
 
-test('a plugin that does not do what it must fails, with each claim that does not hold', async () => {
+test('reports each failed check of a nonconforming plugin', async () => {
   await plugin('new', 'odd');
   writeFileSync(join(home, 'odd', 'plugin.ts'), 'export const plugin = { verify: async () => {} };');
   const { code, out } = await plugin('check', 'odd');
   expect(code).toBe(1);
   expect(out).toMatch(/^ok {4}the administrator can log in$/m);
   expect(out).toMatch(
-    /^FAIL {2}an account logs in by its own password alone, until it is dropped\n {6}it has no createUser$/m,
+    /^FAIL {2}an account can log in only with its password and only until it is dropped\n {6}the plugin does not implement createUser$/m,
   );
   expect(out).not.toContain('database_plugins');
 }, 30_000);

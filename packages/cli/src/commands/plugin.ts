@@ -15,7 +15,7 @@ import { exitLocal, localFailure } from '../failure.ts';
 import { json } from '../output.ts';
 import type { Terminal } from '../terminal.ts';
 
-/** `plugin`: for who writes one; no node is asked. */
+/** Builds `plugin`, which creates and tests database plugins without a server. */
 export function pluginCommand(terminal: Terminal, exitWith: (code: number) => void): Command {
   const plugin = command('plugin', 'create and test database plugins', [
     'lockstep plugin new ledger',
@@ -37,19 +37,19 @@ export function pluginCommand(terminal: Terminal, exitWith: (code: number) => vo
   return plugin;
 }
 
-/** An installed package resolves to JavaScript, and has the source beside it. */
+/** Path of the example plugin's source. An installed package resolves to the JavaScript file next to it. */
 const example = createRequire(import.meta.url)
   .resolve('@lockstep/database-plugin/example/ledger')
   .replace(/\.js$/, '.ts');
 
 function writeStart(folder: string): string {
-  if (existsSync(folder)) throw localFailure(`${folder} is there already`);
+  if (existsSync(folder)) throw localFailure(`${folder} already exists`);
   mkdirSync(folder, { recursive: true });
   const write = (name: string, text: string): void => writeFileSync(join(folder, name), text);
   write('plugin.ts', readFileSync(example, 'utf8'));
   write('check.json', json(exampleCheck));
   write('tsconfig.json', json(compilerOptions()));
-  return `${folder}/plugin.ts    connects the example's system: change it for yours\n${folder}/check.json   where a system to try it on is, and its administrator\n\nThen: lockstep plugin check ${folder}\n`;
+  return `${folder}/plugin.ts    an example plugin to adapt to your system\n${folder}/check.json   the address and administrator credentials of a test system\n\nThen: lockstep plugin check ${folder}\n`;
 }
 
 const exampleCheck = {
@@ -58,7 +58,7 @@ const exampleCheck = {
   broken_statements: ['no-such-right'],
 };
 
-/** For editors: a node finds the imports by itself, and strips the types. */
+/** Returns a tsconfig for editors. The server does not need it to load the plugin. */
 function compilerOptions(): JsonObject {
   const source = dirname(dirname(example));
   const packages = dirname(dirname(source));

@@ -29,13 +29,13 @@ async function policyTest(...args: readonly string[]): Promise<{ code: number; o
   return { code, out, err };
 }
 
-test('the example in docs/auth/policies.md says what stands there', async () => {
+test('the example in docs/auth/policies.md produces the documented output', async () => {
   const { code, out } = await policyTest('web.test.hcl');
   const shown = /policy test web\.test\.hcl\n([^]*?\d+ failed\n)/.exec(page)?.[1]?.replaceAll(/^ {4}/gm, '');
   expect([code, out]).toEqual([0, shown]);
 });
 
-test('what does not hold is told with its place and reason, and ends with status 1', async () => {
+test('reports the location and reason of a failed expectation, and exits with 1', async () => {
   write('bad.hcl', 'policies = ["web.hcl"]\n\nexpect "secret/data/web/a" { can = ["read", "update"] }');
   const { code, out } = await policyTest('web.test.hcl', 'bad.hcl');
   expect(code).toBe(1);
@@ -65,7 +65,7 @@ test.each([
     'policies = ["broken.hcl"] expect "a" { can = ["read"] }',
     /broken\.hcl: line 1, column 1: the path/,
   ],
-])('%s is refused, with the place', async (name, text, message) => {
+])('rejects %s and reports the error location', async (name, text, message) => {
   write('broken.hcl', 'path "a*b" { capabilities = ["read"] }');
   write(name, text);
   const { code, err } = await policyTest(name);

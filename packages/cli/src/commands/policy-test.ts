@@ -12,7 +12,7 @@ interface Tested extends Outcome {
   readonly file: string;
 }
 
-/** `policy test`: holds policies in files to what is expected of them; no node is asked. */
+/** Builds `policy test`, which checks policy files against expectations without a server. */
 export function policyTestCommand(terminal: Terminal, exitWith: (code: number) => void): Command {
   return command('test', 'test policy files against expectations, without a server', [
     'lockstep policy test web.test.hcl',
@@ -34,12 +34,12 @@ export function policyTestCommand(terminal: Terminal, exitWith: (code: number) =
 async function test(file: string): Promise<readonly Tested[]> {
   const { readExpectations, testPolicies } = await import('@lockstep/policy/expectations');
   const { files, expected } = inFile(file, () => readExpectations(textIn(file)));
-  // Beside the expectations, wherever the command is run.
+  // Policy paths are relative to the test file, not to the working directory.
   const sources = files.map((path): PolicySource & { readonly at: string } => {
     const at = join(dirname(file), path);
     return { at, name: basename(path, extname(path)).toLowerCase(), text: textIn(at) };
   });
-  // One after the other first, so that a mistake is told with its file.
+  // Parse each policy separately first, so that an error names its file.
   for (const source of sources) inFile(source.at, () => testPolicies([], [source]));
   return inFile(file, () => testPolicies(expected, sources)).map((outcome) => ({ file, ...outcome }));
 }

@@ -4,7 +4,7 @@ import { isObject, readSource } from '../api.ts';
 import { command, type Connect } from '../command.ts';
 import { grid, json, printAnswer, printKeys, spelled, table } from '../output.ts';
 
-/** `policy`: who may do what. */
+/** Builds `policy`, which manages ACL policies. */
 export function policyCommand(connect: Connect, test: Command): Command {
   const write = command('write', 'create or replace a policy', [
     'lockstep policy write web web.hcl',
@@ -62,7 +62,7 @@ export function policyCommand(connect: Connect, test: Command): Command {
     .addCommand(test);
 }
 
-/** The reason first, then what it rests on, then what to do. */
+/** Formats a denial: the reason, the token and matching rules, and a suggested rule. */
 function explained(data: JsonObject): string {
   const rules = Array.isArray(data['matched_rules']) ? data['matched_rules'].filter(isObject) : [];
   const rows = rules.map((rule) => [

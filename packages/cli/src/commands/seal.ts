@@ -7,7 +7,7 @@ import { grid, json, printAnswer, type Row, spelled, table } from '../output.ts'
 import { wholeNumber } from '../option-values.ts';
 import { pgpKeysIn } from './pgp-key-files.ts';
 
-/** `status`, `init`, `unseal`, `seal`: from a new cluster to one that serves. */
+/** Builds `status`, `init`, `unseal` and `seal`. */
 export function sealCommands(connect: Connect): readonly Command[] {
   return [status(connect), init(connect), unseal(connect), seal(connect)];
 }
@@ -26,12 +26,12 @@ function status(connect: Connect): Command {
   });
 }
 
-/** Vault's status: 2 says "sealed", so that whatever else goes wrong must be 1. */
+/** Rethrows with exit code 1, because Vault's `status` reserves 2 for a sealed node. */
 function asError(fault: unknown): never {
   throw fault instanceof Failure ? new Failure(1, fault.message, fault.hint) : fault;
 }
 
-/** A node may be unsealed and know no leader: the rest is still worth printing. */
+/** Reads `sys/leader`. A failure yields an empty address, so that the rest of the status is still printed. */
 async function leaderOf({ api }: Session): Promise<JsonObject> {
   try {
     return (await api.call('read', 'sys/leader')).data ?? {};
@@ -52,7 +52,7 @@ function statusRows(seal: JsonObject, leader: JsonObject): readonly Row[] {
       ? ['Unseal Progress', `${spelled(seal['progress'] ?? 0)}/${spelled(seal['t'])}`]
       : undefined,
     ['Version', seal['build_version'] ?? seal['version']],
-    // The version of Vault's API that clients switch features by.
+    // The Vault API version, which clients use for feature detection.
     'build_version' in seal ? ['API Level', seal['version']] : undefined,
     'storage_type' in seal ? ['Storage Type', seal['storage_type']] : undefined,
     'cluster_name' in seal ? ['Cluster Name', seal['cluster_name']] : undefined,
@@ -129,7 +129,7 @@ function textsIn(answer: Answer, name: string): readonly string[] {
   return Array.isArray(value) ? value.map(String) : [];
 }
 
-/** As Vault's command prints it, for scripts that read that. */
+/** Builds the JSON output in the format of `vault operator init`, for existing scripts. */
 function initJson(answer: Answer, options: InitOptions): JsonObject {
   return {
     unseal_keys_b64: textsIn(answer, 'keys_base64'),
@@ -155,7 +155,7 @@ function recoveryText(answer: Answer, { recoveryShares, recoveryThreshold }: Ini
 Initial Root Token: ${spelled(answer.data?.['root_token'])}
 
 The cluster is initialized, and its nodes unseal themselves. ${recoveryThreshold} of the ${recoveryShares} recovery keys unseal a node by hand when
-none of its seals can, and let their holders replace the keys or make a root token. These are the only copies: give each to another
+none of its seals can, and let their holders replace the keys or make a root token. These are the only copies: give each to a different
 person now.
 `;
 }
@@ -167,7 +167,7 @@ function initText(answer: Answer, { keyShares, keyThreshold }: InitOptions): str
 Initial Root Token: ${spelled(answer.data?.['root_token'])}
 
 The cluster is initialized with ${keyShares} key shares and a threshold of ${keyThreshold}. These are the only copies of the
-shares: give each to another person now. Whoever holds ${keyThreshold} of them can unseal; with fewer, the data is lost for good.
+shares: give each to a different person now. Unsealing requires ${keyThreshold} of them; with fewer, the data is unrecoverable.
 Next: lockstep unseal, ${keyThreshold} times on each node.
 `;
 }
@@ -194,7 +194,7 @@ function unseal(connect: Connect): Command {
     });
 }
 
-/** One share of the key, without an echo where that can be. */
+/** Reads a key share from the argument, a hidden prompt or stdin. */
 export async function shareOf(given: string | undefined, terminal: Session['terminal']): Promise<string> {
   if (given !== undefined && given !== '-') return given.trim();
   if (given === undefined && terminal.askHidden !== undefined)

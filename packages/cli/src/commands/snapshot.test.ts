@@ -82,7 +82,7 @@ const giving = (data: Uint8Array, declared = data.length): Answer => {
   };
 };
 
-test('keep saves into a folder, and removes all but the newest; other files stay', async () => {
+test('keep saves to a directory, prunes old snapshots and leaves other files', async () => {
   const old = ['lockstep-20250101T000000Z.snapshot', 'lockstep-20250102T000000Z.snapshot'];
   for (const name of [...old, 'mine.snapshot']) writeFileSync(join(folder, name), '');
   const { code, out } = await lockstep(['snapshot', 'keep', '--last=2', folder], await node(giving(sample)));
@@ -94,7 +94,7 @@ test('keep saves into a folder, and removes all but the newest; other files stay
   ]);
 });
 
-test("keep deletes neither the new snapshot after a clock was ahead, nor another program's partial file", async () => {
+test('keep preserves the new snapshot despite future-dated ones, and unrelated partial files', async () => {
   const others = ['lockstep-29990101T000000Z.snapshot', 'lockstep-linux.tar.gz.part'];
   for (const name of others) {
     writeFileSync(join(folder, name), '');
@@ -104,11 +104,11 @@ test("keep deletes neither the new snapshot after a clock was ahead, nor another
   expect(readdirSync(folder)).toEqual([expect.stringMatching(/^lockstep-20.*snapshot$/), ...others]);
 });
 
-/** Where there is a server with S3's protocol: kept there, proven from there, listed, and looked at. */
+/** Saves, restore-tests, lists and inspects a snapshot in a bucket. Does nothing if no S3 server is available. */
 async function keepsInBucket(settings: { readonly [name: string]: string }, config: string): Promise<void> {
   const server = await startS3(...s3Servers[0]);
   if (server === undefined) return;
-  // The SDK finds its keys there by itself.
+  // The AWS SDK reads its credentials from the environment.
   for (const [name, value] of Object.entries(server.environment)) vi.stubEnv(name, value);
   try {
     const bucket = `s3://${server.bucket}/nightly`;
@@ -126,7 +126,7 @@ async function keepsInBucket(settings: { readonly [name: string]: string }, conf
   }
 }
 
-test('prove restores a file into a node that is thrown away', async () => {
+test('prove restores a snapshot into a temporary node', async () => {
   const real = await openRealNode();
   const { body } = await real.call('GET', 'sys/seal-status');
   expect(body['sealed']).toBe(false);
@@ -136,7 +136,7 @@ test('prove restores a file into a node that is thrown away', async () => {
   const proven = await lockstep(['snapshot', 'prove', `--config=${config}`, file]);
   expect(proven).toEqual({ code: 0, out: `${file} was restored, opened, and served\n`, err: '' });
   await keepsInBucket(settings, config);
-  // A seal that is not the file's.
+  // Use a seal key that differs from the snapshot's.
   const other = join(folder, 'other', 'node.json');
   mkdirSync(dirname(other));
   copyFileSync(config, other);
@@ -146,7 +146,7 @@ test('prove restores a file into a node that is thrown away', async () => {
   await real.close();
 }, 120_000);
 
-test('restore --path brings back what lay there, by the rights of its caller, and leaves all else', async () => {
+test('restore --path restores only the given paths, with the caller\'s permissions', async () => {
   const real = await openRealNode();
   const put = async (path: string, body: object): Promise<void> => {
     const { status, text } = await real.call('POST', path, { body: { ...body } });
@@ -214,38 +214,38 @@ test('restore --path brings back what lay there, by the rights of its caller, an
 }, 180_000);
 
 describe('save', () => {
-  test('overwrites no file', async () => {
+  test('does not overwrite an existing file', async () => {
     writeFileSync(file, 'a backup');
     const { code, err } = await lockstep(['snapshot', 'save', file]);
-    expect([code, err]).toEqual([1, expect.stringContaining(`${file} is there already`)]);
+    expect([code, err]).toEqual([1, expect.stringContaining(`${file} already exists`)]);
     expect(readFileSync(file, 'utf8')).toBe('a backup');
   });
 
   test.each<[string, Answer, RegExp]>([
-    ['is refused', (_request, response) => say(response, 403, { errors: ['permission denied'] }), /permission denied/],
-    ['breaks off', giving(sample.subarray(0, 1000), sample.length), /broke off/],
-    ['ends early', giving(sample.subarray(0, 1000)), /cut short/],
+    ['is denied', (_request, response) => say(response, 403, { errors: ['permission denied'] }), /permission denied/],
+    ['is interrupted', giving(sample.subarray(0, 1000), sample.length), /response interrupted/],
+    ['is truncated', giving(sample.subarray(0, 1000)), /truncated/],
     [
-      'is changed on the way',
+      'is modified in transit',
       giving(Buffer.from(sample.toString('latin1').replace('recorded', 'recordet'), 'latin1')),
       /hash differs/,
     ],
-    ['is no snapshot', giving(Buffer.from('<html>')), /no saved snapshot/],
-    ['is no file at all', (_request, response) => say(response, 200, { a: 1 }), /did not return a file/],
-  ])('leaves nothing of what %s', async (_what, answer, message) => {
+    ['is not a snapshot', giving(Buffer.from('<html>')), /not a saved snapshot/],
+    ['is a JSON response', (_request, response) => say(response, 200, { a: 1 }), /did not return a file/],
+  ])('leaves no file if the download %s', async (_what, answer, message) => {
     const { code, err } = await lockstep(['snapshot', 'save', file], await node(answer));
     expect([code, err]).toEqual([2, expect.stringMatching(message)]);
     expect(readdirSync(folder)).toEqual([]);
   });
 
-  test('that another save is writing already is left alone', async () => {
+  test('does not touch the partial file of a concurrent save', async () => {
     writeFileSync(`${file}.part`, 'half');
     const { code, err } = await lockstep(['snapshot', 'save', file], await node(giving(sample)));
     expect([code, err]).toEqual([1, expect.stringContaining('EEXIST')]);
     expect(readFileSync(`${file}.part`, 'utf8')).toBe('half');
   });
 
-  test('keeps what came, for its owner alone, and tells what it is', async () => {
+  test('writes an owner-only file and prints its metadata', async () => {
     let token: unknown;
     const address = await node((request, response) => {
       token = request.headers['x-vault-token'];
@@ -262,16 +262,16 @@ describe('save', () => {
 
 describe('inspect', () => {
   test.each<[string, Uint8Array | undefined, RegExp]>([
-    ['is not there', undefined, /ENOENT/],
-    ['is cut', sample.subarray(0, -1), /cut short/],
-    ['goes on', Buffer.concat([sample, sample]), /after its end/],
-  ])('refuses a file that %s', async (_what, data, message) => {
+    ['does not exist', undefined, /ENOENT/],
+    ['is truncated', sample.subarray(0, -1), /truncated/],
+    ['has trailing data', Buffer.concat([sample, sample]), /after its end/],
+  ])('rejects a file that %s', async (_what, data, message) => {
     if (data !== undefined) writeFileSync(file, data);
     const { code, err } = await lockstep(['snapshot', 'inspect', file]);
     expect([code, err]).toEqual([1, expect.stringMatching(message)]);
   });
 
-  test("is found where Vault's users look for it, too", async () => {
+  test('is also available under operator raft snapshot', async () => {
     writeFileSync(file, sample);
     const { code, out } = await lockstep(['operator', 'raft', 'snapshot', 'inspect', file]);
     expect([code, out]).toEqual([0, expect.stringMatching(/checksums +all hold/)]);
@@ -296,13 +296,13 @@ describe('restore', () => {
   const leads = (address?: string): object =>
     address === undefined ? { is_self: true, leader_address: '' } : { is_self: false, leader_address: address };
 
-  test('sends nothing that is no snapshot', async () => {
+  test('does not upload an invalid snapshot', async () => {
     writeFileSync(file, sample.subarray(0, 500));
     const { code, err } = await lockstep(['snapshot', 'restore', file]);
-    expect([code, err]).toEqual([1, expect.stringMatching(/cut short/)]);
+    expect([code, err]).toEqual([1, expect.stringMatching(/truncated/)]);
   });
 
-  test('sends no byte to a node that refuses it', async () => {
+  test('sends no data if the node rejects the request', async () => {
     writeFileSync(file, sample);
     let bytes = 0;
     const address = await node((request, response) => {
@@ -314,7 +314,7 @@ describe('restore', () => {
     expect([code, bytes, err]).toEqual([2, 0, expect.stringContaining('permission denied')]);
   });
 
-  test('goes to the leader, by its own path with force, and says when unsealing is due', async () => {
+  test('uploads to the leader, uses the force endpoint for -force, and prompts to unseal', async () => {
     writeFileSync(file, sample);
     const got: { readonly url: string | undefined; readonly isWhole: boolean }[] = [];
     const leader = await node((request, response) => {
@@ -336,7 +336,7 @@ describe('restore', () => {
     ]);
   });
 
-  test('whose answer is lost may have happened, and says so', async () => {
+  test('reports an unknown outcome if the response is lost', async () => {
     writeFileSync(file, sample);
     const address = await node((request, response) => {
       if (request.url === '/v1/sys/leader') return say(response, 200, leads());

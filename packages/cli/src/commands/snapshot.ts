@@ -23,7 +23,7 @@ import { type Opener, restoreAside } from '../snapshots/aside.ts';
 import { restorePaths } from '../snapshots/restore-paths.ts';
 import type { Terminal } from '../terminal.ts';
 
-/** `snapshot`: the whole state of a cluster, sealed, in one file. */
+/** Builds `snapshot`, which saves, verifies and restores encrypted snapshots of the cluster state. */
 export function snapshotCommand(connect: Connect, terminal: Terminal): Command {
   const made = command('snapshot', 'save, verify and restore encrypted snapshots of the cluster state', [
     'lockstep snapshot save backup.snapshot',
@@ -95,7 +95,7 @@ function keep(connect: Connect, terminal: Terminal): Command {
     terminal.print(`saved ${place.at}/${name}\n`);
     const { prove: configFile } = options;
     if (configFile !== undefined) {
-      // What is proven is what lies there, read back.
+      // Read the snapshot back, so that the test covers the stored copy.
       await withCopy(place, name, async (file) => await proveFile(terminal, file, configFile));
       await told(async () => await markProven(place, name));
       terminal.print('proven: it was restored, opened, and served\n');
@@ -198,7 +198,7 @@ function restore(connect: Connect): Command {
     if (options.verify === true && options.force !== true)
       throw localFailure('--verify requires --force', 'Other restores always verify the snapshot.');
     await withFile({ terminal, at, options }, async (file) => {
-      // A file that is no snapshot need not be sent.
+      // Validate the file before uploading it.
       const { file_bytes: bytes } = await describe(file, at);
       if (options.path !== undefined) return await restoreSome(session, { file, options, self, paths: options.path });
       if ([options.config, options.dryRun, options.overwrite].some((given) => given !== undefined))
@@ -256,7 +256,7 @@ async function restoreSome(
   if (!report.isWhole || !report.isAllMoved) exitWith(exitRemote);
 }
 
-/** Asked for one by one, or a line each from standard input. */
+/** Returns a function that reads the next key share from a hidden prompt or stdin. */
 function sharesFrom(terminal: Terminal): (given: number, needed: number) => Promise<string> {
   let lines: string[] | undefined;
   return async (given, needed) => {
@@ -279,14 +279,16 @@ const sealedHint = `
 Every node is sealed now. Unseal each with the keys of the cluster that the file was saved from: lockstep unseal.
 `;
 
-/** A restore is the leader's to order. Where no leader is known, the node that was asked says so. */
+/**
+ * Returns a client for the leader, which must run the restore. Falls back to the current node if no leader is known.
+ */
 async function leaderOf(api: Api): Promise<Api> {
   const { data = {} } = await api.call('read', 'sys/leader');
   const address = data['leader_address'];
   return data['is_self'] === true || typeof address !== 'string' || address === '' ? api : api.at(address);
 }
 
-/** Refuses a file that is no whole snapshot. */
+/** Returns a snapshot's metadata. Throws if the file is incomplete or invalid. */
 async function describe(file: string, at: string): Promise<JsonObject> {
   const { inspectSaved } = await import('@lockstep/storage/snapshot-archive/inspect-saved');
   try {
@@ -297,7 +299,7 @@ async function describe(file: string, at: string): Promise<JsonObject> {
   }
 }
 
-/** The file's own words, under the names that are printed. */
+/** Maps snapshot metadata to the output field names. */
 function rowsFor(found: InspectedSnapshot): JsonObject {
   return {
     file_sha256: found.fileId,

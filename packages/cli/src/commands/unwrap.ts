@@ -3,7 +3,7 @@ import type { Answer, Api } from '../api.ts';
 import { command, type Connect } from '../command.ts';
 import { printAnswer } from '../output.ts';
 
-/** `unwrap`: the answer that a wrapping token stands for. */
+/** Builds `unwrap`, which retrieves the response stored under a wrapping token. */
 export function unwrapCommand(connect: Connect): Command {
   return command('unwrap', 'unwrap a response with its single-use wrapping token', [
     'lockstep unwrap hvs.…',
@@ -15,11 +15,11 @@ export function unwrapCommand(connect: Connect): Command {
       const { api, format, terminal } = connect(self);
       const token = given === '-' ? (await terminal.readStdin()).trim() : given;
       const answer = token === undefined ? await api.call('write', 'sys/wrapping/unwrap') : await unwrap(api, token);
-      printAnswer(terminal, answer, { format, field: options.field, done: 'The wrapped answer is empty' });
+      printAnswer(terminal, answer, { format, field: options.field, done: 'The wrapped response is empty' });
     });
 }
 
-/** Whoever has no token of his own shows the wrapping one. */
+/** Unwraps a response. Authenticates with the wrapping token if the client has no token. */
 async function unwrap(api: Api, token: string): Promise<Answer> {
   return api.hasToken
     ? await api.call('write', 'sys/wrapping/unwrap', { token })

@@ -6,7 +6,7 @@ import { grid, json, spelled } from '../output.ts';
 
 const path = 'sys/cluster/upgrade';
 
-/** `upgrade`: from one version of Lockstep to the next, node by node. */
+/** Builds `upgrade`, which checks or finishes a rolling upgrade. */
 export function upgradeCommand(connect: Connect): Command {
   const made = command('upgrade', 'check or finish a rolling upgrade', [
     'lockstep upgrade status',

@@ -5,6 +5,6 @@ test.each([
   [7200, '1h', ['x: 7200 → 1h']],
   [null, 'a\nb\n', ['x:', '+ a', '+ b']],
   ['a\nb\nc\nd\nold\ne\n', 'a\nb\nc\nd\nnew\ne\n', ['x:', '…', 'c', 'd', '- old', '+ new', 'e']],
-])('a change from %j to %j is readable', (now, wanted, lines) => {
+])('formats a change from %j to %j', (now, wanted, lines) => {
   expect(changeText('x', { now, wanted }).trim().split(/\n */)).toEqual(lines);
 });

@@ -2,11 +2,11 @@ import { diff } from 'node:util';
 import type { Json } from '@lockstep/client/client';
 import { spelled } from '../output.ts';
 
-/** Of both texts together. A diff's memory grows with the square of this, so longer texts are shown whole. */
+/** Maximum combined line count for a diff, which needs quadratic memory. Longer texts are shown in full. */
 const diffLinesMax = 4_000;
 const contextLines = 2;
 
-/** One changed field of a plan. A text of several lines, such as a policy, is shown as a line diff. */
+/** Formats one changed field of a plan. Multiline text, such as a policy, is shown as a line diff. */
 export function changeText(field: string, { now, wanted }: { readonly now: Json; readonly wanted: Json }): string {
   const [before, after] = [linesOf(now), linesOf(wanted)];
   const isDiff = typeof wanted === 'string' && Math.max(before.length, after.length) > 1;

@@ -10,7 +10,7 @@ export interface Difference {
   readonly wanted: Json;
 }
 
-/** Fields that are declared and differ. What isn't declared is left as it is, and not compared. */
+/** Returns the declared fields that differ from their current values. Undeclared fields are ignored. */
 export function differences(now: JsonObject, wanted: JsonObject): readonly Difference[] {
   return Object.entries(wanted).flatMap(([field, value]) => {
     if (value === undefined || isSame(now[field], value)) return [];
@@ -18,7 +18,7 @@ export function differences(now: JsonObject, wanted: JsonObject): readonly Diffe
   });
 }
 
-/** The same for the values of a secret, where `60` is not `1m`. */
+/** Compares fields without normalization, for secret values, where `60` differs from `1m`. */
 export function exactDifferences(now: JsonObject, wanted: JsonObject): readonly Difference[] {
   return Object.entries(wanted).flatMap(([field, value = null]) => {
     const isEqual = isDrawn(value) ? isSame(now[field], value) : isDeepStrictEqual(now[field], value);
@@ -28,13 +28,15 @@ export function exactDifferences(now: JsonObject, wanted: JsonObject): readonly 
 
 const olderNames = ['policies', 'ttl', 'max_ttl', 'period', 'num_uses', 'bound_cidrs'];
 
-/** Login roles accept Vault's older field names, but may return only the newer ones: `policies` is `token_policies`. */
+/**
+ * Adds Vault's legacy field names, such as `policies` for `token_policies`, which auth roles accept but may not return.
+ */
 export function withOlderNames(read: JsonObject): JsonObject {
   const older = olderNames.filter((name) => `token_${name}` in read);
   return { ...Object.fromEntries(older.map((name) => [name, read[`token_${name}`]])), ...read };
 }
 
-/** Whether two spellings mean the same to the cluster: `1h` and 3600, `a,b` and [a, b], "true" and true. */
+/** Returns whether the server treats two values as equal, such as `1h` and 3600, or "true" and true. */
 function isSame(now: Json | undefined, wanted: Json): boolean {
   if (isDrawn(wanted)) return now !== undefined && now !== null && now !== '';
   if (Array.isArray(wanted) || Array.isArray(now))

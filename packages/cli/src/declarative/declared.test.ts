@@ -8,7 +8,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { run } from '../program.ts';
 
-// One file against a real node: planned, applied, and nothing left to do.
+// Tests the cluster file commands against a real node.
 let node: RealNode;
 let home: string;
 beforeAll(async () => {
@@ -42,7 +42,7 @@ async function lockstep(verb: string, text?: string, more: readonly string[] = [
 const page = readFileSync(new URL('../../../../docs/operations/cluster-file.md', import.meta.url), 'utf8');
 const example = /```yaml\n(?<file>[\s\S]*?)```/.exec(page)?.groups?.['file'] ?? '';
 
-test("the page's example is planned, applied, and then nothing differs", async () => {
+test('plans and applies the documented example, leaving no drift', async () => {
   const planned = await lockstep('plan', example);
   expect(planned.out).toMatch(/^\+ sys\/mounts\/apps\n/);
   expect(planned.out).not.toMatch(/change-me-soon|canary-shop/);
@@ -55,7 +55,7 @@ test("the page's example is planned, applied, and then nothing differs", async (
   expect(body['data']).toMatchObject({ data: { user: 'web', password: expect.stringMatching(/^[\w-]{32}$/) } });
 });
 
-test('the authorities are one under the other, and give out certificates', async () => {
+test('creates a CA hierarchy that issues certificates', async () => {
   const issued = await node.call('POST', 'pki/issue/web', { body: { common_name: 'a.example.com' } });
   const { certificate, ca_chain: chain } = issued.body['data'] as { certificate: string; ca_chain: readonly string[] };
   const [own, above] = [certificate, ...chain].map((pem) => new X509Certificate(pem));
@@ -64,7 +64,7 @@ test('the authorities are one under the other, and give out certificates', async
   expect(above?.issuer).toBe('CN=Example Root');
 });
 
-test('what is exported is what there is: applied, it changes nothing', async () => {
+test('an exported file shows no drift', async () => {
   const { out } = await lockstep('export');
   expect(out).not.toMatch(/change-me-soon|canary-shop/);
   expect(parse(out)).toMatchObject({
@@ -78,7 +78,7 @@ test('what is exported is what there is: applied, it changes nothing', async () 
   expect(await lockstep('drift', out, ['--prune'])).toEqual({ code: 0, out: 'Nothing differs.\n', err: '' });
 });
 
-test('what may not be read is no new thing, whatever it is called', async () => {
+test('does not mistake a denied read for a missing resource', async () => {
   const { body } = await node.call('POST', 'auth/token/create', { body: { policies: ['default'] } });
   const { client_token: token } = body['auth'] as { readonly client_token: string };
   const refused = await lockstep('plan', 'policies:\n  "404": ""', [], { VAULT_TOKEN: token });
@@ -96,7 +96,7 @@ test('the schema has the fields of every path', async () => {
   expect(objects['^pki/config/urls$'].properties).toHaveProperty('crl_distribution_points');
 });
 
-test('with --prune, what the file does not name goes, but for secrets and what came with the cluster', async () => {
+test('--prune deletes undeclared resources, except secrets and built-ins', async () => {
   await node.call('POST', 'sys/policies/acl/forgotten', { body: { policy: 'path "a" { capabilities = ["read"] }' } });
   await node.call('POST', 'auth/userpass/users/mallory', { body: { password: 'change-me-soon' } });
   await node.call('POST', 'sys/mounts/old', { body: { type: 'transit' } });
@@ -111,7 +111,7 @@ test('with --prune, what the file does not name goes, but for secrets and what c
   expect((await node.call('GET', 'apps/data/web/other')).status).toBe(200);
 });
 
-test('what somebody changed by hand is named, with exit code 2; a secret by its fields alone', async () => {
+test('drift reports manual changes without secret values, and exits with 2', async () => {
   await node.call('POST', 'auth/userpass/users/mia', { body: { token_ttl: '2h' } });
   await node.call('POST', 'apps/data/web/db', { body: { data: { user: 'mallory', password: 'p', more: 'kept' } } });
   const drifted = await lockstep('drift', example);
@@ -127,16 +127,16 @@ test.each([
   ['a: {}', 'cluster.yaml:1: there is no section "a"; there are mounts, auth, policies, pki,'],
   ['mounts:\n  a: {}', 'cluster.yaml:2: a must have a type'],
   ['policies:\n  a: {}', 'cluster.yaml:2: policy a must be text'],
-  ['secrets:\n  a: { b: { env: GONE } }', 'cluster.yaml:2: b wants the environment variable GONE, which is not set'],
+  ['secrets:\n  a: { b: { env: GONE } }', 'cluster.yaml:2: b requires the environment variable GONE, which is not set'],
   ['secrets:\n  a: { b: { generate: 1 } }', 'cluster.yaml:2: b must be a value, { env: NAME }'],
   ['a: b: c', 'cluster.yaml:1: invalid YAML at column 4'],
   ['', 'cluster.yaml must have sections'],
   ['pki:\n  a: {}', 'cluster.yaml:2: a must have a common_name'],
-  ['pki:\n  a: { common_name: a, issuer: b }\n  b: { common_name: b, issuer: a }', 'cluster.yaml:2: a is under itself'],
+  ['pki:\n  a: { common_name: a, issuer: b }\n  b: { common_name: b, issuer: a }', 'cluster.yaml:2: a has a circular issuer chain'],
   ['identity:\n  ops: {}', 'cluster.yaml:2: ops must be entities/NAME or groups/NAME'],
   ['objects:\n  apps/config: { max_versions: many }', 'cluster.yaml:2: apps/config: PUT'],
   ['mounts:\n  apps: { type: transit }', "apps has another type, which can't be changed"],
-])('refuses %j before it changes anything', async (text, message) => {
+])('rejects %j before making changes', async (text, message) => {
   const { code, err } = await lockstep('apply', text);
   expect(err).toContain(message);
   expect(code).not.toBe(0);
@@ -147,7 +147,7 @@ const bomb = Array.from({ length: 9 }, (_, n) => `    a${n + 1}: &a${n + 1} [${`
 test.each([
   ['a syntax error', 'secrets:\n  apps/a: { b: "canary }', /cluster\.yaml:2: /],
   ['text after a block indicator', 'secrets:\n  apps/a:\n    b: |canary', /cluster\.yaml:3: /],
-  ['a key twice', 'secrets:\n  apps/a: { b: canary, b: canary }', /cluster\.yaml:2: .*duplicate key/],
+  ['a duplicate key', 'secrets:\n  apps/a: { b: canary, b: canary }', /cluster\.yaml:2: .*duplicate key/],
   ['an unknown tag', 'secrets:\n  apps/a: { b: !canary x }', /cluster\.yaml:2: .*tag/],
   ['an unknown alias', 'secrets:\n  apps/a: { b: *canary }', /cluster\.yaml:2: .*alias/],
   ['a circular alias', 'secrets:\n  apps/a: &a { b: [*a] }', /cluster\.yaml:2: .*alias/],
@@ -160,14 +160,14 @@ test.each([
     'objects:\n  auth/userpass/users/typo: { password: canary, token_bound_cidr: 127.0.0.1/32 }',
     /cluster\.yaml:2: .*no field token_bound_cidr/,
   ],
-])('%s is refused with its place, and no value is shown', async (_, text, message) => {
+])('rejects %s with its location and without its value', async (_, text, message) => {
   const { code, out, err } = await lockstep('apply', text);
   expect(err).toMatch(message);
   expect(out + err).not.toContain('canary');
   expect(code).not.toBe(0);
 });
 
-test('merge keys are merged', async () => {
+test('supports YAML merge keys', async () => {
   const text = 'secrets:\n  apps/one: &base { a: b }\n  apps/two: { <<: *base, c: d }';
   expect((await lockstep('plan', text)).out).toContain('+ apps/two\n    a\n    c\n');
 });
@@ -177,7 +177,7 @@ test.each([
   'objects:\n  database/config/new: { connection_url: "postgresql://u:canary@127.0.0.1:1/a" }',
   'objects:\n  apps/data/new: { data: { a: canary } }',
   'audit:\n  web: { type: http, options: { headers: "Authorization: canary" } }',
-])('a plan shows no credential of %j', async (text) => {
+])('plan hides the credentials in %j', async (text) => {
   const { code, out } = await lockstep('plan', text);
   expect([code, out]).toEqual([0, expect.not.stringContaining('canary')]);
 });
@@ -188,7 +188,7 @@ test('secrets are compared exactly', async () => {
   expect(out).toBe('~ apps/exact\n    a\n    b\n    c\n');
 });
 
-test('a change of another field does not put back the first password', async () => {
+test('changing another field does not reset the password', async () => {
   await node.call('POST', 'auth/userpass/users/mia', { body: { password: 'her-own', token_ttl: '3h' } });
   await lockstep('apply', example);
   expect((await node.call('POST', 'auth/userpass/login/mia', { body: { password: 'her-own' } })).status).toBe(200);

@@ -1,6 +1,6 @@
 import type { Json } from '@lockstep/client/client';
 
-/** As Vault's command line writes a time: `768h`, `1h30m`, `59s`. */
+/** Formats seconds as Vault's CLI does: `768h`, `1h30m`, `59s`. */
 export function spelledDuration(value: Json | undefined): string {
   if (typeof value !== 'number' || !Number.isFinite(value)) return 'n/a';
   const whole = Math.floor(value);

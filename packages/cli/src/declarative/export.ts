@@ -10,11 +10,11 @@ import { builtInPolicies, listed, mountedAt } from './present.ts';
 import { isSensitive } from './sensitive.ts';
 import { type WritablePath, writablePaths } from './writable-paths.ts';
 
-const heading = `# What this cluster has, as \`lockstep apply\` takes it.
-# Secrets are not in it, and neither is what the cluster never tells, as passwords: add those as { env: NAME } or { file: PATH }.
+const heading = `# The cluster's configuration, for \`lockstep apply\`.
+# Secrets and write-only fields, such as passwords, are omitted: add them as { env: NAME } or { file: PATH }.
 `;
 
-/** The file that says what there is now. Applied to the same cluster, it changes nothing. */
+/** Returns the current configuration as a YAML cluster file. Applying it to the same cluster changes nothing. */
 export async function exported(api: Api): Promise<string> {
   const mounts = await mountedAt(api, 'sys/mounts');
   const whole: { readonly [section: string]: JsonObject } = {
@@ -45,14 +45,14 @@ function mountFields({ type, description, options, config }: JsonObject): JsonOb
   return given({ type, description, options, config: isObject(config) ? given(config, [0, false]) : {} });
 }
 
-/** An audit device returns its options as they were written, with an `Authorization` header in them. */
+/** Removes credentials from an audit device's options, which may include an `Authorization` header. */
 function withoutCredentials(options: Json | undefined): JsonObject {
   return Object.fromEntries(
     Object.entries(isObject(options) ? options : {}).filter(([name, value]) => !isSensitive(name, value)),
   );
 }
 
-/** Without what is empty. */
+/** Removes fields that are empty or whose value is listed in `empty`. */
 function given(fields: JsonObject, empty: readonly Json[] = []): JsonObject {
   const isEmpty = (value: Json | undefined): boolean =>
     value === undefined ||
@@ -72,7 +72,7 @@ async function policies(api: Api): Promise<JsonObject> {
   return Object.fromEntries(texts);
 }
 
-/** Whose own authority is signed by another mount's says so. */
+/** Exports each mount's default CA, with an `issuer` field if another mount signed it. */
 async function authorities(api: Api, mounts: readonly string[]): Promise<JsonObject> {
   const certificates = new Map<string, X509Certificate>();
   for (const mount of mounts) {
@@ -92,7 +92,10 @@ async function authorities(api: Api, mounts: readonly string[]): Promise<JsonObj
 const curveBits: { readonly [curve: string]: number } = { prime256v1: 256, secp384r1: 384, secp521r1: 521 };
 const hourMs = 3_600_000;
 
-/** Without these fields, a new cluster would create an RSA CA that expires in 32 days. */
+/**
+ * Returns a CA's key type, key size and TTL. Without them, a new cluster would create an RSA CA that expires in 32
+ * days.
+ */
 function keyAndLifetime({ publicKey, validFrom, validTo }: X509Certificate): JsonObject {
   const { modulusLength, namedCurve = '' } = publicKey.asymmetricKeyDetails ?? {};
   const hours = Math.max(1, Math.floor((Date.parse(validTo) - Date.parse(validFrom)) / hourMs));
@@ -103,7 +106,7 @@ function keyAndLifetime({ publicKey, validFrom, validTo }: X509Certificate): Jso
   });
 }
 
-/** Roles, configurations, quotas: everything that the cluster answers with the fields that are written. */
+/** Exports resources that can be read back as written, such as roles, configurations and quotas. */
 async function written(api: Api): Promise<JsonObject> {
   const all: [string, JsonObject][] = [];
   for (const path of await writablePaths(api)) {
@@ -122,7 +125,7 @@ function declaredAt(path: string): Parameters<typeof objects.read>[1] {
   return { kind: 'object', path, data: {}, hidden: new Set(), place: path };
 }
 
-/** Without what is as it would be by itself, and without Vault's second names of one field (`policies`, `token_policies`). */
+/** Returns the writable fields, without default values or legacy aliases such as `policies` for `token_policies`. */
 function writtenFields(now: JsonObject, { fields }: WritablePath): JsonObject {
   const details = now['connection_details'];
   const isWritten = (name: string): boolean =>
@@ -135,7 +138,7 @@ function writtenFields(now: JsonObject, { fields }: WritablePath): JsonObject {
   return given(Object.fromEntries(different), [0, '0s']);
 }
 
-/** Groups, and the entities that are in them. Others come by logging in. */
+/** Exports groups and their member entities. Other entities are created at login. */
 async function groups(api: Api): Promise<JsonObject> {
   const all: { [name: string]: JsonObject } = {};
   const read = async (path: string): Promise<JsonObject> =>

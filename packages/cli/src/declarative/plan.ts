@@ -9,7 +9,7 @@ import { objects, secrets } from './kinds/objects.ts';
 import type { Declared } from './read-file.ts';
 import { undeclared } from './undeclared.ts';
 
-/** What has to be done for one thing. */
+/** A planned change to one resource. */
 export interface Step {
   readonly path: string;
   readonly kind: 'create' | 'change' | 'delete';
@@ -27,7 +27,10 @@ const kinds: { readonly [K in Declared['kind']]: Kind } = {
   secret: secrets,
 };
 
-/** Compares what is declared with what there is. Changes nothing. With `prunes`, what isn't declared is to go, last. */
+/**
+ * Compares the declared resources with the cluster, without changing it. With `prunes`, appends deletions of undeclared
+ * resources.
+ */
 export async function plan(
   api: Api,
   declared: readonly Declared[],
@@ -36,7 +39,7 @@ export async function plan(
   const steps: Step[] = [];
   const planned: string[] = [];
   for (const one of declared) {
-    // What lies in a mount that is still to be made can't be there.
+    // A resource cannot exist yet if its mount is still to be created.
     const isNew = planned.some((mount) => `${one.path}/`.startsWith(mount));
     const step = await stepFor(api, one, isNew);
     if (step !== undefined) steps.push(step);
@@ -57,14 +60,14 @@ async function stepFor(api: Api, declared: Declared, isNew: boolean): Promise<St
   return differing.length === 0 ? undefined : { path, kind: 'change', differences: differing, declared };
 }
 
-/** Makes one step real. */
+/** Creates, updates or deletes the step's resource. */
 export async function carryOut(api: Api, { path, declared }: Step): Promise<void> {
   if (declared === undefined) return void (await api.call('delete', path));
   const { read, make } = kinds[declared.kind];
   await located(declared, async () => await make(api, declared, await read(api, declared)));
 }
 
-/** What the cluster refuses is told with its line in the file. */
+/** Runs `work` and prefixes any failure with the resource's file, line and path. */
 async function located<T>({ place, path }: Declared, work: () => Promise<T>): Promise<T> {
   try {
     return await work();

@@ -3,11 +3,14 @@ import { type Api, isObject } from '../api.ts';
 import { Failure } from '../failure.ts';
 import { spelled } from '../output.ts';
 
-/** They come with the cluster, and stay. */
+/** Types of the built-in mounts, which cannot be removed. */
 const builtInTypes = new Set(['system', 'identity', 'cubbyhole', 'token', 'ns_system', 'ns_identity', 'ns_cubbyhole']);
 export const builtInPolicies: ReadonlySet<string> = new Set(['root', 'default']);
 
-/** What somebody mounted there, by paths without the slash at their end: `sys/mounts`, `sys/auth`, `sys/audit`. */
+/**
+ * Returns the entries of `sys/mounts`, `sys/auth` or `sys/audit` except built-ins, keyed by path without the trailing
+ * slash.
+ */
 export async function mountedAt(api: Api, table: string): Promise<{ readonly [path: string]: JsonObject }> {
   const { data = {} } = await api.call('read', table);
   return Object.fromEntries(
@@ -17,12 +20,12 @@ export async function mountedAt(api: Api, table: string): Promise<{ readonly [pa
   );
 }
 
-/** Names in a folder; none where nothing can be listed. */
+/** Lists the names under a path, excluding subfolders. */
 export async function listed(api: Api, folder: string): Promise<readonly string[]> {
   return (await entriesIn(api, folder)).filter((name) => !name.endsWith('/'));
 }
 
-/** The same, with its folders. */
+/** Lists the names and subfolders under a path. Returns an empty list if the path is missing or cannot be listed. */
 export async function entriesIn(api: Api, folder: string): Promise<readonly string[]> {
   try {
     const keys = (await api.call('list', folder)).data?.['keys'];

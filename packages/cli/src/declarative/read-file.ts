@@ -7,24 +7,24 @@ import { localFailure } from '../failure.ts';
 import { strictYaml } from './strict-yaml.ts';
 import { type References, valuesOf } from './values.ts';
 
-/** One thing that the file says there is: read at its path, and written there where it differs. */
+/** A resource declared in a cluster file, with its API path and desired fields. */
 export interface Declared {
   readonly path: string;
   readonly data: JsonObject;
-  /** How it is found, compared and written. */
+  /** Selects the handler that reads, compares and writes the resource. */
   readonly kind: 'mount' | 'policy' | 'object' | 'authority' | 'identity' | 'audit' | 'secret';
-  /** Fields whose values stand elsewhere, and are never shown. */
+  /** Fields whose values are generated or come from a file or environment variable. Their values are never printed. */
   readonly hidden: ReadonlySet<string>;
-  /** For messages: `cluster.yaml:12`. */
+  /** Source location for error messages, such as `cluster.yaml:12`. */
   readonly place: string;
 }
 
-/** What the file may have, and what must stand there. */
+/** The sections of a cluster file, each with a description for error messages. */
 export const sections = {
   mounts: 'engines by their paths: `secret: { type: kv-v2 }`',
   auth: 'login methods by their paths: `kubernetes: { type: kubernetes }`',
   policies: 'policies by their names, as text',
-  pki: 'authorities by their mounts: `pki: { common_name: Example CA, issuer: pki-root }`',
+  pki: 'CAs by mount path: `pki: { common_name: Example CA, issuer: pki-root }`',
   objects: 'anything else that is written and read at one path: roles, configurations, quotas',
   identity: 'entities and groups by their names: `groups/ops: { policies: [ops] }`',
   audit: 'audit devices by their paths: `file: { type: file, options: { file_path: … } }`',
@@ -33,14 +33,14 @@ export const sections = {
 
 type Section = keyof typeof sections;
 
-/** What the file declares, in the order in which it must be made. Refuses what it doesn't know, naming the line. */
+/** Parses a cluster file into resources in dependency order. Throws with the line number if the content is invalid. */
 export function readDeclared(file: string, environment: References['environment']): readonly Declared[] {
   const { document, placeOf } = strictYaml(file, readText(file));
   if (!isMap(document.contents)) throw localFailure(`${file} must have sections: ${Object.keys(sections).join(', ')}`);
   const found: { [S in Section]?: readonly Declared[] } = {};
   for (const { key, value } of document.contents.items) {
     const section = String(key);
-    // Who the nodes are: `lockstep server -f` reads it.
+    // This section lists the nodes. Only `lockstep server -f` reads it.
     if (section === 'cluster') continue;
     if (!isSection(section))
       throw localFailure(
@@ -59,7 +59,7 @@ export function readDeclared(file: string, environment: References['environment'
   return inOrder(found);
 }
 
-/** In the server's spelling, so that `--prune` recognises it. */
+/** Removes redundant slashes, so that `--prune` can match the name with the server's. */
 function nameOf(key: unknown, place: string): string {
   if (isScalar(key) && typeof key.value === 'symbol')
     throw localFailure(`${place}: << merges fields, not whole sections`);
@@ -73,7 +73,10 @@ function isSection(name: string): name is Section {
   return Object.hasOwn(sections, name);
 }
 
-/** Configurations go before the authorities, which write their addresses into certificates; roles after them. */
+/**
+ * Orders resources for creation. Configurations precede CAs, whose certificates embed the configured URLs. Roles follow
+ * CAs.
+ */
 function inOrder(found: { readonly [S in Section]?: readonly Declared[] }): readonly Declared[] {
   const objects = found.objects ?? [];
   const isConfiguration = ({ path }: Declared): boolean => path.includes('/config/');
@@ -90,7 +93,7 @@ function inOrder(found: { readonly [S in Section]?: readonly Declared[] }): read
   ];
 }
 
-/** An authority is signed by one that is there already, or stands before it. */
+/** Sorts CAs so that each follows its issuer. Throws on a cycle. */
 function parentsFirst(authorities: readonly Declared[]): readonly Declared[] {
   const ordered: Declared[] = [];
   const waits = ({ data }: Declared, among: readonly Declared[]): boolean =>
@@ -98,7 +101,7 @@ function parentsFirst(authorities: readonly Declared[]): readonly Declared[] {
   for (let left = authorities; left.length > 0; ) {
     const next = left.filter((one) => !waits(one, left));
     const [first] = left;
-    if (next.length === 0) throw localFailure(`${first?.place}: ${first?.path} is under itself: see its issuer`);
+    if (next.length === 0) throw localFailure(`${first?.place}: ${first?.path} has a circular issuer chain`);
     ordered.push(...next);
     left = left.filter((one) => !next.includes(one));
   }

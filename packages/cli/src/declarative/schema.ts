@@ -7,7 +7,7 @@ const text = { type: 'string' };
 const texts = { type: 'array', items: text };
 const names = { type: 'object', additionalProperties: text };
 const reference = {
-  description: 'A value that stands elsewhere',
+  description: 'A value that is generated, or read from a file or environment variable',
   type: 'object',
   minProperties: 1,
   maxProperties: 1,
@@ -15,7 +15,7 @@ const reference = {
   properties: { env: text, file: text, generate: { type: 'integer', minimum: 8, maximum: 1024 } },
 };
 
-/** A JSON Schema (draft 7) of the files that `apply` takes, with the fields of every path that this cluster has. */
+/** Builds a JSON Schema (draft 7) for cluster files from the cluster's OpenAPI document. */
 export async function fileSchema(api: Api): Promise<JsonObject> {
   const paths = await writablePaths(api);
   const mounted = (properties: JsonObject): JsonObject => ({
@@ -29,7 +29,7 @@ export async function fileSchema(api: Api): Promise<JsonObject> {
     );
   return {
     $schema: 'http://json-schema.org/draft-07/schema#',
-    title: 'What a Lockstep cluster shall have',
+    title: 'Lockstep cluster file',
     type: 'object',
     additionalProperties: false,
     definitions: { reference },
@@ -42,7 +42,7 @@ export async function fileSchema(api: Api): Promise<JsonObject> {
         additionalProperties: {
           type: 'object',
           required: ['common_name'],
-          properties: { common_name: text, issuer: { ...text, description: 'The mount whose authority signs it' } },
+          properties: { common_name: text, issuer: { ...text, description: 'The mount whose CA signs this CA' } },
         },
       },
       objects: { type: 'object', patternProperties: Object.fromEntries(paths.map(objectSchema)) },
@@ -68,7 +68,10 @@ function objectSchema({ folder, isFolder, fields }: WritablePath): readonly [str
   return [`^${plain}${isFolder ? '/[^/]+' : ''}$`, { type: 'object', properties: loosened(fields) }];
 }
 
-/** What the API takes besides its own types: numbers as text, lists with commas, durations as seconds. */
+/**
+ * Widens field schemas to the forms that the API also accepts: numeric strings, comma-separated lists and durations in
+ * seconds.
+ */
 function loosened(fields: JsonObject): JsonObject {
   return Object.fromEntries(
     Object.entries(fields).map(([name, field]) => [

@@ -2,7 +2,7 @@ import type { Json } from '@lockstep/client/client';
 
 const sensitiveName =
   /(?:^|_)(?:password|password_hash|bindpass|secret|secret_id|token|jwt|key|pem_bundle|credentials|headers|data)$/;
-/** `user:password@host`, `password=…` and `secret=…`, unless the value is a template; private keys. */
+/** Matches private keys, and `user:password@host`, `password=…` or `secret=…` unless the value is a template. */
 const sensitiveText = /:(?!\{\{)[^\s:@/]+@|(?:password|secret)=(?!\{\{)|PRIVATE KEY/i;
 
 /** Whether a field looks like a credential. A plan ends up in CI logs, so it hides these even when the file has them in plain text. */

@@ -3,13 +3,13 @@ import { localFailure } from '../failure.ts';
 
 export interface StrictYaml {
   readonly document: Document;
-  /** `cluster.yaml:12`. */
+  /** Returns a YAML node's source location, such as `cluster.yaml:12`. */
   readonly placeOf: (node: unknown) => string;
 }
 
 /**
- * Parses a file that may hold secrets. Refuses what YAML would silently turn into another value. Errors give the line and never quote the
- * file, which the parser's own messages do.
+ * Parses YAML and rejects values that it would silently alter. Errors give the line but never quote the file, which may
+ * contain secrets.
  */
 export function strictYaml(file: string, text: string): StrictYaml {
   const lines = new LineCounter();
@@ -41,12 +41,12 @@ export function strictYaml(file: string, text: string): StrictYaml {
   try {
     document.toJS();
   } catch {
-    throw localFailure(`${file}: its aliases expand too far, or merge something that is no map`);
+    throw localFailure(`${file}: aliases expand too far, or a merge key refers to a value that is not a map`);
   }
   return { document, placeOf };
 }
 
-/** `0123`, `1e3`, `.inf`, `1.10`, or more digits than a double has. */
+/** Returns whether parsing changes a number's text, as for `0123`, `1e3`, `.inf`, `1.10` or too many digits. */
 function isAltered({ value, source }: Scalar): boolean {
   return typeof value === 'number' && String(value) !== source;
 }

@@ -3,9 +3,9 @@ import { spelled } from '../output.ts';
 import { builtInPolicies, entriesIn, listed, mountedAt } from './present.ts';
 import type { Declared } from './read-file.ts';
 
-/** What lies there are secrets: `--prune` never deletes one. */
+/** Mount types that store secrets, which `--prune` never deletes. */
 const secretTypes = new Set(['kv', 'cubbyhole']);
-/** By the type of a mount: the lists of what can't be made again. A mount with an entry in one of them stays. */
+/** List paths of irreplaceable data, by mount type. A mount with any such data is never pruned. */
 const irreplaceable: { readonly [type: string]: readonly string[] } = {
   kv: ['', 'metadata'],
   transit: ['keys'],
@@ -15,8 +15,8 @@ const irreplaceable: { readonly [type: string]: readonly string[] } = {
 };
 
 /**
- * Paths of what is there and not declared, in folders of which the file names something: a file with one policy speaks
- * for all policies, one without any for none. Entities, secrets and keys are never among them. In the order in which they can go.
+ * Returns the paths that `--prune` deletes, in deletion order. Only folders with a declared resource are considered: a
+ * file without policies prunes no policies. Entities, secrets and keys are never included.
  */
 export async function undeclared(api: Api, declared: readonly Declared[]): Promise<readonly string[]> {
   // The server stores the names of policies, users and some roles in lower case.
@@ -32,7 +32,7 @@ export async function undeclared(api: Api, declared: readonly Declared[]): Promi
   return found;
 }
 
-/** A mount that the file writes into. */
+/** Returns whether the cluster file declares a resource inside this mount. */
 function isInUse(entry: string, declared: readonly Declared[]): boolean {
   const mount = `${entry.replace(/^sys\/(?:mounts\/|(?=auth\/))/, '')}/`;
   return declared.some(({ path }) => `${path}/`.startsWith(mount));
@@ -44,7 +44,7 @@ function folderOf({ kind, path }: Declared): readonly string[] {
   return [path.slice(0, path.lastIndexOf('/'))];
 }
 
-/** Roles go before the policies that they name, and these before the mounts. */
+/** Ranks folders for deletion: roles first, then the policies that they reference, then mounts. */
 function rank(folder: string): number {
   if (isTable(folder)) return 2;
   return folder === 'sys/policies/acl' ? 1 : 0;
@@ -73,7 +73,7 @@ async function mountsWithoutSecrets(api: Api): Promise<readonly string[]> {
   return found;
 }
 
-/** Not a mount's own folder, not one for secrets, and not one that is still to be made. */
+/** Returns false for a mount's root, for folders of secrets or keys, and for mounts that do not exist yet. */
 async function isForObjects(api: Api, folder: string): Promise<boolean> {
   if (/^(sys|identity|auth\/token)\//.test(folder)) return true;
   const isAuth = folder.startsWith('auth/');

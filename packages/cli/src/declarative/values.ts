@@ -3,7 +3,7 @@ import type { Json, JsonObject } from '@lockstep/client/client';
 import { isObject } from '../api.ts';
 import { localFailure } from '../failure.ts';
 
-/** Where values may stand instead of in the file. */
+/** Sources for the `env` and `file` references in a cluster file. */
 export interface References {
   readonly environment: { readonly [name: string]: string | undefined };
   readonly readText: (file: string) => string;
@@ -12,15 +12,18 @@ export interface References {
 interface Around {
   readonly place: string;
   readonly references: References;
-  /** A secret has values only; an object may have maps of its own. */
+  /** If true, every nested map must be a reference. Resources other than secrets may contain literal maps. */
   readonly isSecret: boolean;
 }
 
-/** `generate` draws a value once: where there is one already, it stays. */
+/** Prefix that marks a generated value, which never replaces an existing one. */
 const generated = '\0generated';
 const [drawnMin, drawnMax] = [8, 1024];
 
-/** The fields' values, and which of them stand elsewhere: `{ env: NAME }`, `{ file: PATH }`, `{ generate: LENGTH }`. */
+/**
+ * Resolves `env`, `file` and `generate` references. Returns the values and the names of the fields that used a
+ * reference.
+ */
 export function valuesOf(
   given: JsonObject,
   around: Around,
@@ -43,7 +46,7 @@ function referredTo(name: string, given: JsonObject, { place, references, isSecr
   if (isReference && typeof env === 'string') {
     const found = references.environment[env];
     if (found !== undefined) return found;
-    throw localFailure(`${place}: ${name} wants the environment variable ${env}, which is not set`);
+    throw localFailure(`${place}: ${name} requires the environment variable ${env}, which is not set`);
   }
   if (!isSecret && generate === undefined) return undefined;
   throw localFailure(
@@ -55,7 +58,7 @@ export function isDrawn(value: Json | undefined): boolean {
   return typeof value === 'string' && value.startsWith(generated);
 }
 
-/** What is written: a drawn value only where there was none. */
+/** Returns the values to write. A generated value is used only if the field has no current value. */
 export function settled(wanted: JsonObject, now: JsonObject): JsonObject {
   const values = Object.entries(wanted).map(([name, value]) => [
     name,

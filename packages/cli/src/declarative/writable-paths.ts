@@ -1,16 +1,16 @@
 import type { JsonObject } from '@lockstep/client/client';
 import { type Api, isObject } from '../api.ts';
 
-/** A path whose answer has the fields that are written there, as the cluster's OpenAPI document tells it. */
+/** An API path that can be both read and written, according to the cluster's OpenAPI document. */
 export interface WritablePath {
-  /** Without what stands for the name: `auth/approle/role`. The whole path, where there is only one. */
+  /** The collection path, such as `auth/approle/role`, or the full path of a singleton. */
   readonly folder: string;
   readonly isFolder: boolean;
-  /** JSON Schemas of what may be written. */
+  /** JSON Schemas of the writable fields. */
   readonly fields: JsonObject;
 }
 
-/** They have sections of their own, are made by other requests, or hold what is secret. */
+/** Paths that have their own cluster file section, are created by other requests, or contain secrets. */
 const elsewhere = [
   /^sys\/(?!policies\/password\/|quotas\/)/,
   /^identity\/(?!oidc\/)/,
@@ -19,7 +19,7 @@ const elsewhere = [
   /\/(data|metadata|issuer|key|crls)\/\{\w+\}$/,
   /\/config\/(issuers|keys|ca|zeroaddress)$/,
 ];
-/** One for a whole mount: `auth/kubernetes/config`, `pki/config/urls`, `sys/quotas/config`. */
+/** Matches singleton configurations, such as `auth/kubernetes/config` or `pki/config/urls`. */
 const configuration = /\/config(\/[\w-]+)?$/;
 const oneOfMany = /^(?<folder>[^{}]+)\/\{\w+\}$/;
 
@@ -35,7 +35,7 @@ export async function writablePaths(api: Api): Promise<readonly WritablePath[]> 
   });
 }
 
-/** The object that lies there; an empty one where there is none. */
+/** Returns the object at a sequence of keys, or an empty object if there is none. */
 export function objectAt(from: JsonObject, ...names: readonly string[]): JsonObject {
   return names.reduce<JsonObject>((at, name) => (isObject(at[name]) ? at[name] : {}), from);
 }

@@ -3,17 +3,17 @@ import { isObject, objectIn } from '../api.ts';
 import { spelled } from '../output.ts';
 import { type Finding, ok, problem, warning } from './finding.ts';
 
-/** What the cluster says of itself, each as its path answers it. */
+/** The API responses that `doctor` uses for its cluster-wide checks. */
 export interface ClusterState {
-  /** `sys/cluster/members` */
+  /** Response of `sys/cluster/members`. */
   readonly members: JsonObject;
-  /** `sys/cluster/upgrade` */
+  /** Response of `sys/cluster/upgrade`. */
   readonly upgrade: JsonObject;
-  /** `sys/seals` */
+  /** Response of `sys/seals`. */
   readonly seals: JsonObject;
-  /** `sys/leases`: those that could not be taken back. */
+  /** Response of `sys/leases`: leases whose revocation is failing. */
   readonly leases: JsonObject;
-  /** `sys/audit` */
+  /** Response of `sys/audit`. */
   readonly audit: JsonObject;
 }
 

@@ -60,25 +60,25 @@ test.each([
   for (const { mend } of found) expect(mend).toMatch(/^(lockstep |add )/);
 });
 
-test('a key that others may read is named with the command that shuts it', () => {
+test('reports a key file that others can read, and suggests chmod', () => {
   const home = mkdtempSync(join(tmpdir(), 'lockstep-doctor-'));
   const config = join(home, 'node.json');
-  writeFileSync(join(home, 'door.key'), '', { mode: 0o600 });
+  writeFileSync(join(home, 'tls.key'), '', { mode: 0o600 });
   writeFileSync(
     config,
-    JSON.stringify({ data_dir: '.', http: { tls_key_file: 'door.key' }, audit: [{ path: 'gone/audit.log' }] }),
+    JSON.stringify({ data_dir: '.', http: { tls_key_file: 'tls.key' }, audit: [{ path: 'gone/audit.log' }] }),
   );
-  chmodSync(join(home, 'door.key'), 0o640);
+  chmodSync(join(home, 'tls.key'), 0o640);
   expect(machineFindings(config)).toEqual([
     {
       level: 'warning',
-      what: `${home}/door.key is accessible to other users on this machine`,
-      mend: `chmod go= ${home}/door.key`,
+      what: `${home}/tls.key is accessible to other users on this machine`,
+      mend: `chmod go= ${home}/tls.key`,
     },
     { level: 'problem', what: `the audit directory ${home}/gone can't be read`, mend: `ls -ld ${home}/gone` },
   ]);
-  writeFileSync(config, JSON.stringify({ seal: [{ key_file: 'door.key' }] }));
-  expect(machineFindings(config)).toMatchObject([{ mend: `chmod go= ${home}/door.key` }]);
+  writeFileSync(config, JSON.stringify({ seal: [{ key_file: 'tls.key' }] }));
+  expect(machineFindings(config)).toMatchObject([{ mend: `chmod go= ${home}/tls.key` }]);
   rmSync(home, { recursive: true });
 });
 

@@ -1,8 +1,8 @@
-/** One thing that was looked at. */
+/** The result of one `doctor` check. */
 export interface Finding {
   readonly level: 'ok' | 'warning' | 'problem';
   readonly what: string;
-  /** The command that mends it, or what to do where there is none. */
+  /** A command or instruction that fixes the problem. */
   readonly mend?: string;
 }
 

@@ -7,7 +7,7 @@ import { type Finding, ok, problem, warning } from './finding.ts';
 
 const auditBytesMin = 1024 ** 3;
 
-/** What a node's configuration names on this machine: who may read it, and whether the audit has room. */
+/** Checks the permissions of the files in a node's configuration, and the free space for its audit logs. */
 export function machineFindings(configFile: string): readonly Finding[] {
   const config = readConfig(configFile);
   const at = (path: string): string => resolve(dirname(configFile), path);
@@ -29,7 +29,7 @@ function readConfig(file: string): JsonObject {
   throw localFailure(`${file} is not a valid configuration: it must be a JSON object`);
 }
 
-/** The data, and every key that a section names. */
+/** Returns the data directory and all key files in the configuration. */
 function secretFiles(config: JsonObject): readonly string[] {
   const keys = (section: JsonObject): readonly string[] =>
     Object.entries(section).flatMap(([name, value]) => {

@@ -5,13 +5,13 @@ import { Failure } from '../failure.ts';
 import { spelled } from '../output.ts';
 import { type Finding, ok, problem, warning } from './finding.ts';
 
-/** A node as others see it from here. */
+/** A node's state as observed from this machine. */
 export interface NodeState {
   readonly name: string;
   readonly address: string;
-  /** Its `sys/health`; undefined where it did not answer. */
+  /** Response of `sys/health`, or undefined if the request failed. */
   readonly health: JsonObject | undefined;
-  /** In seconds; this machine's is as good as another's, so only a difference is told. */
+  /** The node's clock minus this machine's, in seconds. Either clock may be the wrong one. */
   readonly clockOffSeconds: number;
   readonly certificateEnds: Date | undefined;
   readonly version: string;
@@ -76,7 +76,7 @@ export function nodeFindings(node: NodeState, now: Date): readonly Finding[] {
   return found.length > 0 ? found : [ok(`${name} serves requests (build ${node.version})`)];
 }
 
-/** Asks one node. Never rejects. */
+/** Fetches a node's health, clock skew and certificate expiry. Does not throw if the node is unreachable. */
 export async function lookAt(api: Api, { name, address }: Pick<NodeState, 'name' | 'address'>): Promise<NodeState> {
   const from = Date.now();
   const [health, certificateEnds] = await Promise.all([healthOf(api.at(address)), endOfCertificate(address)]);
@@ -103,7 +103,7 @@ async function healthOf(api: Api): Promise<JsonObject | undefined> {
 
 const handshakeMs = 5_000;
 
-/** Read whoever signed it: `sys/health` was asked over a checked connection. */
+/** Reads the TLS certificate's expiry without verifying it. The `sys/health` request does the verification. */
 async function endOfCertificate(address: string): Promise<Date | undefined> {
   const url = URL.parse(address);
   if (url?.protocol !== 'https:') return undefined;

@@ -6,14 +6,17 @@ import { type Move, namesAt } from './move.ts';
 import { moveObject } from './objects.ts';
 import type { Side } from './side.ts';
 
-/** A secret, role, key or configuration that can be copied by itself. */
+/** A secret, role, key or configuration that can be copied independently. */
 export interface Thing {
-  /** As the report names it. */
+  /** The path shown in the import report. */
   readonly path: string;
   readonly copy: (move: Move) => Promise<void>;
 }
 
-/** What a write to a path in the mount has changed. Undefined if it changes nothing that is copied, as `decrypt/KEY` or `issue/ROLE`. */
+/**
+ * Returns the resource changed by a write to a path in the mount, or undefined if nothing needs copying, as for
+ * `decrypt/KEY`.
+ */
 export function changedBy(mount: Mount, written: string): Thing | undefined {
   if (mount.type === 'kv') return secretAt(mount, written);
   if (mount.type === 'pki' && /^issuer\/[^/]+\/revoke$|acme\/revoke-cert$/.test(written)) return issuersOf(mount);
@@ -35,7 +38,7 @@ export function changedBy(mount: Mount, written: string): Thing | undefined {
   return undefined;
 }
 
-/** With their revocations. */
+/** Returns a resource that covers a mount's issuers and their revocations. */
 function issuersOf({ path }: Mount): Thing {
   return { path: `${path}issuers`, copy: (move) => moveIssuers(move, path) };
 }
@@ -45,7 +48,7 @@ function changedPassword(path: string): Thing {
   return { path, copy: async ({ report }) => report.find(path, 'cannot-move', why) };
 }
 
-/** Encrypting with a key that does not exist creates it. */
+/** Imports a key that the destination lacks. An encrypt request may have created it implicitly. */
 async function moveKeyIfNew(move: Move, mount: string, name: string): Promise<void> {
   if ((await move.to.ask('GET', `${mount}keys/${name}`)) === undefined) await moveTransitKey(move, mount, name);
 }
@@ -58,7 +61,7 @@ function secretAt(mount: Mount, written: string): Thing {
   return { path: `${at}${path}`, copy: (move) => moveVersions(move, at, { path }) };
 }
 
-/** The paths, relative to the mount, of the secrets and roles that one side has. */
+/** Yields the mount-relative paths of the secrets and roles on one server. */
 export async function* pathsIn(side: Side, mount: Mount): AsyncGenerator<string> {
   if (mount.type === 'kv')
     for await (const { path } of plainSecrets(side, mount.path, versionOf(mount) === '2' ? 'metadata/' : ''))

@@ -15,7 +15,7 @@ interface Access {
 
 type ById = ReadonlyMap<string, JsonObject>;
 
-/** Reports the aliases of an auth method that lead to other policies, groups, metadata or another `disabled` flag here. */
+/** Reports an auth method's aliases whose policies, groups, metadata or `disabled` flag differ on the target. */
 export async function compareIdentity(move: Move, mount: Mount): Promise<void> {
   const [old, local] = await Promise.all([readAccess(move, move.from, mount), readAccess(move, move.to, mount)]);
   for (const [alias, { path }] of new Map([...local, ...old])) {

@@ -3,14 +3,17 @@ import type { Json, JsonObject } from '@lockstep/client/client';
 import { strictYaml } from '../declarative/strict-yaml.ts';
 import { localFailure } from '../failure.ts';
 
-/** What no Vault tells, by the paths that it is written to. A value may be `{ env: NAME }` or `{ file: PATH }`. */
+/**
+ * Reads the `--secrets` file: fields that Vault does not return, keyed by API path. Values may be `env` or `file`
+ * references.
+ */
 export function readGiven(
   file: string | undefined,
   environment: { readonly [name: string]: string | undefined },
 ): ReadonlyMap<string, JsonObject> {
   if (file === undefined) return new Map();
   const given: unknown = strictYaml(file, textOf(file)).document.toJS();
-  if (!isObject(given)) throw localFailure(`${file} must have paths, each with the fields that belong there`);
+  if (!isObject(given)) throw localFailure(`${file} must map API paths to fields`);
   return new Map(
     Object.entries(given).map(([path, fields]) => {
       if (!isObject(fields)) throw localFailure(`${file}: ${path} must have fields`);
@@ -24,7 +27,7 @@ export function readGiven(
     const { env, file: source } = value;
     if (typeof source === 'string') return textOf(source).replace(/\n$/, '');
     const found = typeof env === 'string' ? environment[env] : undefined;
-    if (found === undefined) throw localFailure(`${file}: ${name} wants an environment variable that is not set`);
+    if (found === undefined) throw localFailure(`${file}: ${name} requires an environment variable that is not set`);
     return found;
   }
 }

@@ -6,14 +6,14 @@ import { type Side, textIn } from './side.ts';
 const entities = 'identity/entity/name';
 const groups = 'identity/group/name';
 
-/** Who people and programs are, by their names, and the groups that they are in. Ids are drawn anew. */
+/** Imports entities and groups by name. They get new ids on the target. */
 export async function moveIdentity(move: Move): Promise<void> {
   const accessors = await accessorsOf(move.to);
   await each(move, await namesAt(move.from, entities), {
     pathOf: (name) => `${entities}/${name}`,
     move: async (name) => await moveEntity(move, name, accessors),
   });
-  // Those that others are in come after them: a group is made when all of its own are here.
+  // Import groups in passes, because a group can only be created after all its members.
   let waiting = await namesAt(move.from, groups);
   for (let left = waiting.length + 1; waiting.length > 0 && waiting.length < left; ) {
     left = waiting.length;
@@ -24,7 +24,7 @@ export async function moveIdentity(move: Move): Promise<void> {
       });
     waiting = later;
   }
-  for (const name of waiting) move.report.find(`${groups}/${name}`, 'failed', 'not all who are in it are here');
+  for (const name of waiting) move.report.find(`${groups}/${name}`, 'failed', 'some of its members were not imported');
 }
 
 async function moveEntity(move: Move, name: string, accessors: ReadonlyMap<string, string>): Promise<void> {
@@ -41,7 +41,7 @@ async function moveEntity(move: Move, name: string, accessors: ReadonlyMap<strin
   for (const alias of objectsIn(theirs, 'aliases')) {
     const accessor = accessors.get(textIn(alias, 'mount_path'));
     if (accessor === undefined) {
-      move.report.find(path, 'incomplete', `${textIn(alias, 'mount_path')}, by which it is known, is not here`);
+      move.report.find(path, 'incomplete', `the auth method ${textIn(alias, 'mount_path')} of its alias is not mounted here`);
       continue;
     }
     const wanted = {
@@ -54,14 +54,14 @@ async function moveEntity(move: Move, name: string, accessors: ReadonlyMap<strin
   }
 }
 
-/** False where somebody who is in it is not here yet. */
+/** Imports a group. Returns false if one of its members does not exist on the target yet. */
 async function moveGroup(move: Move, name: string): Promise<boolean> {
   const path = `${groups}/${name}`;
   const theirs = await move.from.ask('GET', path);
   if (theirs === undefined) return true;
   const { policies, metadata, type } = theirs;
   if (type === 'external') {
-    move.report.find(path, 'cannot-move', 'whom a login method puts into it is said by its alias: make both here');
+    move.report.find(path, 'cannot-move', 'external groups are not imported: create the group and its alias here');
     return true;
   }
   const members = await idsHere(move, 'entity', textsIn(theirs, 'member_entity_ids'));
@@ -75,13 +75,13 @@ async function moveGroup(move: Move, name: string): Promise<boolean> {
   const isWhole =
     members.length + inner.length ===
     textsIn(theirs, 'member_entity_ids').length + textsIn(theirs, 'member_group_ids').length;
-  // Nobody is here yet in a dry run.
+  // A dry run has not created the members.
   if (!isWhole && !move.isDryRun) return false;
   await putObject(move, { path, wanted });
   return true;
 }
 
-/** Ids there become those of the same names here. */
+/** Maps source ids to target ids by name, omitting entries that the target lacks. */
 async function idsHere(
   { from, to }: Move,
   kind: 'entity' | 'group',

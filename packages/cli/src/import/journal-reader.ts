@@ -3,7 +3,10 @@ import { exitRemote, Failure } from '../failure.ts';
 import { journalPollMs } from './limits.ts';
 import { type Side, textIn } from './side.ts';
 
-/** Collects the paths that clients write to a forwarded mount. Each path up to `cursor` is either pending or was taken. */
+/**
+ * Collects the paths that clients write to a forwarded mount. Every path up to `cursor` is pending or was returned by
+ * `take`.
+ */
 export class JournalReader {
   readonly #side: Side;
   readonly #path: string;
@@ -11,7 +14,7 @@ export class JournalReader {
   #cursor = '';
   #lost: Failure | undefined;
 
-  /** `mount` ends with a slash. */
+  /** @param mount - The mount path, with a trailing slash. */
   constructor(side: Side, mount: string) {
     this.#side = side;
     this.#path = `sys/forwarding/journal/${mount.slice(0, -1)}`;
@@ -21,7 +24,10 @@ export class JournalReader {
     return this.#cursor;
   }
 
-  /** This cluster, until the journal is lost. Then another switch may have happened, and copying would overwrite live data. */
+  /**
+   * A target client that throws once the journal is lost. Another switch may then have completed, so copying could
+   * overwrite live data.
+   */
   get guardedSide(): Side {
     return {
       address: this.#side.address,
@@ -40,7 +46,7 @@ export class JournalReader {
     await this.#side.ask('DELETE', this.#path);
   }
 
-  /** The paths that were written since the last call. */
+  /** Returns the paths written since the last call. */
   async take(): Promise<readonly string[]> {
     await this.#poll();
     const paths = [...this.#pending];
@@ -48,7 +54,10 @@ export class JournalReader {
     return paths;
   }
 
-  /** Keeps reading while long work runs, because the server's journal is a ring. Returns or throws only when the work has ended. */
+  /**
+   * Polls the journal while `work` runs, so that the server's ring buffer does not overflow. Settles only after `work`
+   * does.
+   */
   async during(work: Promise<void>): Promise<void> {
     const ended = Promise.allSettled([work]).then(() => true);
     try {

@@ -3,7 +3,7 @@ import { each, type Move, namesAt, removeHere } from './move.ts';
 import { moveRevocations } from './revocations.ts';
 import { textIn } from './side.ts';
 
-/** Keys of transit that may be backed up: with all versions, so that what they encrypted is decrypted here. */
+/** Imports all versions of the transit keys that allow backup, so that existing ciphertexts stay decryptable. */
 export async function moveTransitKeys(move: Move, mount: string): Promise<void> {
   await each(move, await namesAt(move.from, `${mount}keys`), {
     pathOf: (name) => `${mount}keys/${name}`,
@@ -27,13 +27,13 @@ export async function moveTransitKey(move: Move, mount: string, name: string): P
     return report.find(
       path,
       'cannot-move',
-      'the key may not leave the old one: allow exportable and allow_plaintext_backup in its config there, or leave the mount forwarded',
+      'the key can\'t be exported: set exportable and allow_plaintext_backup in the old Vault, or leave the mount forwarded',
     );
   if (!move.isDryRun) {
     const backup = await from.ask('GET', `${mount}backup/${name}`);
     await to.ask('POST', `${mount}restore/${name}`, { backup: backup?.['backup'] ?? null, force: ours !== undefined });
     if (versionsOf((await to.ask('GET', path)) ?? {}) !== versionsOf(theirs))
-      return report.find(path, 'failed', 'it reads back other versions');
+      return report.find(path, 'failed', 'the versions read back differ from those written');
   }
   report.count(at, 'moved');
 }
@@ -42,7 +42,7 @@ function versionsOf({ latest_version, min_decryption_version }: JsonObject): str
   return JSON.stringify([latest_version, min_decryption_version]);
 }
 
-/** Certificates of authorities, with their keys where these are given: a key can't be exported. */
+/** Imports CA certificates. Vault does not export their private keys, so these come from the `--secrets` file. */
 export async function moveIssuers(move: Move, mount: string): Promise<void> {
   const { from, to, report } = move;
   const at = `${mount}issuers`;
@@ -67,7 +67,7 @@ export async function moveIssuers(move: Move, mount: string): Promise<void> {
       report.find(
         path,
         'cannot-move',
-        `its private key can't be exported, so nothing is signed by it here: name private_key under "${path}" in the file of --secrets, or leave the mount forwarded`,
+        `its private key can't be exported, so it can't sign here: set private_key under "${path}" in the --secrets file, or leave the mount forwarded`,
       );
     if (key === '' && hasKeyHere.has(pem)) continue;
     if (!move.isDryRun) {
@@ -83,7 +83,7 @@ export async function moveIssuers(move: Move, mount: string): Promise<void> {
   await moveRevocations(move, mount);
 }
 
-/** Roles sign with the default issuer. Ids differ between the servers, so it is found by its certificate. */
+/** Sets the target's default issuer to the source's. Issuers are matched by certificate, because their ids differ. */
 async function followDefault({ from, to }: Move, mount: string): Promise<void> {
   const theirs = textIn(await from.ask('GET', `${mount}config/issuers`), 'default');
   if (theirs === '') return;

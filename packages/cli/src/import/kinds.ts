@@ -1,27 +1,27 @@
 import type { JsonObject } from '@lockstep/client/client';
 
-/** Settings and roles of one kind of mount that are read at the path that they are written to. */
+/** Describes how to import a kind of role or configuration that is read and written at the same path. */
 export interface ObjectKind {
-  /** Below the mount: the list itself for `many`, the object for `one`. */
+  /** Mount-relative path: the collection for `many`, the object for `one`. */
   readonly path: string;
   readonly is: 'one' | 'many';
-  /** As it is written, where that differs from how it is read. */
+  /** Converts a read response to a write request, if their formats differ. */
   readonly written?: (read: JsonObject) => JsonObject;
-  /** A field that no Vault tells, where this object has one. */
+  /** Returns the name of a field that the object uses but Vault does not return, if any. */
   readonly hidden?: (read: JsonObject) => string | undefined;
-  /** Not written as long as the hidden field isn't given. */
+  /** If true, the object is imported only if its write-only field is supplied. */
   readonly needsHidden?: boolean;
-  /** Why it stays where it is. */
+  /** The reason why this kind cannot be imported. */
   readonly stays?: string;
-  /** Read and written below the object itself (`role-id`). */
+  /** A child path that is copied with the object, such as `role-id`. */
   readonly below?: string;
-  /** A list below the object of what only the old Vault can check. */
+  /** A child list of credentials that only the source can verify, and the message to report. */
   readonly kept?: { readonly path: string; readonly why: string };
 }
 
 const has = (field: string, hidden: string) => (read: JsonObject) => ((read[field] ?? '') === '' ? undefined : hidden);
 
-/** By the types of `sys/auth`. */
+/** Importable objects by auth method type. */
 export const loginKinds: { readonly [type: string]: readonly ObjectKind[] } = {
   approle: [
     {
@@ -30,7 +30,7 @@ export const loginKinds: { readonly [type: string]: readonly ObjectKind[] } = {
       below: 'role-id',
       kept: {
         path: 'secret-id',
-        why: 'secret ids that were given out are known there alone: leave the mount forwarded until there are new ones',
+        why: 'secret ids exist only in the old Vault: leave the mount forwarded until they are replaced',
       },
     },
   ],
@@ -54,7 +54,7 @@ export const loginKinds: { readonly [type: string]: readonly ObjectKind[] } = {
   ],
 };
 
-/** By the types of `sys/mounts`, beside what has a way of its own: kv, transit, and issuers of pki. */
+/** Importable objects by secrets engine type. KV secrets, transit keys and PKI issuers have their own importers. */
 export const secretKinds: { readonly [type: string]: readonly ObjectKind[] } = {
   pki: [
     { path: 'config/urls', is: 'one' },
@@ -67,13 +67,13 @@ export const secretKinds: { readonly [type: string]: readonly ObjectKind[] } = {
     {
       path: 'static-roles',
       is: 'many',
-      stays: 'its password changes as soon as it is made here: make it when the mount moves',
+      stays: 'creating it here rotates its password: create it when you switch the mount',
     },
   ],
   ssh: [{ path: 'roles', is: 'many' }],
 };
 
-/** What is asked of a database, beside what is known of it. */
+/** Converts a database connection's read response to a write request. */
 function connection({ connection_details, root_credentials_rotate_statements, ...read }: JsonObject): JsonObject {
   return {
     ...read,

@@ -6,7 +6,7 @@ import { each, type Move, namesAt, removeHere, reportLoss } from './move.ts';
 import { moveObject } from './objects.ts';
 import { Refusal, type Side, textIn } from './side.ts';
 
-/** All secrets of a mount of either version. `mount` ends with a slash. */
+/** Imports all secrets of a KV version 1 or 2 mount. `mount` must end with a slash. */
 export async function moveSecrets(move: Move, mount: string, isVersioned: boolean): Promise<void> {
   if (isVersioned) await moveMountSettings(move, mount);
   const secrets = isVersioned ? versionedSecrets(move, mount) : plainSecrets(move.from, mount, '');
@@ -17,14 +17,17 @@ export async function moveSecrets(move: Move, mount: string, isVersioned: boolea
   });
 }
 
-/** Without its `max_versions`, the first write here would drop versions. Defaults here are replaced without `--overwrite`. */
+/**
+ * Imports a KV mount's configuration, so that `max_versions` applies before the first write. Default settings are
+ * replaced even without `--overwrite`.
+ */
 export async function moveMountSettings(move: Move, mount: string): Promise<void> {
   const path = `${mount}config`;
   const isDefault = isSame(settingsOf((await move.to.ask('GET', path)) ?? {}), settingsOf({}));
   await moveObject({ ...move, overwrites: move.overwrites || isDefault }, path, { path: 'config', is: 'one' });
 }
 
-/** Folder by folder: what is held is the names of those on the way down. */
+/** Yields secrets depth-first, holding only the listings of the current folder and its ancestors in memory. */
 export async function* plainSecrets(side: Side, root: string, folder: string): AsyncGenerator<ListedSecret> {
   for (const name of await namesAt(side, `${root}${folder}`.replace(/\/$/, ''))) {
     if (name.endsWith('/')) yield* plainSecrets(side, root, `${folder}${name}`);
@@ -41,10 +44,10 @@ export async function moveOnlyVersion(move: Move, mount: string, path: string): 
   const ours = await to.ask('GET', at);
   if (isSame(ours, theirs)) return report.count(mount, 'same');
   if (ours !== undefined && !move.overwrites)
-    return report.find(at, 'differs', 'it has another content here; --overwrite takes that of the old one');
+    return report.find(at, 'differs', 'its content differs here; --overwrite replaces it');
   if (!move.isDryRun) {
     await to.ask('POST', at, theirs);
-    if (!isSame(await to.ask('GET', at), theirs)) return report.find(at, 'failed', 'it reads back another');
+    if (!isSame(await to.ask('GET', at), theirs)) return report.find(at, 'failed', 'the value read back differs from the one written');
   }
   report.count(mount, 'moved');
 }
@@ -56,7 +59,10 @@ interface Version {
   readonly isDestroyed: boolean;
 }
 
-/** With their numbers, times and settings. What is here already is held against what is there. */
+/**
+ * Imports a secret's settings and versions, preserving numbers and timestamps. Existing versions are compared with the
+ * source.
+ */
 export async function moveVersions(move: Move, mount: string, listed: ListedSecret): Promise<void> {
   const { from, to, report } = move;
   const { path } = listed;
@@ -82,7 +88,7 @@ export async function moveVersions(move: Move, mount: string, listed: ListedSecr
       return report.find(
         name,
         'differs',
-        `--overwrite would ${change} version ${numbers.join(', ')}, as in the old one`,
+        `--overwrite would ${change} version ${numbers.join(', ')}, as in the old Vault`,
       );
     if (!move.isDryRun) await to.ask('POST', `${mount}${change}/${path}`, { versions: numbers });
   }
@@ -102,7 +108,7 @@ interface SecretPlace {
   readonly path: string;
 }
 
-/** In requests that the server takes, and read back. */
+/** Writes the missing versions in size-limited batches and verifies them by reading them back. */
 async function importVersions(
   move: Move,
   { mount, path }: SecretPlace,
@@ -122,7 +128,7 @@ async function importVersions(
     for (const [number, sent] of Object.entries(batch)) {
       const { data } = sent as JsonObject;
       if (data !== undefined && !isSame(await contentOf(to, { mount, path }, Number(number)), data))
-        throw new Refusal(0, `version ${number} reads back another`);
+        throw new Refusal(0, `version ${number} differs when read back`);
     }
     [batch, bytes] = [{}, 0];
   };
@@ -148,7 +154,7 @@ async function importVersions(
   if (Object.keys(batch).length > 0 || missing.length === 0) await send();
 }
 
-/** Why what both sides have is not the same; undefined where it is. */
+/** Returns a description of the first conflict between the two version histories, if any. */
 async function differingVersion(
   move: Move,
   place: SecretPlace,
@@ -158,26 +164,26 @@ async function differingVersion(
   const here = new Map(versionsOf(ours ?? {}).map((version) => [version.number, version]));
   const newestThere = theirs.at(-1)?.number ?? 0;
   if (Number(ours?.['current_version'] ?? 0) > newestThere)
-    return `it has newer versions here than version ${newestThere} of the old one`;
-  // Nothing here is current, and the old Vault has dropped it.
+    return `it has newer versions here than version ${newestThere} in the old Vault`;
+  // The target has only outdated versions that the source has already dropped.
   if (move.replaces === true && here.size > 0 && !theirs.some(({ number }) => here.has(number)))
-    return 'it has no version in common with the old one';
+    return 'it has no version in common with the old Vault';
   for (const version of theirs) {
     const known = here.get(version.number);
     if (known === undefined) continue;
     if (Date.parse(known.created) !== Date.parse(version.created))
       return `version ${version.number} was written here too, at another time`;
     if (known.isDestroyed && !version.isDestroyed && !isDeleted(version))
-      return `version ${version.number} is destroyed here, and readable in the old one`;
+      return `version ${version.number} is destroyed here, but readable in the old Vault`;
     if (move.goesByTimes || isDeleted(known) || known.isDestroyed || version.isDestroyed) continue;
     const held = await contentOf(move.from, place, version.number);
     if (held !== undefined && !isSame(await contentOf(move.to, place, version.number), held))
-      return `version ${version.number} has another content here`;
+      return `version ${version.number} has different content here`;
   }
   return undefined;
 }
 
-/** Versions that were deleted, brought back or destroyed there since they came. */
+/** Returns the versions that were deleted, undeleted or destroyed on the source since they were imported. */
 function deletionsToFollow(theirs: readonly Version[], ours: JsonObject | undefined): readonly [string, number[]][] {
   const here = new Map(versionsOf(ours ?? {}).map((version) => [version.number, version]));
   const changes: { readonly [change: string]: number[] } = { destroy: [], delete: [], undelete: [] };
@@ -186,19 +192,21 @@ function deletionsToFollow(theirs: readonly Version[], ours: JsonObject | undefi
     if (known === undefined || known.isDestroyed) continue;
     if (isDestroyed) changes['destroy']?.push(number);
     else if (deletion === '' && known.deletion !== '') changes['undelete']?.push(number);
-    // One that was to come may have come early.
+    // A version scheduled for deletion may have been deleted early.
     else if (deletion !== '' && !isDeleted(known) && !(Date.parse(known.deletion) <= Date.parse(deletion)))
       changes['delete']?.push(number);
   }
   return Object.entries(changes).filter(([, versions]) => versions.length > 0);
 }
 
-/** With `delete_version_after`, a readable version has a deletion time too. */
+/** Returns whether the deletion time has passed. With `delete_version_after`, it can be in the future. */
 function isDeleted({ deletion }: Version): boolean {
   return Date.parse(deletion) <= Date.now();
 }
 
-/** A client may have removed it, or written so many newer ones that it was dropped, since it was listed. */
+/**
+ * Returns whether a version still exists. It may have been removed or displaced by newer versions since it was listed.
+ */
 async function hasVersion(side: Side, { mount, path }: SecretPlace, version: number): Promise<boolean> {
   return versionsOf((await side.ask('GET', `${mount}metadata/${path}`)) ?? {}).some(({ number }) => number === version);
 }
@@ -227,7 +235,7 @@ function settingsOf({
   return { custom_metadata: custom_metadata ?? {}, max_versions, cas_required, delete_version_after };
 }
 
-/** Whatever the order of keys, and however a number is held. */
+/** Compares JSON values, ignoring key order and number representation. Returns false if either is undefined. */
 export function isSame(a: Json | undefined, b: Json | undefined): boolean {
   return a !== undefined && b !== undefined && isDeepStrictEqual(plain(a), plain(b));
 }

@@ -4,7 +4,7 @@ import { type Move, namesAt } from './move.ts';
 import { checkUnsupported } from './restrictions.ts';
 import { Refusal, type Side } from './side.ts';
 
-/** Tuning that is copied, or that has no effect here. */
+/** Mount tuning fields that are imported or have no effect in Lockstep. */
 const handled: ReadonlySet<string> = new Set(['default_lease_ttl', 'max_lease_ttl', 'force_no_cache']);
 const defaults: ReadonlySet<string> = new Set(['"default-service"', '"hidden"', '""', '[]', 'null', 'false']);
 

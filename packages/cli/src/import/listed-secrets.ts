@@ -3,15 +3,15 @@ import { listedAtOnce } from './limits.ts';
 import { type Move, namesAt } from './move.ts';
 import { Refusal, type Side } from './side.ts';
 
-/** A secret of the old one, with what its list told of it. What is undefined has to be asked for. */
+/** A source secret, with any metadata that the listings included. Undefined metadata must be fetched separately. */
 export interface ListedSecret {
   readonly path: string;
   readonly theirs?: JsonObject | undefined;
-  /** `absent`: it is not here. */
+  /** The target's metadata, or `absent` if the target does not have the secret. */
   readonly ours?: JsonObject | 'absent' | undefined;
 }
 
-/** Folder by folder, in pages: what is held is a page of each folder on the way down. */
+/** Yields KV version 2 secrets depth-first, holding one page per folder level in memory. */
 export async function* versionedSecrets(move: Move, mount: string, folder = ''): AsyncGenerator<ListedSecret> {
   const at = `${mount}detailed-metadata/${folder}`.replace(/\/$/, '');
   for (let after = ''; ; ) {
@@ -23,7 +23,7 @@ export async function* versionedSecrets(move: Move, mount: string, folder = ''):
       else yield { path: `${folder}${name}`, theirs: theirs.about[name], ours: ours?.about[name] ?? absentFrom(ours) };
     }
     const last = theirs.names.at(-1);
-    // One that knows no pages tells all at once.
+    // A server without pagination returns everything in one response.
     if (theirs.names.length !== listedAtOnce || last === undefined || last <= after) return;
     after = last;
   }
@@ -34,7 +34,10 @@ interface Page {
   readonly about: { readonly [name: string]: JsonObject | undefined };
 }
 
-/** Undefined where there is nothing, or where the server has no such list: Vault has none. */
+/**
+ * Fetches a page of `detailed-metadata`. Returns undefined if it is empty or the server lacks the endpoint, as Vault
+ * does.
+ */
 async function pageAt(side: Side, path: string, after: string): Promise<Page | undefined> {
   const query = { limit: listedAtOnce, ...(after === '' ? {} : { after }) };
   const listed = await side.ask('LIST', path, undefined, query).catch((fault: unknown) => {
@@ -46,7 +49,7 @@ async function pageAt(side: Side, path: string, after: string): Promise<Page | u
   return { names: keys.map(String), about: (listed?.['key_info'] ?? {}) as Page['about'] };
 }
 
-/** A page that is not full has all that follows. */
+/** Returns `absent` if the page is the last one, so that a secret missing from it cannot exist. */
 function absentFrom(page: Page | undefined): 'absent' | undefined {
   return page !== undefined && page.names.length < listedAtOnce ? 'absent' : undefined;
 }

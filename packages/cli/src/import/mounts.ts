@@ -7,16 +7,16 @@ import { moveObjects } from './objects.ts';
 import { textIn } from './side.ts';
 
 export interface Mount {
-  /** With `auth/` in front where it is for logins, and a slash at the end. */
+  /** The mount path, with a trailing slash. Auth methods have the `auth/` prefix. */
   readonly path: string;
   readonly type: string;
   readonly about: JsonObject;
 }
 
-/** What every server has by itself. */
+/** Mount types that are built into every server. */
 const builtIn: ReadonlySet<string> = new Set(['system', 'identity', 'cubbyhole', 'token', 'ns_system', 'ns_identity']);
 
-/** Has the old Vault answer for its mounts, through this cluster; `only` names one. */
+/** Configures the target to forward requests for the source's mounts. `only` restricts this to one mount. */
 export async function forwardMounts(move: Move, only: string | undefined): Promise<void> {
   for (const { path } of await mountsThere(move, only)) {
     if (!move.isDryRun) await move.to.ask('POST', `sys/forwarding/mounts/${path.slice(0, -1)}`, {});
@@ -34,7 +34,7 @@ export async function mountsThere({ from, report }: Move, only: string | undefin
   return there;
 }
 
-/** Engines and login methods with what is in them; `only` names one mount. */
+/** Imports secrets engines and auth methods with their contents. `only` restricts this to one mount. */
 export async function moveMounts(move: Move, only: string | undefined): Promise<void> {
   const there = await mountsThere(move, only);
   const here = new Map(
@@ -57,7 +57,10 @@ export function mountsIn(listed: JsonObject | undefined, prefix: string): readon
   });
 }
 
-/** Whether there is a mount here that its content fits into. */
+/**
+ * Creates the mount on the target if needed. Returns false if its type is unsupported or conflicts with an existing
+ * mount.
+ */
 export async function prepareMount(
   { to, report, isDryRun }: Move,
   mount: Mount,
@@ -109,7 +112,7 @@ async function moveContent(move: Move, mount: Mount): Promise<void> {
     move.report.find(
       path,
       'cannot-move',
-      'its keys may not leave the old one: make new ones here, or leave it forwarded',
+      'its keys can\'t be exported: create new ones here, or leave it forwarded',
     );
   if (type === 'pki') await told(move.report, `${path}issuers`, () => moveIssuers(move, path));
   for (const kind of secretKinds[type] ?? [])

@@ -2,37 +2,37 @@ import type { JsonObject } from '@lockstep/client/client';
 import type { Report } from './report.ts';
 import { Refusal, type Side } from './side.ts';
 
-/** What every part of a move works with. */
+/** The source, target, options and report shared by all steps of an import. */
 export interface Move {
   readonly from: Side;
   readonly to: Side;
   readonly report: Report;
   readonly isDryRun: boolean;
-  /** What differs is made as it is in the old one. */
+  /** Whether to overwrite differing target values with the source's. */
   readonly overwrites: boolean;
-  /** A version of the same number and time is the same: neither side is asked what it holds. */
+  /** Whether versions with the same number and timestamp count as equal without being read. */
   readonly goesByTimes: boolean;
-  /** The mount is still forwarded: a history of versions or a key that differs here is replaced too. */
+  /** Whether to also replace conflicting version histories and keys. Set only while the mount is still forwarded. */
   readonly replaces?: boolean;
-  /** Is told how each thing was in the old Vault when it was read; undefined if it was not there. */
+  /** Called with each resource's state as read from the source, or undefined if it does not exist. */
   readonly onRead?: (path: string, state: object | undefined) => void;
   /** Paths and field names of restrictions that the operator agrees to lose (`--accept-loss`). */
   readonly accepted?: ReadonlySet<string>;
-  /** Reports an object that is missing here as a difference, instead of copying it. */
+  /** Whether to report objects missing from the target as differences instead of copying them. */
   readonly comparesOnly?: boolean;
   readonly parallel: number;
-  /** Passwords and keys that no Vault tells, by the paths that they are written to. */
+  /** Operator-supplied passwords and keys that Vault does not return, by API path. */
   readonly given: ReadonlyMap<string, JsonObject>;
 }
 
-/** Does one thing after another, some at once. What a server refuses is told, and the others go on. */
+/** Processes resources with bounded concurrency. A rejected request is reported and does not stop the others. */
 export async function each<T>(
   { report, parallel }: Pick<Move, 'report' | 'parallel'>,
   things: AsyncIterable<T> | Iterable<T>,
   act: { readonly pathOf: (thing: T) => string; readonly move: (thing: T) => Promise<void> },
 ): Promise<void> {
   const iterator = Symbol.asyncIterator in things ? things[Symbol.asyncIterator]() : things[Symbol.iterator]();
-  // One asks for the next thing at a time; nothing is listed that nobody is free for.
+  // Workers take turns pulling from the iterator, so listing never runs ahead of processing.
   let turn: Promise<unknown> = Promise.resolve();
   const next = async (): Promise<IteratorResult<T>> => {
     const asked = turn.then(async () => await iterator.next());
@@ -44,7 +44,7 @@ export async function each<T>(
     for (let one = await next(); one.done !== true && !isBrokenOff; one = await next()) {
       const { value } = one;
       await told(report, act.pathOf(value), () => act.move(value)).catch((fault: unknown) => {
-        // A server is gone: the others stop as well.
+        // Stop all workers on a fatal error, such as an unreachable server.
         isBrokenOff = true;
         throw fault;
       });
@@ -53,7 +53,7 @@ export async function each<T>(
   await Promise.all(Array.from({ length: parallel }, work));
 }
 
-/** A refusal becomes a finding of that path. */
+/** Runs `action` and records an error response as a `failed` finding for `path`. */
 export async function told(report: Report, path: string, act: () => Promise<void>): Promise<void> {
   try {
     await act();
@@ -74,12 +74,12 @@ export function reportLoss(
   report.find(path, isAccepted ? 'incomplete' : 'cannot-move', why);
 }
 
-/** For a thing that the old Vault doesn't have. Only a switch deletes it here. */
+/** Deletes a resource that the source lacks. Has no effect except during a switchover. */
 export async function removeHere({ to, replaces }: Move, path: string): Promise<void> {
   if (replaces === true && (await to.ask('GET', path)) !== undefined) await to.ask('DELETE', path);
 }
 
-/** The names in a list; none where there is nothing. */
+/** Lists the keys at a path. Returns an empty list if the path does not exist. */
 export async function namesAt(side: Side, path: string): Promise<readonly string[]> {
   const { keys = [] } = (await side.ask('LIST', path)) ?? {};
   return Array.isArray(keys) ? keys.map(String) : [];

@@ -4,7 +4,7 @@ import { spelled } from '../output.ts';
 import type { ObjectKind } from './kinds.ts';
 import { each, type Move, namesAt, removeHere, reportLoss } from './move.ts';
 
-/** All objects of one kind in a mount. `mount` ends with a slash. */
+/** Imports all objects of one kind in a mount. `mount` must end with a slash. */
 export async function moveObjects(move: Move, mount: string, kind: ObjectKind): Promise<void> {
   const at = `${mount}${kind.path}`;
   if (kind.is === 'one') return await moveObject(move, at, kind);
@@ -26,7 +26,7 @@ export async function moveObject(move: Move, path: string, kind: ObjectKind): Pr
   const isLacking = hidden !== undefined && given?.[hidden] === undefined;
   const isThere = (await move.to.ask('GET', path)) !== undefined;
   if (isLacking && !isThere) {
-    const how = `no Vault tells its ${hidden}: name it under "${path}" in the file of --secrets, or write it here`;
+    const how = `Vault does not return its ${hidden}: set it under "${path}" in the --secrets file, or write it here`;
     report.find(path, kind.needsHidden === true ? 'cannot-move' : 'incomplete', how);
     if (kind.needsHidden === true) return;
   }
@@ -45,13 +45,15 @@ export async function moveObject(move: Move, path: string, kind: ObjectKind): Pr
 export interface Put {
   readonly path: string;
   readonly wanted: JsonObject;
-  /** What can be written, and not read. */
+  /** Write-only fields supplied by the operator. */
   readonly given?: JsonObject | undefined;
-  /** Makes what is read comparable to what is wanted. */
+  /** Converts a read response to the write format, for comparison. */
   readonly asRead?: ((read: JsonObject) => JsonObject) | undefined;
 }
 
-/** Writes an object unless it is there, and reads it back. */
+/**
+ * Writes an object to the target and verifies it. An existing object that differs is replaced only with `--overwrite`.
+ */
 export async function putObject(move: Move, { path, wanted, given, asRead = (read) => read }: Put): Promise<void> {
   const { to, report } = move;
   const group = groupOf(path);
@@ -68,10 +70,10 @@ export async function putObject(move: Move, { path, wanted, given, asRead = (rea
       'differs',
       now === undefined ? 'it has not been imported' : `it differs here in ${differing.join(', ')}`,
     );
-  // A role's id is drawn with the role, and the old one takes its place.
+  // The target generates a role id when it creates the role. Always replace it with the source's.
   const isDrawn = path.endsWith('/role-id');
   if (now !== undefined && !move.overwrites && !isDrawn)
-    return report.find(path, 'differs', `${differing.join(', ')}; --overwrite takes that of the old one`);
+    return report.find(path, 'differs', `${differing.join(', ')}; --overwrite uses the old Vault's values`);
   if (!move.isDryRun) {
     await to.ask('POST', path, { ...wanted, ...given });
     const after = await to.ask('GET', path);
@@ -79,12 +81,12 @@ export async function putObject(move: Move, { path, wanted, given, asRead = (rea
     if (after !== undefined) reportUnknownFields(move, path, kept, wanted);
     const others = changed(kept, wanted);
     if (after === undefined || others.length > 0)
-      return report.find(path, 'failed', `it reads back another ${others.join(', ')}`);
+      return report.find(path, 'failed', `these fields differ when read back: ${others.join(', ')}`);
   }
   report.count(group, 'moved');
 }
 
-/** Any unknown field that is set may be a restriction, and so may an `allow_…` field that is false. */
+/** Reports unsupported fields that may be restrictions: any that is set, and any `allow_…` field that is false. */
 function reportUnknownFields(move: Move, path: string, stored: JsonObject, wanted: JsonObject): void {
   const known = withOlderNames(stored);
   const unknown = Object.entries(wanted)
@@ -94,7 +96,7 @@ function reportUnknownFields(move: Move, path: string, stored: JsonObject, wante
   if (unknown.length > 0) reportLoss(move, path, `Lockstep doesn't know ${unknown.join(', ')}`, unknown);
 }
 
-/** Fields that both know and that differ. */
+/** Returns the differing fields among those that both servers support. */
 function changed(now: JsonObject, wanted: JsonObject): readonly string[] {
   const known = Object.fromEntries(Object.entries(wanted).filter(([field]) => Object.hasOwn(now, field)));
   return differences(now, known)
@@ -102,12 +104,12 @@ function changed(now: JsonObject, wanted: JsonObject): readonly string[] {
     .map(({ field }) => field);
 }
 
-/** Vault says null, an empty list and an empty text for the same. */
+/** Returns whether a value is null, empty, zero or false. Vault uses these interchangeably for unset fields. */
 export function isEmpty(value: unknown): boolean {
   return ['', '[]', '{}', 'n/a', '0', 'false'].includes(spelled((value ?? null) as JsonObject | null));
 }
 
-/** `auth/approle/role/web` is counted with all of `auth/approle/role`. */
+/** Returns the collection under which a path is counted: `auth/approle/role` for `auth/approle/role/web`. */
 function groupOf(path: string): string {
   return path.replace(/\/[^/]+(?:\/role-id)?$/, '');
 }

@@ -8,15 +8,15 @@ import { type Side, textIn } from './side.ts';
 
 const acls = 'sys/policies/acl';
 const passwords = 'sys/policies/password';
-/** They can't be edited. */
+/** Built-in policies that cannot be edited. */
 const builtIn: ReadonlySet<string> = new Set(['root', 'response-wrapping']);
 /** Vault's unedited `default` policy grants these, and Lockstep's does not. */
 const stockPaths = ['sys/renew', 'sys/control-group/request', 'identity/oidc/provider/+/authorize'];
-/** Entities, aliases and groups get new ids here. */
+/** Matches templates that use entity, alias or group ids, which change on import. */
 const idTemplate =
   /\{\{\s*identity\.(?:groups\.ids\.|(?:entity|entity\.aliases\.[^.]+|groups\.names\.[^}]+)\.id\s*\}\})/;
 
-/** Those for paths, and those for passwords. */
+/** Imports ACL policies and password policies. */
 export async function movePolicies(move: Move): Promise<void> {
   const logins = await loginsOf(move.from);
   const accessors = new Map<Mount, Promise<string>>();
@@ -54,7 +54,7 @@ export async function movePolicies(move: Move): Promise<void> {
   });
 }
 
-/** Copies a policy unchanged. Returns whether there is one. */
+/** Copies a policy unchanged. Returns whether the source has it. */
 export async function movePolicy(move: Move, path: string): Promise<boolean> {
   const policy = (await move.from.ask('GET', path))?.['policy'];
   if (typeof policy !== 'string') return false;
@@ -93,7 +93,7 @@ function aliasesOf({ about }: Mount): string {
   return `identity.entity.aliases.${textIn(about, 'accessor')}.`;
 }
 
-/** Enables the auth method here to learn its accessor. One that can't be enabled keeps the old accessor. */
+/** Enables the auth method on the target to learn its accessor. Keeps the source's accessor if it cannot be enabled. */
 async function aliasesHere(move: Move, login: Mount): Promise<string> {
   const find = async () => (await loginsOf(move.to)).find(({ path }) => path === login.path);
   if ((await find()) === undefined) await prepareMount(move, login, undefined);
@@ -114,7 +114,7 @@ function nameTemplates({ report }: Move, path: string, { templates }: CompiledPo
   }
 }
 
-/** Compares rules, because the two servers have different comments. */
+/** Returns the paths whose rules differ. The policy texts are not compared, because their comments differ. */
 function editedPaths(theirs: CompiledPolicy, ours: CompiledPolicy): readonly string[] {
   const [there, here] = [theirs, ours].map(({ rules, templates }) =>
     Map.groupBy(
@@ -128,7 +128,7 @@ function editedPaths(theirs: CompiledPolicy, ours: CompiledPolicy): readonly str
   return [...paths].filter((path) => !isDeepStrictEqual(there?.get(path), here?.get(path)));
 }
 
-/** A mistake becomes a finding, also in a dry run. */
+/** Compiles a policy and reports any error as a finding, even in a dry run. */
 function compile({ report }: Move, path: string, policy: string): CompiledPolicy | undefined {
   try {
     return compilePolicy(policy);

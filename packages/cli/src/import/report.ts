@@ -3,9 +3,13 @@ import { grid } from '../output.ts';
 import { findingsMax, progressEveryMs } from './limits.ts';
 
 /**
- * What an operator must know of one thing. `cannot-move`: it can't be read, or has no place here. `incomplete`: it is here, but for what could
- * not be read. `differs`: both sides have it, and not the same. `failed`: a server refused it.
- * `lacking`: a path is in use there, and there is none like it here.
+ * The category of an import finding.
+ *
+ * - `cannot-move`: the resource is unreadable or unsupported.
+ * - `incomplete`: it was imported without some of its data.
+ * - `differs`: the source and the target disagree.
+ * - `failed`: a server rejected a request.
+ * - `lacking`: clients use a path that Lockstep does not support.
  */
 export type FindingKind = 'lacking' | 'cannot-move' | 'incomplete' | 'differs' | 'failed';
 
@@ -16,13 +20,13 @@ export interface Finding {
 }
 
 export interface Tally {
-  /** Written and read back; in a dry run, what would be written. */
+  /** Number of resources written and verified, or that a dry run would write. */
   moved: number;
-  /** It was here already, and is the same. */
+  /** Number of resources that were already identical on the target. */
   same: number;
 }
 
-/** What came of a move so far. */
+/** Accumulates the counts and findings of an import. */
 export class Report {
   readonly #tallies = new Map<string, Tally>();
   readonly #findings: Finding[] = [];
@@ -68,12 +72,12 @@ export class Report {
     return this.#findings;
   }
 
-  /** Nothing has to stay where it is. */
+  /** True if no resource has to remain on the source. */
   get isAllMoved(): boolean {
     return this.#counts['cannot-move'] === 0;
   }
 
-  /** All that can be moved is here, and is the same. */
+  /** True if there are no failures or differences. */
   get isWhole(): boolean {
     return this.#counts.failed + this.#counts.differs === 0;
   }

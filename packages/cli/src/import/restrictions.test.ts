@@ -12,7 +12,7 @@ import { Report } from './report.ts';
 import { openSide, Refusal, type Side, textIn } from './side.ts';
 import { switchOver } from './switch-over.ts';
 
-// A real OpenBao and a real node. Each restriction is set in OpenBao only.
+// Runs against a real OpenBao and a real node. Each restriction is set only in OpenBao.
 vi.setConfig({ testTimeout: 120_000, hookTimeout: 120_000 });
 let old: OldVault | undefined;
 let node: RealNode;
@@ -132,13 +132,13 @@ test('an unknown field or an unreadable restriction blocks every attempt until i
   await forwarded('auth/newer', 'approle');
   await there.ask('POST', 'auth/newer/role/a', { token_ttl: 60 });
   const mfa = 'identity/mfa/login-enforcement';
-  // A newer server, read with a token that may not list MFA enforcements.
+  // Simulate a newer server, and a token that may not list MFA enforcements.
   const ask: Side['ask'] = async (method, path, ...rest) => {
     if (path === mfa) throw new Refusal(403, 'permission denied');
     const data = await there.ask(method, path, ...rest);
     return path.endsWith('role/a') ? { ...data, bound_region: 'eu' } : data;
   };
-  const from = { ...there, ask };
+  const from: Side = { ...there, ask };
   for (let n = 0; n < 2; n++)
     await expect(attempt('auth/newer', { from })).rejects.toThrow(/bound_region.*permission denied/s);
   await attempt('auth/newer', { from, accepted: new Set(['bound_region', mfa]) });

@@ -51,7 +51,10 @@ export async function checkUnsupported(move: Move, mount?: Mount): Promise<void>
   });
 }
 
-/** An enforcement for an entity or a group applies to every auth method. */
+/**
+ * Returns whether an MFA enforcement may apply to a mount. One that names an entity or group applies to every auth
+ * method.
+ */
 function mayApply(enforcement: JsonObject, { type, about }: Mount): boolean {
   return (
     textsIn(enforcement, 'auth_method_accessors').includes(textIn(about, 'accessor')) ||

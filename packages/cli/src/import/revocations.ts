@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { each, type Move, namesAt } from './move.ts';
 import { type Side, textIn } from './side.ts';
 
-/** Revokes the issuers and unexpired certificates that the old Vault has revoked. Call it after the issuers have moved. */
+/** Revokes the issuers and unexpired certificates that the source has revoked. The issuers must be imported first. */
 export async function moveRevocations(move: Move, mount: string): Promise<void> {
   const { from, to, report } = move;
   const at = `${mount}certs/revoked`;
@@ -51,7 +51,7 @@ function isExpired(pem: string): boolean {
   try {
     return Date.parse(new X509Certificate(pem).validTo) < Date.now();
   } catch {
-    // The server refuses it with a reason, which becomes a finding.
+    // Let the server reject the malformed certificate, so that its error becomes a finding.
     return false;
   }
 }

@@ -11,10 +11,13 @@ const portDefault = 8200;
 
 export type Method = 'GET' | 'LIST' | 'POST' | 'DELETE';
 
-/** One of the two servers of a move. */
+/** A client for the source or target server of an import. */
 export interface Side {
   readonly address: string;
-  /** The answer's `data`; undefined where there is nothing (404). Throws a Refusal for every other error, and a Failure where nobody answers. */
+  /**
+   * Returns the response's `data`, or undefined for a 404. Throws `ResponseError` for other error statuses, and
+   * `CliError` if the server is unreachable.
+   */
   readonly ask: (
     method: Method,
     path: string,
@@ -23,13 +26,13 @@ export interface Side {
   ) => Promise<JsonObject | undefined>;
 }
 
-/** The server said no: that is told of the one thing that it concerns, and the others go on. */
+/** An error response. It is reported for the affected resource and does not abort the import. */
 export class Refusal extends Error {
   readonly status: number;
 
   constructor(status: number, message: string) {
     super(message);
-    this.name = 'Refusal';
+    this.name = 'ResponseError';
     this.status = status;
   }
 }
@@ -55,12 +58,12 @@ export function openSide(of: {
       if (got.status < 300) return said['data'] === null ? undefined : ((said['data'] ?? said) as JsonObject);
       if (got.status === 404) return undefined;
       const errors = Array.isArray(said['errors']) ? said['errors'].map(String).join('; ') : '';
-      throw new Refusal(got.status, errors === '' ? `answered with ${got.status}` : errors.trim());
+      throw new Refusal(got.status, errors === '' ? `HTTP status ${got.status}` : errors.trim());
     },
   };
 }
 
-/** A server as the command line's settings name it. `tokenName` is the variable that lacks where there is no token. */
+/** Creates a client from CLI settings. `tokenName` is the environment variable to suggest if the token is missing. */
 export function sideOf(settings: Settings, tokenName: string, headers: { readonly [name: string]: string } = {}): Side {
   const { address, token, caFile, skipVerify, serverName } = settings;
   if (token === undefined) throw localFailure(`no token for ${address}`, `Set ${tokenName}.`);
@@ -75,7 +78,7 @@ export function sideOf(settings: Settings, tokenName: string, headers: { readonl
 
 type Answered = Extract<HttpExchange, { kind: 'answered' }>;
 
-/** All that is asked may be asked twice. */
+/** Retries on network errors, 429 and 5xx. All import requests are safe to repeat. */
 async function answered(node: HttpNode, request: Parameters<typeof exchange>[1]): Promise<Answered> {
   for (let attempt = 1; ; attempt++) {
     const got = await exchange(node, request);
@@ -83,13 +86,13 @@ async function answered(node: HttpNode, request: Parameters<typeof exchange>[1])
     if (!isBusy) return got;
     if (attempt === triesMax) {
       if (got.kind === 'answered') return got;
-      throw new Failure(exitRemote, got.message, 'Run the same command again when it answers: it goes on from there.');
+      throw new Failure(exitRemote, got.message, 'Run the same command again to resume when the server is reachable.');
     }
     await setTimeout(pauseMsFirst * 2 ** (attempt - 1));
   }
 }
 
-/** Numbers stay as they are written, however long: a double would round them, and nobody would be told. */
+/** Parses JSON and preserves the source text of numbers, which a double could silently round. */
 function parse(body: Buffer, url: string): JsonObject {
   if (body.length === 0) return {};
   try {
@@ -100,16 +103,16 @@ function parse(body: Buffer, url: string): JsonObject {
     };
     return JSON.parse(body.toString('utf8'), keep as (key: string, value: unknown) => unknown);
   } catch (cause) {
-    throw new Failure(exitRemote, `${url} answered with something that is no JSON`, String(cause));
+    throw new Failure(exitRemote, `${url} returned invalid JSON`, String(cause));
   }
 }
 
-/** Newer than the compiler's library. */
+/** Calls `JSON.rawJSON`, which TypeScript's library does not declare yet. */
 function rawJson(source: string): unknown {
   return (JSON as JSON & { readonly rawJSON: (text: string) => unknown }).rawJSON(source);
 }
 
-/** Empty where it is no text. */
+/** Returns the named field if it is a string, otherwise an empty string. */
 export function textIn(object: JsonObject | null | undefined, name: string): string {
   const value = object?.[name];
   return typeof value === 'string' ? value : '';

@@ -12,7 +12,8 @@ import { Report } from './report.ts';
 import { openSide, type Side, textIn } from './side.ts';
 import { switchOver } from './switch-over.ts';
 
-// A real OpenBao and a real node. Clients write at the worst moment: after the last copy, when the hold has run out.
+// Runs against a real OpenBao and a real node. Clients write at the worst time: after the last copy, once the write
+// pause has expired.
 vi.setConfig({ testTimeout: 120_000, hookTimeout: 120_000 });
 let old: OldVault | undefined;
 let node: RealNode;
@@ -68,7 +69,7 @@ async function switched(mount: string, lastMoment: () => Promise<unknown>, more:
   return { readsUnderHold, differing: findings.filter(({ kind }) => kind === 'differs').map(({ path }) => path) };
 }
 
-test('every forwarded change of a secret arrives, direct writes are named, and the hold reads nothing else', async () => {
+test('copies all forwarded changes, reports direct writes, and reads no unchanged secrets during the pause', async () => {
   const names = ['written', 'deleted', 'undeleted', 'removed', 'recreated', 'direct', 'untouched'];
   for (const name of names) await there.ask('POST', `secret/data/${name}`, { data: { n: 1 } });
   await there.ask('DELETE', 'secret/data/undeleted');
@@ -186,7 +187,7 @@ test('a revocation that cannot be copied stops the switch', async () => {
 test('a key that an encryption creates during the switch stops it', async () => {
   await forwarded('upsert', 'transit');
   const encrypt = () => client.ask('POST', 'upsert/encrypt/new', { plaintext: 'YQ==' });
-  await expect(switched('upsert', encrypt)).rejects.toThrow(/keys\/new +the key may not leave/);
+  await expect(switched('upsert', encrypt)).rejects.toThrow(/keys\/new +the key can't be exported/);
 });
 
 async function user(mount: string): Promise<Pick<Move, 'given'>> {
@@ -208,7 +209,7 @@ async function policyFindings(more: Partial<Move> = {}): Promise<unknown> {
 
 const rule = (path: string, capability: string): string => `path "${path}" { capabilities = ["${capability}"] }\n`;
 
-test('edits to the default policy are named, and move with --overwrite', async () => {
+test('reports edits to the default policy, and imports them with --overwrite', async () => {
   const path = 'sys/policies/acl/default';
   expect(await policyFindings()).toEqual([]);
   const policy = textIn(await there.ask('GET', path), 'policy').replace(/path "cubbyhole[^}]+\}/, rule('hr/*', 'deny'));

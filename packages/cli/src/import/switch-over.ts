@@ -20,12 +20,13 @@ interface Switch {
   readonly tell: (line: string) => void;
 }
 
-/** By path: a digest of each thing as it was last read from the old Vault. */
+/** Digest of each resource as last read from the source, by path. */
 type Digests = Map<string, string>;
 
 /**
- * Makes this cluster answer for a forwarded mount. The whole mount is copied while clients go on. Their writes are held only to copy the last
- * few paths from the journal, so the hold does not depend on the mount's size. If anything is missing, the mount stays forwarded.
+ * Switches a forwarded mount to the target cluster. Copies the mount while clients keep writing, then pauses writes
+ * only for the last journal entries, so the pause does not depend on the mount's size. If anything is missing, the
+ * mount stays forwarded.
  */
 export async function switchOver(given: Move, named: string, tell: Switch['tell']): Promise<void> {
   const [mount] = await mountsThere(given, named);
@@ -39,7 +40,7 @@ export async function switchOver(given: Move, named: string, tell: Switch['tell'
   const copied: Digests = new Map();
   const journal = new JournalReader(given.to, mount.path);
   const move = { ...given, to: journal.guardedSide, replaces: given.overwrites, onRead: digestsInto(copied) };
-  const of = { move, mount, journal, entry, tell };
+  const of: Switch = { move, mount, journal, entry, tell };
   await journal.start();
   try {
     await journal.during(copyAll(of));
@@ -71,7 +72,10 @@ function digestsInto(digests: Digests): NonNullable<Move['onRead']> {
   };
 }
 
-/** What only this cluster has was deleted there or written here. Only the operator knows which. */
+/**
+ * Copies the whole mount. Deleting target-only paths requires `--overwrite`, because only the operator knows whether
+ * they were deleted on the source or created on the target.
+ */
 async function copyAll(of: Switch): Promise<void> {
   const { move, mount } = of;
   await moveMounts(move, mount.path);
@@ -114,7 +118,10 @@ async function copyAgain({ move, mount }: Switch, written: readonly string[]): P
     await checkEngineSettings(move, mount);
 }
 
-/** The server refuses the switch if a write was noted after the cursor. The hold only makes that unlikely. */
+/**
+ * Pauses writes and switches the mount. The server rejects the switch if the journal has a write after the cursor; the
+ * pause only makes that unlikely.
+ */
 async function holdAndSwitch(of: Switch): Promise<void> {
   const { move, mount, journal, entry, tell } = of;
   const heldMs = performance.now();
@@ -139,11 +146,14 @@ function requireAll({ move: { report }, mount }: Switch): void {
   if (report.isWhole && report.isAllMoved) return;
   throw new Failure(
     exitRemote,
-    `not all of ${mount.path} could be moved; the old Vault goes on answering for it\n\n${report.asText(false)}`,
+    `not all of ${mount.path} could be moved; it is still forwarded to the old Vault\n\n${report.asText(false)}`,
   );
 }
 
-/** The journal can't have the writes of clients that still use the old address. Only a full scan finds them, and no client waits for it. */
+/**
+ * Scans the source after the switch for writes sent directly to it, which the journal cannot record. Does not block
+ * clients.
+ */
 async function findBypassingWrites({ move, mount, tell }: Switch, copied: Digests): Promise<void> {
   tell(`${mount.path}: checking the old Vault for writes that bypassed this cluster`);
   const now: Digests = new Map();

@@ -15,7 +15,7 @@ const operations: { readonly [audited: string]: string } = {
   patch: 'patch',
 };
 
-/** Names the paths that applications use, by an audit file of the old Vault, and that Lockstep lacks. Line by line, however long the file is. */
+/** Streams the source's audit file and reports paths in use that Lockstep does not support. */
 export async function checkUsedPaths(move: Move, file: string): Promise<void> {
   const seen = new Set<string>();
   let waiting: string[] = [];
@@ -48,7 +48,9 @@ export async function checkUsedPaths(move: Move, file: string): Promise<void> {
   if (waiting.length > 0) await ask();
 }
 
-/** Of an answer without an error. What holds secrets takes any path. */
+/**
+ * Extracts the request from a successful response's audit line. Skips KV and cubbyhole mounts, which accept any path.
+ */
 function usedIn(line: string): string | undefined {
   const entry = parsed(line);
   if (entry?.['type'] !== 'response' || textIn(entry, 'error') !== '') return undefined;
@@ -61,7 +63,7 @@ function usedIn(line: string): string | undefined {
     : `${operation} ${type} ${mount} ${path.slice(mount.length)}`;
 }
 
-/** A torn line is no reason to stop. */
+/** Parses an audit line. Returns undefined for a truncated or invalid line. */
 function parsed(line: string): JsonObject | undefined {
   try {
     const entry: unknown = JSON.parse(line);

@@ -25,7 +25,7 @@ const terminal: Terminal = {
   environment: {},
   homeDirectory: folder,
 };
-/** Stands for every other system. It never responds, so the webhook's event is still pending in the snapshot. */
+/** A stub for all external systems. It never responds, so the webhook's event is still pending in the snapshot. */
 const outside = createServer();
 let address: string;
 let node: RealNode;

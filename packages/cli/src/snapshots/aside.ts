@@ -17,7 +17,7 @@ const askEveryMs = 100;
 const uploadTriesMax = 20;
 const logTailMax = 2_000;
 
-/** What opens a snapshot: the seals of a node's configuration, or key shares, which are asked for one by one. */
+/** The means of decrypting a snapshot: the seals in a node configuration, or key shares requested one at a time. */
 export type Opener =
   | { readonly by: 'seals'; readonly configFile: string }
   | { readonly by: 'shares'; readonly nextShare: (given: number, needed: number) => Promise<string> };
@@ -49,7 +49,7 @@ export async function restoreAside<T>(
   });
 }
 
-/** Resolves when the snapshot's state is in place. */
+/** Initializes the temporary node, restores the snapshot and waits until the node serves the restored state. */
 async function fill(
   api: Api,
   { file, opener }: { readonly file: string; readonly opener: Opener },
@@ -68,16 +68,16 @@ async function fill(
       await new Promise((done) => setTimeout(done, askEveryMs));
     }
   };
-  await until('the node answers', () => answers(api, 'sys/init'));
+  await until('the node responds', () => answers(api, 'sys/init'));
   const shares = opener.by === 'shares' ? { secret_shares: 1, secret_threshold: 1 } : {};
   const { data = {} } = await api.call('write', 'sys/init', shares);
   const [share] = Array.isArray(data['keys']) ? data['keys'] : [];
   if (share !== undefined) await api.call('write', 'sys/unseal', { key: share });
   const mine = api.withToken(allow(spelled(data['root_token'])));
-  await until('it leads', async () => (await read(mine, 'sys/leader'))?.['is_self'] === true);
-  await until('it serves', () => answers(mine, 'sys/mounts'));
+  await until('the node is the leader', async () => (await read(mine, 'sys/leader'))?.['is_self'] === true);
+  await until('the node serves requests', () => answers(mine, 'sys/mounts'));
   await upload(mine, file);
-  // The token that was made here is none of what the file holds.
+  // The temporary root token is not in the snapshot, so it stops working after the restore.
   await until('the snapshot is restored', async () => !(await answers(mine, 'sys/mounts')));
   if (opener.by === 'shares') await unseal(api, opener.nextShare);
   await until('the node unseals and serves requests', async () => {
@@ -86,7 +86,10 @@ async function fill(
   });
 }
 
-/** A node that has just been founded first writes down which disk it has. It takes no file meanwhile. */
+/**
+ * Uploads the snapshot with retries. A newly bootstrapped node rejects restores until it has recorded its disk
+ * identity.
+ */
 async function upload(api: Api, file: string): Promise<void> {
   for (let left = uploadTriesMax; ; left--) {
     const data = createReadStream(file);
@@ -116,7 +119,7 @@ interface ThrowAway {
   readonly address: string;
   /** Lets requests with this token reach the node. Returns the token. */
   readonly allow: (token: string) => string;
-  /** Throws where it ended by itself; tells the end of its log otherwise. */
+  /** Throws if the node has failed. Otherwise returns the tail of its log. */
   readonly requireSound: () => string;
 }
 
@@ -128,7 +131,8 @@ async function openThrowAway(folder: string, opener: Opener): Promise<ThrowAway>
   const { openNode } = await import('@lockstep/server/node/open-node');
   const given = opener.by === 'seals' ? readSeals(opener.configFile) : { seal: { type: 'shamir' } };
   const { config, address } = await throwAwayConfig(folder, given);
-  // Not written to disk, because a seal may have credentials. Its paths stay relative to the original file.
+  // Keep the configuration in memory, because a seal may have credentials. Its paths stay relative to the original
+  // file.
   const source = { file: opener.by === 'seals' ? opener.configFile : folder, content: config };
   const onlyTokens: Secret[] = [];
   const allow = (token: string): string => {
@@ -152,7 +156,7 @@ async function openThrowAway(folder: string, opener: Opener): Promise<ThrowAway>
     const log = openLog({ node: 'proof', wallMs, write });
     const own = await enterCluster(readStart(source), { log, wallMs, signal: new AbortController().signal });
     if (own === 'stopping') throw localFailure('the node did not start');
-    // The environment may name a collector.
+    // Disable tracing, because the environment may configure a collector.
     const node = await openNode({ ...own, traces: undefined, onlyTokens }, log, (error) => {
       fault ??= error;
     });

@@ -12,7 +12,7 @@ import { withTemporaryFolder } from './temporary-folder.ts';
 
 export const snapshotRoute = 'sys/storage/raft/snapshot';
 
-/** How a bucket is reached, as the options say it. Keys come from where AWS's own tools look for them. */
+/** S3 connection options. Credentials come from the AWS SDK's default provider chain. */
 export interface BucketOptions {
   readonly region?: string;
   readonly endpoint?: string;
@@ -26,7 +26,7 @@ export function withBucketOptions(made: Command): Command {
     .option('--path-style', 'use path-style bucket URLs, which most S3-compatible servers require');
 }
 
-/** A folder, or `s3://bucket/prefix`. */
+/** Opens the snapshot store at a directory or `s3://bucket/prefix`. */
 export async function openKept(terminal: Terminal, at: string, options: BucketOptions): Promise<Place> {
   const { openPlace } = await import('@lockstep/server/features/snapshots/stores/place');
   const { environment: env } = terminal;
@@ -39,7 +39,7 @@ export async function openKept(terminal: Terminal, at: string, options: BucketOp
   });
 }
 
-/** Gives `use` the file itself, or a copy of what is in a bucket, which is gone afterwards. */
+/** Calls `use` with the snapshot's local path. A snapshot in a bucket is downloaded to a temporary file first. */
 export async function withFile<T>(
   of: { readonly terminal: Terminal; readonly at: string; readonly options: BucketOptions },
   use: (file: string) => Promise<T>,
@@ -60,7 +60,10 @@ export async function withCopy<T>(place: Place, name: string, use: (file: string
   });
 }
 
-/** Takes a snapshot from a node, and checks every byte on its way: one that is cut or changed throws before it is whole anywhere. */
+/**
+ * Streams a snapshot from a node to `write` while verifying its checksums. Throws if it is truncated or modified, so
+ * the caller never commits it.
+ */
 export async function takeChecked(api: Api, take: Take): Promise<InspectedSnapshot> {
   const { inspectStream } = await import('@lockstep/storage/snapshot-archive/inspect-saved');
   const copy = new PassThrough();
@@ -86,7 +89,7 @@ export async function takeChecked(api: Api, take: Take): Promise<InspectedSnapsh
   return await inspected;
 }
 
-/** What a place refuses, as a command says it. */
+/** Runs `work` and converts snapshot store errors to CLI errors. */
 export async function told<T>(work: () => Promise<T>): Promise<T> {
   try {
     return await work();
@@ -95,7 +98,7 @@ export async function told<T>(work: () => Promise<T>): Promise<T> {
       const isHere = fault.code === 'invalid-input' || fault.code === 'failed-precondition';
       throw new Failure(isHere ? exitLocal : exitRemote, fault.message, fault.hint);
     }
-    // A folder that is not there, or may not be read.
+    // A file system error, such as a missing or unreadable directory.
     if (fault instanceof Error && 'syscall' in fault) throw localFailure(fault.message);
     throw fault;
   }

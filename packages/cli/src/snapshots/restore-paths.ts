@@ -20,11 +20,11 @@ export interface PathsWanted {
   readonly overwrites: boolean;
 }
 
-/** Writes what lay at some paths into the cluster of `settings`, by its token's own rights. All else stays as it is. */
+/** Restores selected paths from a snapshot into the cluster, with the permissions of the token in `settings`. */
 export async function restorePaths(terminal: Terminal, settings: Settings, wanted: PathsWanted): Promise<Report> {
   const to = sideOf(settings, 'LOCKSTEP_TOKEN');
   const report = new Report((line) => terminal.printError(`${line}\n`));
-  // Before anybody looks for his key shares.
+  // Validate the token before prompting for key shares.
   await to.ask('GET', 'auth/token/lookup-self').catch(refused);
   await restoreAside(terminal, wanted, async (aside) => {
     const from = sideOf(aside, 'LOCKSTEP_TOKEN');
@@ -41,9 +41,9 @@ function refused(fault: unknown): never {
   throw fault;
 }
 
-const notThere = 'it was not there, or deleted, when the snapshot was saved';
+const notThere = 'it did not exist or was deleted when the snapshot was saved';
 
-/** One secret, policy, role or configuration; all below it where the path ends with a slash. */
+/** Restores one secret, policy, role or configuration, or everything under a path that ends with a slash. */
 async function restorePath(move: Move, path: string): Promise<void> {
   if (/^sys\/policies\/(acl|password)\/[^/]+$/.test(path)) {
     await requireReadable(move.to, path);
@@ -59,7 +59,7 @@ async function restorePath(move: Move, path: string): Promise<void> {
   if (mount === undefined || kind === undefined)
     throw localFailure(
       `${path} can't be restored by itself`,
-      'A secret of kv can, a policy (sys/policies/acl/NAME), and a role or a configuration (pki/roles/NAME, auth/approle/role/NAME).',
+      'Specify a kv secret, a policy (sys/policies/acl/NAME), a role or a configuration (pki/roles/NAME, auth/approle/role/NAME).',
     );
   await requireReadable(move.to, path);
   if (path.endsWith('/')) return await moveObjects(move, mount.path, kind);
@@ -93,7 +93,7 @@ async function restoreSecrets(move: Move, mount: Mount, below: string): Promise<
   });
 }
 
-/** As a new version, so that nothing is lost; and only if nobody has written meanwhile. */
+/** Restores a secret's latest value as a new version. Check-and-set protects against concurrent writes. */
 async function restoreNewest({ from, to, report, isDryRun }: Move, mount: string, path: string): Promise<void> {
   const [at, name] = [`${mount}data/${path}`, `${mount}${path}`];
   const data = (await from.ask('GET', at))?.['data'];
@@ -112,7 +112,7 @@ async function restoreNewest({ from, to, report, isDryRun }: Move, mount: string
   report.count(`${name}, as version ${newest + 1}`, 'moved');
 }
 
-/** Who may not read it now must not get it from a snapshot either. */
+/** Requires read access in the live cluster, so that a snapshot cannot be used to bypass current policies. */
 async function requireReadable(to: Side, path: string): Promise<void> {
   const { capabilities } = (await to.ask('POST', 'sys/capabilities-self', { paths: [path] })) ?? {};
   const held = Array.isArray(capabilities) ? capabilities : [];

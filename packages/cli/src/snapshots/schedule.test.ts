@@ -6,7 +6,7 @@ import { s3Servers, startS3 } from '@lockstep/server/features/snapshots/stores/s
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { run } from '../program.ts';
 
-// The systemd unit's commands, and those of docs/operations/snapshots.md that need auto-unseal or a bucket.
+// Tests the systemd unit's commands, and those in docs/operations/snapshots.md that need auto-unseal or a bucket.
 const read = (path: string): string => readFileSync(join(import.meta.dirname, '../../../..', path), 'utf8');
 const all = (text: string, pattern: RegExp): string[] => [...text.matchAll(pattern)].map(([, found = '']) => found);
 const page = read('docs/operations/snapshots.md');
@@ -55,13 +55,13 @@ test('the unit renews the backup token without printing it, and saves a snapshot
   expect(out).not.toContain(backupToken);
 });
 
-test("the page's command for a directory saves and tests a snapshot", async () => {
+test('the documented command for a directory saves and tests a snapshot', async () => {
   let out = '';
   for (const line of commands.filter((one) => !one.includes('s3://'))) out += await lockstep(line);
   expect(out).toMatch(/^saved .*\nproven/);
 }, 120_000);
 
-test("the page's commands for a bucket save, list and restore", async (context) => {
+test('the documented commands for a bucket save, list and restore', async (context) => {
   const server = await startS3(...s3Servers[0]);
   if (server === undefined) return context.skip('moto is not installed');
   context.onTestFinished(server.close);

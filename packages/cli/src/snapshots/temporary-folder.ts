@@ -4,10 +4,10 @@ import { resolve } from 'node:path';
 
 const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
-/** Gives `use` a private folder. It is deleted afterwards, also when the process is interrupted. */
+/** Calls `use` with a private temporary directory and deletes it afterwards, even if the process is interrupted. */
 export async function withTemporaryFolder<T>(prefix: string, use: (folder: string) => Promise<T>): Promise<T> {
   const folder = mkdtempSync(resolve(tmpdir(), prefix));
-  // A database's threads may still be creating files.
+  // Retry, because LevelDB's threads may still be creating files.
   const remove = (): void => rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
   const exit = (signal: NodeJS.Signals): void => process.exit(128 + constants.signals[signal]);
   process.on('exit', remove);

@@ -10,7 +10,7 @@ export interface Question {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** What a node answers, in Vault's shape. `data` is {} where there is none. */
+/** A parsed API response. `data` is empty if the response has none. */
 export interface Answer {
   readonly data: Fields;
   readonly auth: Fields | undefined;
@@ -20,7 +20,7 @@ export interface Answer {
   readonly warnings: readonly string[];
 }
 
-/** The node refused. `status` 0: no answer came at all. */
+/** A failed API request. `status` is 0 if no response was received. */
 export class Refusal extends Error {
   readonly status: number;
 
@@ -30,11 +30,14 @@ export class Refusal extends Error {
   }
 }
 
-/** While a new leader is found, or a node is started again, reads go on by themselves for so long. */
+/** Time for which reads are retried, to cover a leader election or node restart. */
 const patienceMs = 20_000;
 const pauseMs = 400;
 
-/** Asks the node that the console came from. `path` begins after /v1/. Reads are repeated while there is no leader; writes never are. */
+/**
+ * Calls the API of the node that served the console. `path` is relative to `/v1/`. Retries reads while the cluster is
+ * unavailable, but never writes.
+ */
 export async function ask(
   path: string,
   question: Question = {},
@@ -58,11 +61,14 @@ export async function ask(
   }
 }
 
-/** Browsers take `..` out of an address, whatever it is written as: a link made by a stranger would ask for something else than it shows. */
+/**
+ * Browsers normalize `.` and `..` even if percent-encoded, so a crafted link could request a path other than the one
+ * displayed.
+ */
 const leadsElsewhere = /(^|\/)(\.|%2e){1,2}(\/|$)/i;
 
 async function askOnce(path: string, { method = 'GET', token, query, body, signal }: Question): Promise<Answer> {
-  if (leadsElsewhere.test(path)) throw new Refusal(400, 'a browser can\'t ask for a path with "." or ".." as a part');
+  if (leadsElsewhere.test(path)) throw new Refusal(400, 'paths must not contain "." or ".." segments');
   const search = new URLSearchParams();
   for (const [name, value] of Object.entries(query ?? {})) if (value !== undefined) search.set(name, String(value));
   const patch = method === 'PATCH' ? 'application/merge-patch+json' : 'application/json';
@@ -79,7 +85,7 @@ async function askOnce(path: string, { method = 'GET', token, query, body, signa
     cache: 'no-store',
   }).catch((error: unknown) => {
     signal?.throwIfAborted();
-    throw new Refusal(0, `no answer from this node (${error instanceof Error ? error.message : 'it is gone'})`);
+    throw new Refusal(0, `no response from this node (${error instanceof Error ? error.message : 'unreachable'})`);
   });
   const text = await response.text();
   const said: unknown = text === '' ? {} : JSON.parse(text);
@@ -91,7 +97,7 @@ function answerOf(said: unknown): Answer {
   const all = hasFields(said) ? said : {};
   const { data, auth, warnings } = all;
   return {
-    // Some answers of `sys/` are not wrapped.
+    // Some `sys/` responses have no envelope.
     data: hasFields(data) ? data : 'request_id' in all ? {} : all,
     auth: hasFields(auth) ? auth : undefined,
     leaseId: textOf(all['lease_id']),
@@ -105,5 +111,5 @@ function reasonOf(said: unknown, status: number): string {
   const errors = hasFields(said) ? said['errors'] : undefined;
   const text = Array.isArray(errors) ? errors.map(String).join('; ') : '';
   if (text !== '') return text;
-  return status === 404 ? 'there is nothing here' : `the node answered ${status}`;
+  return status === 404 ? 'not found' : `request failed with status ${status}`;
 }

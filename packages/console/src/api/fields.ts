@@ -1,4 +1,4 @@
-/** JSON as it comes: what a field is, is asked where it is shown. */
+/** An unvalidated JSON object. Fields are converted at the point of use. */
 export type Fields = { readonly [name: string]: unknown };
 
 export function hasFields(value: unknown): value is Fields {

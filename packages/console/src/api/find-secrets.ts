@@ -6,21 +6,21 @@ import type { Session } from './session.ts';
 export interface Found {
   readonly mount: string;
   readonly name: string;
-  /** The custom metadata that matched; empty where the name did. */
+  /** The custom metadata that matched, or an empty string if the name matched. */
   readonly because: string;
 }
 
 interface Search {
   readonly signal: AbortSignal;
-  /** `found` so far, among `looked` secrets. */
+  /** Called with the matches so far and the number of secrets scanned. */
   readonly onProgress: (found: readonly Found[], looked: number) => void;
 }
 
 const pageNames = 1_000;
-/** So many folders are asked for at once. */
+/** Maximum number of folders listed concurrently. */
 const folderQuestions = 8;
 
-/** Walks through all that the token may list. Names match in any case, and so does custom metadata. */
+/** Searches the names and custom metadata of all secrets that the token can list, ignoring case. */
 export async function findSecrets(session: Session, wanted: string, { signal, onProgress }: Search): Promise<void> {
   const sought = wanted.toLowerCase();
   const found: Found[] = [];
@@ -44,14 +44,14 @@ export async function findSecrets(session: Session, wanted: string, { signal, on
       onProgress([...found], looked);
     }
   };
-  // Those that begin while the first folder is read find nothing to do yet: so it goes on until a round finds none.
+  // Workers exit when the queue is momentarily empty, so repeat until no folders remain.
   while (folders.length > 0) await Promise.all(Array.from({ length: folderQuestions }, walk));
   onProgress([...found], looked);
 }
 
 interface Entry {
   readonly name: string;
-  /** `key value`, for each custom metadata. */
+  /** Custom metadata entries, each formatted as `key value`. */
   readonly notes: readonly string[];
 }
 
@@ -73,7 +73,7 @@ async function inFolder(
       if (names.length < pageNames) return entries;
     }
   } catch (error) {
-    // What one may not list is not found.
+    // Skip folders that are missing or that the token cannot list.
     if (error instanceof Refusal && (error.status === 403 || error.status === 404)) return [];
     throw error;
   }

@@ -2,18 +2,18 @@ import { Refusal } from './ask.ts';
 import { type Fields, fieldsOf, listOf, numberOf, textOf } from './fields.ts';
 import type { Session } from './session.ts';
 
-/** A mount that keeps secrets. `path` has no slash at its end. */
+/** A KV mount. `path` has no trailing slash. */
 export interface KvMount {
   readonly path: string;
   readonly description: string;
-  /** Version 2 of the engine; version 1 keeps only the newest value. */
+  /** True for KV version 2. Version 1 stores only the latest value. */
   readonly isVersioned: boolean;
 }
 
 export interface Version {
   readonly number: number;
   readonly madeMs: number;
-  /** NaN: not deleted. */
+  /** Deletion time, or NaN if the version is not deleted. */
   readonly deletedMs: number;
   readonly isDestroyed: boolean;
 }
@@ -31,13 +31,13 @@ export async function kvMounts(session: Session, signal?: AbortSignal): Promise<
 
 export async function kvMount(session: Session, path: string, signal?: AbortSignal): Promise<KvMount> {
   const found = (await kvMounts(session, signal)).find((mount) => mount.path === path);
-  if (found === undefined) throw new Refusal(404, `no mount for secrets at "${path}/" that you may see`);
+  if (found === undefined) throw new Refusal(404, `no accessible KV mount at "${path}/"`);
   return found;
 }
 
 type KvKind = 'data' | 'metadata' | 'detailed-metadata' | 'delete' | 'undelete' | 'destroy';
 
-/** Where the engine keeps what is asked for; each part is encoded, since names may hold `?` and `%`. */
+/** Builds the API path of a secret. Encodes each segment, because names may contain `?` and `%`. */
 export function kvPath({ path, isVersioned }: KvMount, kind: KvKind, name: string): string {
   const encoded = [...path.split('/'), ...(isVersioned ? [kind] : []), ...name.split('/')].map(encodeURIComponent);
   return encoded.join('/');
@@ -45,7 +45,7 @@ export function kvPath({ path, isVersioned }: KvMount, kind: KvKind, name: strin
 
 const pageNames = 5_000;
 
-/** Names below a folder; folders end with a slash. [] for a folder that is empty or none. */
+/** Lists the names in a folder; subfolders end with a slash. Returns an empty array if the folder does not exist. */
 export async function namesIn(
   session: Session,
   mount: KvMount,
@@ -97,11 +97,11 @@ export async function historyOf(
 
 export interface Value {
   readonly fields: Fields;
-  /** 0 where the mount keeps none. */
+  /** Version number, or 0 on an unversioned mount. */
   readonly version: number;
 }
 
-/** What is in a secret; the newest version unless one is named. */
+/** Reads the given version of a secret, or the latest by default. */
 export async function valueOf(
   session: Session,
   mount: KvMount,
@@ -113,7 +113,7 @@ export async function valueOf(
   return { fields: fieldsOf(data['data']), version: numberOf(fieldsOf(data['metadata'])['version']) };
 }
 
-/** For a terminal. Others choose the names: none may be more than a word there. */
+/** Builds the CLI command that reads a secret. Names are untrusted, so they are shell-quoted. */
 export function commandFor({ path }: KvMount, name: string): string {
   return `lockstep kv get -mount=${oneWord(path)} ${oneWord(name)}`;
 }
@@ -122,7 +122,7 @@ function oneWord(text: string): string {
   return /^[\w./@:+-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
 }
 
-/** `cas`: the version that was seen; the write is refused if somebody else wrote meanwhile. 0: there must be none yet. */
+/** Writes a secret. On a versioned mount, fails unless `cas` is the current version (0 for a new secret). */
 export async function writeSecret(
   session: Session,
   mount: KvMount,
@@ -133,7 +133,7 @@ export async function writeSecret(
   await session.ask(kvPath(mount, 'data', name), { method: 'POST', body });
 }
 
-/** As it stands in a row: text as it is, all else as JSON. */
+/** Formats a value for display: strings unchanged, other types as JSON. */
 export function shownValue(value: unknown): string {
   return typeof value === 'string' ? value : JSON.stringify(value, undefined, 2);
 }

@@ -1,7 +1,7 @@
 import { fieldsOf, numberOf, textOf } from './fields.ts';
 import type { Session } from './session.ts';
 
-/** What one look at a node's metrics gives; totals since it was started. */
+/** One sample of a node's metrics. Counters are cumulative since the node started. */
 export interface Look {
   readonly atMs: number;
   readonly requests: number;
@@ -36,7 +36,7 @@ export interface Rates {
   readonly processorPercent: number;
 }
 
-/** Between two looks; undefined where the node was started again meanwhile. */
+/** Computes rates between two samples. Returns undefined if the node restarted in between. */
 export function ratesBetween(before: Look, after: Look): Rates | undefined {
   const seconds = (after.atMs - before.atMs) / 1000;
   const requests = after.requests - before.requests;

@@ -5,11 +5,11 @@ const channelName = 'lockstep-login';
 const waitMs = 5 * 60_000;
 const closedSecondsMax = 3;
 
-/** Logs in at the provider in a window of its own. The token comes to this window only. */
+/** Runs the OIDC login in a popup. Only the calling window receives the token. */
 export async function loginAtProvider(mount: string, role: string): Promise<Fields> {
-  // Opened before anything is awaited, or the browser takes it for an advertisement.
+  // Open the window before the first await, or the popup blocker rejects it.
   const window_ = open('about:blank', 'lockstep-login', 'popup,width=520,height=680');
-  if (window_ === null) throw new Error('the browser did not open a window for the login: allow pop-ups for this page');
+  if (window_ === null) throw new Error('the login window was blocked; allow pop-ups for this page');
   try {
     const nonce = crypto.randomUUID();
     const redirect = `${location.origin}/ui/vault/auth/${mount}/oidc/callback`;
@@ -20,7 +20,7 @@ export async function loginAtProvider(mount: string, role: string): Promise<Fiel
     const address = textOf(asked.data['auth_url']);
     if (address === '') throw new Error(`${redirect} is not allowed by the role, or the role is unknown`);
     const back = whatComesBack(window_, new URL(address).searchParams.get('state') ?? '');
-    // The provider's page could lead this one elsewhere.
+    // Prevent the provider's page from navigating this window.
     window_.opener = null;
     window_.location.href = address;
     const { state, code } = await back;
@@ -32,7 +32,7 @@ export async function loginAtProvider(mount: string, role: string): Promise<Fiel
   }
 }
 
-/** Only what carries `state` is an answer to this login: another window may log in at the same time, or a stranger's link lead to the same page. */
+/** Waits for the OIDC callback that matches `state`. Ignores callbacks from concurrent logins or forged links. */
 function whatComesBack(opened: Window, state: string): Promise<{ readonly state: string; readonly code: string }> {
   const channel = new BroadcastChannel(channelName);
   const over = new AbortController();
@@ -41,13 +41,13 @@ function whatComesBack(opened: Window, state: string): Promise<{ readonly state:
       const query = new URLSearchParams(textOf(data));
       if (query.get('state') !== state) return;
       const refused = query.get('error');
-      if (refused !== null) reject(new Error(`the provider refused: ${query.get('error_description') ?? refused}`));
+      if (refused !== null) reject(new Error(`the provider rejected the login: ${query.get('error_description') ?? refused}`));
       else resolve({ state, code: query.get('code') ?? '' });
     });
-    const late = setTimeout(() => reject(new Error('nobody logged in within five minutes')), waitMs);
+    const late = setTimeout(() => reject(new Error('login timed out after five minutes')), waitMs);
     let closedFor = 0;
     const watch = setInterval(() => {
-      // It closes itself after it told what came back, which may arrive later.
+      // Allow a grace period, because the popup's message may arrive after it has closed.
       closedFor = opened.closed ? closedFor + 1 : 0;
       if (closedFor > closedSecondsMax) reject(new Error('the window was closed before the login was complete'));
     }, 1000);
@@ -61,14 +61,14 @@ function whatComesBack(opened: Window, state: string): Promise<{ readonly state:
   });
 }
 
-/** In the window that the provider sent back: tells the other one. */
+/** On the OIDC callback page, forwards the query to the login window and returns true. Otherwise returns false. */
 export function returnToLogin(): boolean {
   if (!location.pathname.endsWith('/oidc/callback')) return false;
   const channel = new BroadcastChannel(channelName);
   channel.postMessage(location.search);
   channel.close();
   history.replaceState(null, '', '/ui/');
-  document.body.textContent = 'Go on in the window where you began to log in. This one may be closed.';
+  document.body.textContent = 'You can close this window and return to the login page.';
   close();
   return true;
 }

@@ -9,12 +9,12 @@ export interface Certificate {
   readonly role: string;
   readonly fromMs: number;
   readonly untilMs: number;
-  /** 0: not revoked. */
+  /** Revocation time, or 0 if not revoked. */
   readonly revokedMs: number;
   readonly pem: string;
 }
 
-/** What one look takes at most: more is found by searching. */
+/** Maximum certificates fetched per query. Users search by name to find the rest. */
 export const certificatesAtOnce = 1_000;
 
 export async function mountsOfType(session: Session, type: string, signal?: AbortSignal): Promise<readonly string[]> {
@@ -24,7 +24,7 @@ export async function mountsOfType(session: Session, type: string, signal?: Abor
     .map(([path]) => path.replace(/\/$/, ''));
 }
 
-/** Names of a list, [] where there are none. */
+/** Lists the keys at a path. Returns an empty array on 404. */
 export async function listAt(session: Session, path: string, signal?: AbortSignal): Promise<readonly string[]> {
   try {
     return listOf((await session.ask(path, { query: { list: 'true' }, signal })).data['keys']);
@@ -36,11 +36,11 @@ export async function listAt(session: Session, path: string, signal?: AbortSigna
 
 export interface Wanted {
   readonly name: string;
-  /** Like 90d; empty: whenever. */
+  /** Expiry window, such as `90d`. Empty for no limit. */
   readonly within: string;
 }
 
-/** Stored certificates that still live, the first to end first. */
+/** Lists stored, unexpired certificates, earliest expiry first. */
 export async function certificatesOf(
   session: Session,
   mount: string,

@@ -3,18 +3,18 @@ import { useContext } from 'preact/hooks';
 import { type Answer, ask, type Question, Refusal } from './ask.ts';
 import type { Fields } from './fields.ts';
 
-/** Who is logged in. The token is held by this object alone: a reload forgets it. */
+/** The current login. The token is held only in memory, so reloading the page ends the session. */
 export interface Session {
   readonly token: string;
-  /** What `auth/token/lookup-self` says. */
+  /** Response data of `auth/token/lookup-self`. */
   readonly self: Fields;
   readonly ask: (path: string, question?: Omit<Question, 'token'>) => Promise<Answer>;
   readonly end: () => void;
 }
 
 /**
- * What a token is; {} where its policies don't let it look. Undefined: it has ended, or never was. Both are refused by 403, but only who is known is
- * told a way to see why.
+ * Returns the token's properties, an empty object if its policies deny the lookup, or undefined if it is invalid. Both
+ * failures are 403s, but only a valid token gets the `policy explain` hint.
  */
 export async function lookUpSelf(token: string): Promise<Fields | undefined> {
   try {
@@ -29,6 +29,6 @@ export const SessionContext: Context<Session | undefined> = createContext<Sessio
 
 export function useSession(): Session {
   const session = useContext(SessionContext);
-  if (session === undefined) throw new Error('no page is shown without a session');
+  if (session === undefined) throw new Error('useSession requires a SessionContext provider');
   return session;
 }

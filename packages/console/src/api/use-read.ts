@@ -7,8 +7,8 @@ export type Read<T> =
   | { readonly kind: 'refused'; readonly error: Refusal };
 
 /**
- * Runs `read` when the page is shown, when `key` changes, each `everyMs`, and on `again`. What was read stays while it is read anew, so that nothing
- * flickers.
+ * Runs `read` on mount, when `key` changes, every `intervalMs`, and when the returned function is called. Keeps the
+ * previous result during a refresh to avoid flicker.
  */
 export function useRead<T>(
   key: string,
@@ -28,7 +28,7 @@ export function useRead<T>(
     const is = (read: Read<T>): void => {
       if (gone.signal.aborted) return;
       setState({ key, read });
-      // Policies seldom change: to ask on would fill the audit with refusals.
+      // Stop polling after a 403: policies rarely change, and retries would flood the audit log.
       if (read.kind === 'refused' && read.error.status === 403) return;
       if (everyMs !== undefined) next = setTimeout(() => setTurn((now) => now + 1), everyMs);
     };

@@ -4,7 +4,7 @@ import UPlot from 'uplot';
 
 const heightPx = 120;
 
-/** A line over time. Its newest value stands beside the title, for whoever can't see the line. */
+/** Time-series chart. Also shows the latest value as text, for screen readers. */
 export function Chart({
   title,
   times,
@@ -45,7 +45,7 @@ export function Chart({
   );
 }
 
-/** Colours are those of the page, in light and dark; a change of either is seen by the next line that is drawn. */
+/** Builds the uPlot options. Colors are read from CSS on every redraw, so they follow the light or dark theme. */
 function optionsFor(place: HTMLElement): UPlot.Options {
   const colour = (name: string) => () => getComputedStyle(place).getPropertyValue(name);
   const axis = { stroke: colour('--muted'), font: '11px "Geist Mono Variable"', ticks: { show: false }, size: 34 };

@@ -8,11 +8,11 @@ export interface Step {
 const width = 5;
 const gap = 4;
 
-/** The cluster as its own sign: a bar for each member, the leader's a step ahead, one that is away hollow. */
+/** Logo with one bar per cluster member. The leader's bar is raised, and unreachable members are hollow. */
 export function ClusterMark({ steps }: { readonly steps: readonly Step[] }): JSX.Element {
   const shown: readonly Step[] =
     steps.length > 0 ? steps : Array.from({ length: 3 }, () => ({ name: '', state: 'follows' }));
-  const words = steps.map(({ name, state }) => `${name} ${state === 'away' ? 'is away' : state}`).join(', ');
+  const words = steps.map(({ name, state }) => `${name} ${state === 'away' ? 'is unreachable' : state}`).join(', ');
   return (
     <svg
       class="cluster-mark"

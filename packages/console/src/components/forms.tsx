@@ -17,7 +17,7 @@ interface FieldProps {
 export function Field({ name, label, hint, value, isMono = false, type = 'text', ...input }: FieldProps): JSX.Element {
   const id = useId();
   const box = useRef<HTMLInputElement>(null);
-  // The browser heeds `autofocus` once for a page: not after a log-out, nor for another way to log in.
+  // Browsers honor `autofocus` only once per page load, so set the focus explicitly.
   useEffect(() => {
     if (input.autoFocus === true) box.current?.focus();
   }, []);
@@ -71,14 +71,14 @@ interface DialogProps {
   readonly isWide?: boolean;
 }
 
-/** The browser's own: it keeps the focus, closes by Escape, and hides the page behind it from screen readers. */
+/** Native modal dialog, which traps focus, closes on Escape and hides the page from screen readers. */
 export function Dialog({ title, onClose, children, isWide = false }: DialogProps): JSX.Element {
   const dialog = useRef<HTMLDialogElement>(null);
   const id = useId();
   useEffect(() => {
     const before = document.activeElement;
     dialog.current?.showModal();
-    // Taken out of the page, a dialog gives the focus back to nobody.
+    // Browsers do not restore focus when a dialog is removed from the DOM.
     return () => queueMicrotask(() => before instanceof HTMLElement && before.focus());
   }, []);
   return (
@@ -91,7 +91,7 @@ export function Dialog({ title, onClose, children, isWide = false }: DialogProps
 
 interface ActionFormProps {
   readonly doIt: string;
-  /** Gets the fields by name; what it throws is shown, and the form stays as it was. */
+  /** Receives a getter for field values. If it throws, the form shows the error and keeps its input. */
   readonly onSubmit: (field: (name: string) => string) => Promise<void>;
   readonly onCancel?: () => void;
   readonly isDangerous?: boolean;

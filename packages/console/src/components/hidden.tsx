@@ -3,7 +3,7 @@ import { useEffect, useState } from 'preact/hooks';
 
 const saidForMs = 2_000;
 
-/** Copies without showing. */
+/** Button that copies text to the clipboard without revealing it. */
 export function Copy({
   text,
   what = 'Copy',
@@ -11,7 +11,7 @@ export function Copy({
 }: {
   readonly text: string;
   readonly what?: string;
-  /** Of what is copied, for whoever can't see beside what the button stands. */
+  /** Name of the copied value, for screen readers. */
   readonly name?: string;
 }): JSX.Element {
   const [outcome, setOutcome] = useState<string>();
@@ -39,7 +39,7 @@ export function Copy({
   );
 }
 
-/** A value that nobody sees who looks over a shoulder. The dots tell nothing of its length. */
+/** Masks a value until the user reveals it. The fixed-width mask also hides its length. */
 export function Hidden({ text, name }: { readonly text: string; readonly name: string }): JSX.Element {
   const [isShown, setShown] = useState(false);
   return (

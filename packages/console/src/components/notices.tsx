@@ -2,7 +2,7 @@ import type { ComponentChildren, JSX } from 'preact';
 import type { Refusal } from '../api/ask.ts';
 import { linkTo } from '../place.ts';
 
-/** What a node said, and the id by which it explains a refusal, which is long and for machines. */
+/** Splits an error message into its readable text and the ID for `policy explain`. */
 function partsOfRefusal(message: string): { readonly words: string; readonly id: string | undefined } {
   const hint = /\s*(?:\* to see why: )?lockstep policy explain (\S+)/.exec(message);
   return hint === null ? { words: message, id: undefined } : { words: message.replace(hint[0], ''), id: hint[1] };
@@ -12,7 +12,7 @@ function SeeWhy({ id }: { readonly id: string | undefined }): JSX.Element | null
   return id === undefined ? null : <a href={linkTo('access', ['why'], { id })}>See which rule is missing</a>;
 }
 
-/** What went wrong with something that one did; nothing while all is well. */
+/** Shows the error from a user action. Renders nothing if `text` is empty. */
 export function Trouble({ text }: { readonly text: string }): JSX.Element | null {
   const { words, id } = partsOfRefusal(text);
   return text === '' ? null : (
@@ -22,7 +22,7 @@ export function Trouble({ text }: { readonly text: string }): JSX.Element | null
   );
 }
 
-/** A refusal, in the node's own words, and what one can do about it. */
+/** Shows an API error, with a link to the explanation if permission was denied. */
 export function Refused({ error, where }: { readonly error: Refusal; readonly where?: string }): JSX.Element {
   const { words, id } = partsOfRefusal(error.message);
   return (
@@ -35,10 +35,10 @@ export function Refused({ error, where }: { readonly error: Refusal; readonly wh
 }
 
 function headline(status: number, where = 'this'): string {
-  if (status === 0) return 'No answer';
-  if (status === 403) return `You may not see ${where}`;
-  if (status === 404) return `There is no ${where === 'this' ? 'such thing' : where}`;
-  return `The node refused`;
+  if (status === 0) return 'No response';
+  if (status === 403) return `You do not have access to ${where}`;
+  if (status === 404) return `Could not find ${where === 'this' ? 'this resource' : where}`;
+  return `Request failed`;
 }
 
 export function Empty({
@@ -59,7 +59,7 @@ export function Empty({
 export function Reading({ what }: { readonly what: string }): JSX.Element {
   return (
     <p class="reading" role="status">
-      Reading {what} …
+      Loading {what} …
     </p>
   );
 }

@@ -9,7 +9,9 @@ const units: readonly (readonly [seconds: number, name: string])[] = [
   [1, 'second'],
 ];
 
-/** `3 days`, `1 hour`: the largest unit of which there are at least two, so that nothing is off by half. */
+/**
+ * Formats a duration, such as `3 days`. Uses the largest unit that fits at least twice, to limit the rounding error.
+ */
 export function inWords(ms: number): string {
   const seconds = Math.max(0, Math.round(Math.abs(ms) / 1000));
   const [size, name] = units.find(([size]) => seconds >= 2 * size) ?? [1, 'second'];
@@ -26,17 +28,17 @@ export function useNow(everyMs = 1000): number {
   return now;
 }
 
-/** `medium` tells the seconds as well. */
+/** Formats a timestamp in the user's locale. The `medium` style includes seconds. */
 export function localTime(ms: number, timeStyle: 'short' | 'medium' = 'short'): string {
   return Number.isFinite(ms) ? new Date(ms).toLocaleString(undefined, { dateStyle: 'medium', timeStyle }) : '';
 }
 
-/** How much of a life is left, for whatever ends by itself: a session, a lease, a certificate. */
+/** Progress bar for the remaining lifetime of a session, lease or certificate. */
 export function Lifeline({ fromMs, untilMs }: { readonly fromMs: number; readonly untilMs: number }): JSX.Element {
   const now = useNow();
   const left = Math.min(1, Math.max(0, (untilMs - now) / Math.max(1, untilMs - fromMs)));
   const state = left === 0 ? 'over' : left < 0.2 ? 'late' : 'well';
-  const words = left === 0 ? `ended ${inWords(now - untilMs)} ago` : `${inWords(untilMs - now)} left`;
+  const words = left === 0 ? `expired ${inWords(now - untilMs)} ago` : `${inWords(untilMs - now)} left`;
   return (
     <span class={`lifeline ${state}`} title={localTime(untilMs)}>
       <span class="track" aria-hidden="true">

@@ -10,7 +10,7 @@ import { linkTo, type Place } from '../place.ts';
 import { PolicyPage } from './policy.tsx';
 import { Why } from './why.tsx';
 
-/** `#/access`, `#/access/policy/NAME`, `#/access/why?id=…`, `#/access/method/MOUNT`. */
+/** Renders `#/access`, `#/access/policy/NAME`, `#/access/why?id=…` and `#/access/method/MOUNT`. */
 export function Access({ parts: [kind = '', name = ''], query }: Place): JSX.Element {
   if (kind === 'policy') return <PolicyPage key={name} name={name} />;
   if (kind === 'why') return <Why id={query.get('id') ?? ''} />;
@@ -25,15 +25,15 @@ export function Access({ parts: [kind = '', name = ''], query }: Place): JSX.Ele
   );
 }
 
-/** What the token one is logged in with may do at a path, or that of an accessor. */
+/** Form that checks the capabilities on a path for the current token or a token accessor. */
 function MayI(): JSX.Element {
   const session = useSession();
   const [told, setTold] = useState<{ readonly path: string; readonly capabilities: readonly string[] }>();
   return (
     <section class="panel">
-      <h2>May this token do that?</h2>
+      <h2>Token capabilities</h2>
       <ActionForm
-        doIt="Ask"
+        doIt="Check"
         onSubmit={async (field) => {
           const path = field('path')
             .trim()
@@ -46,13 +46,13 @@ function MayI(): JSX.Element {
         }}
       >
         <div class="side-by-side">
-          <Field name="path" label="Path" hint="Like secret/data/team/app" isMono required />
-          <Field name="accessor" label="Accessor of another token" hint="Empty: your own" isMono />
+          <Field name="path" label="Path" hint="For example, secret/data/team/app" isMono required />
+          <Field name="accessor" label="Accessor of another token" hint="Leave empty to check your own token" isMono />
         </div>
       </ActionForm>
       {told === undefined ? null : <Told {...told} />}
       <p class="words">
-        Was a request refused? Its answer has an id: <a href={linkTo('access', ['why'])}>see why</a>.
+        Was a request denied? Use the ID in the error to <a href={linkTo('access', ['why'])}>see why</a>.
       </p>
     </section>
   );
@@ -65,8 +65,8 @@ const verbs: { readonly [capability: string]: string } = {
   patch: 'patch',
   delete: 'delete',
   list: 'list',
-  scan: 'list all below',
-  sudo: 'do what needs sudo',
+  scan: 'list recursively',
+  sudo: 'use sudo',
   subscribe: 'subscribe',
   root: 'do everything',
 };
@@ -80,8 +80,8 @@ function Told({
 }): JSX.Element {
   const may = capabilities.filter((one) => one !== 'deny').map((one) => verbs[one] ?? one);
   return (
-    <p class={may.length > 0 ? 'told yes' : 'told no'} role="status">
-      <code>{path}</code> {may.length > 0 ? `It may ${may.join(', ')}.` : 'It may do nothing here.'}
+    <p class={may.length > 0 ? 'verdict yes' : 'verdict no'} role="status">
+      <code>{path}</code> {may.length > 0 ? `This token can ${may.join(', ')}.` : 'This token has no access.'}
     </p>
   );
 }
@@ -119,9 +119,9 @@ function Methods(): JSX.Element {
   const [methods] = useRead('methods', async (signal) => (await session.ask('sys/auth', { signal })).data);
   return (
     <section>
-      <h2>Ways to log in</h2>
-      {methods.kind === 'refused' ? <Refused error={methods.error} where="how others log in" /> : null}
-      {methods.kind === 'reading' ? <Reading what="ways to log in" /> : null}
+      <h2>Auth methods</h2>
+      {methods.kind === 'refused' ? <Refused error={methods.error} where="auth methods" /> : null}
+      {methods.kind === 'reading' ? <Reading what="auth methods" /> : null}
       {methods.kind === 'read' ? (
         <ul class="rows">
           {Object.entries(methods.value).map(([path, about]) => (
@@ -139,7 +139,7 @@ function Methods(): JSX.Element {
   );
 }
 
-/** Where each kind of login keeps who may log in. */
+/** Subpath that lists the roles or users of each auth method type. */
 const roleLists: { readonly [type: string]: string } = {
   approle: 'role',
   kubernetes: 'role',
@@ -162,14 +162,14 @@ function Method({ mount }: { readonly mount: string }): JSX.Element {
   const [open, setOpen] = useState<string>();
   return (
     <>
-      <nav class="trail" aria-label="Where this is">
+      <nav class="trail" aria-label="Breadcrumb">
         <a href={linkTo('access')}>Access</a>
         <span>{mount}</span>
       </nav>
       <h1 class="mono">auth/{mount}/</h1>
-      {roles.kind === 'refused' ? <Refused error={roles.error} where="its roles" /> : null}
-      {roles.kind === 'reading' ? <Reading what="its roles" /> : null}
-      {roles.kind === 'read' && roles.value.names.length === 0 ? <Empty title="Nobody can log in here yet" /> : null}
+      {roles.kind === 'refused' ? <Refused error={roles.error} where="roles" /> : null}
+      {roles.kind === 'reading' ? <Reading what="roles" /> : null}
+      {roles.kind === 'read' && roles.value.names.length === 0 ? <Empty title="No roles or users" /> : null}
       {roles.kind === 'read' ? (
         <ul class="rows">
           {roles.value.names.map((name) => (
@@ -196,8 +196,8 @@ function Method({ mount }: { readonly mount: string }): JSX.Element {
 function Settings({ path }: { readonly path: string }): JSX.Element {
   const session = useSession();
   const [settings] = useRead(path, async (signal) => (await session.ask(path, { signal })).data);
-  if (settings.kind === 'refused') return <Refused error={settings.error} where="its settings" />;
-  if (settings.kind === 'reading') return <Reading what="its settings" />;
+  if (settings.kind === 'refused') return <Refused error={settings.error} where="settings" />;
+  if (settings.kind === 'reading') return <Reading what="settings" />;
   const set = Object.entries(settings.value).filter(([, value]) => !isUnset(value));
   return (
     <dl class="settings">

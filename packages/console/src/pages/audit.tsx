@@ -13,7 +13,7 @@ const operations = ['', 'read', 'list', 'scan', 'create', 'update', 'patch', 'de
 
 interface Page {
   readonly requests: readonly Fields[];
-  /** Empty: there are no older ones. */
+  /** Cursor for the next page, or empty if there are no older requests. */
   readonly next: string;
 }
 
@@ -29,7 +29,7 @@ async function pageOf(session: Session, query: URLSearchParams, after: string, s
   };
 }
 
-/** Who asked for what, and when. */
+/** Page for searching this node's audit log. */
 export function Audit({ query }: Place): JSX.Element {
   const session = useSession();
   const key = `audit ${query}`;
@@ -37,7 +37,7 @@ export function Audit({ query }: Place): JSX.Element {
   return (
     <>
       <h1>Audit</h1>
-      <p>Who asked this node for what. Each node keeps the trail of those whom it answered itself.</p>
+      <p>Requests served by this node. Each node has its own audit log.</p>
       <div class="sought" key={key}>
         <ActionForm
           doIt="Search"
@@ -50,22 +50,22 @@ export function Audit({ query }: Place): JSX.Element {
             name="path"
             label="Path"
             value={query.get('path') ?? ''}
-            hint="* at the end: anything below"
+            hint="End with * to match a prefix"
             isMono
             autoFocus
           />
           <Choice
             name="operation"
-            label="Asked to"
+            label="Operation"
             value={query.get('operation') ?? ''}
-            choices={operations.map((name) => ({ value: name, label: name || 'do anything' }))}
+            choices={operations.map((name) => ({ value: name, label: name || 'any' }))}
           />
-          <Field name="display_name" label="Who" value={query.get('display_name') ?? ''} hint="As at the bottom left" />
+          <Field name="display_name" label="User" value={query.get('display_name') ?? ''} hint="Token display name" />
           <Field name="since" label="Since" value={query.get('since') ?? ''} hint="24h ago, or 2026-03-01" />
         </ActionForm>
       </div>
-      {first.kind === 'refused' ? <Refused error={first.error} where="the audit" /> : null}
-      {first.kind === 'reading' ? <Reading what="the audit" /> : null}
+      {first.kind === 'refused' ? <Refused error={first.error} where="the audit log" /> : null}
+      {first.kind === 'reading' ? <Reading what="the audit log" /> : null}
       {first.kind === 'read' ? <Requests key={key} first={first.value} query={query} /> : null}
     </>
   );
@@ -87,17 +87,17 @@ function Requests({ first, query }: { readonly first: Page; readonly query: URLS
   return (
     <>
       {requests.length === 0 ? (
-        <Empty title={next === '' ? 'Nobody did that' : 'Nobody did that lately'} />
+        <Empty title={next === '' ? 'No matching requests' : 'No recent matching requests'} />
       ) : (
         <div class="wide-table">
           <table>
             <thead>
               <tr>
-                <th>When</th>
-                <th>Who</th>
-                <th>Asked to</th>
+                <th>Time</th>
+                <th>User</th>
+                <th>Operation</th>
                 <th>Path</th>
-                <th>Answer</th>
+                <th>Outcome</th>
               </tr>
             </thead>
             <tbody>
@@ -111,7 +111,7 @@ function Requests({ first, query }: { readonly first: Page; readonly query: URLS
       <Trouble text={trouble} />
       {next === '' ? null : (
         <button type="button" class="quiet" onClick={() => void older()}>
-          Search older ones
+          Search older requests
         </button>
       )}
     </>
@@ -125,7 +125,7 @@ function Request({ request }: { readonly request: Fields }): JSX.Element {
       <td class="when" title={textOf(request['time'])}>
         {localTime(Date.parse(textOf(request['time'])), 'medium')}
       </td>
-      <td title={textOf(request['remote_address'])}>{textOf(request['display_name']) || 'nobody known'}</td>
+      <td title={textOf(request['remote_address'])}>{textOf(request['display_name']) || 'unauthenticated'}</td>
       <td>{textOf(request['operation'])}</td>
       <td class="mono path">{textOf(request['path'])}</td>
       <td title={error}>

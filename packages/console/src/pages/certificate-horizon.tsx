@@ -9,7 +9,7 @@ export interface Span {
 const columnsMax = 46;
 const dayMs = 86_400_000;
 
-/** What ends when: a column for each stretch of time from now on. One can be chosen. */
+/** Histogram of upcoming certificate expirations, with selectable columns. */
 export function Horizon({
   ends,
   days,
@@ -26,7 +26,7 @@ export function Horizon({
   const most = Math.max(1, ...columns.map(({ count }) => count));
   return (
     <figure class="horizon">
-      <div class="columns" role="group" aria-label={`What ends in the next ${days} days`}>
+      <div class="columns" role="group" aria-label={`Certificates expiring in the next ${days} days`}>
         {columns.map(({ fromMs, untilMs, count }, at) => {
           const isChosen = chosen?.fromMs === fromMs;
           const when = `${dayOf(fromMs)}${untilMs - fromMs > 1.5 * dayMs ? ` to ${dayOf(untilMs - 1)}` : ''}`;

@@ -11,19 +11,19 @@ import { linkTo, type Place } from '../place.ts';
 import { Horizon, type Span } from './certificate-horizon.tsx';
 import { Issue } from './issue-certificate.tsx';
 
-/** `#/certificates/MOUNT` */
+/** Renders `#/certificates/MOUNT`. */
 export function Certificates({ parts }: Place): JSX.Element {
   const session = useSession();
   const [mounts] = useRead('pki mounts', (signal) => mountsOfType(session, 'pki', signal));
   if (mounts.kind === 'refused') return <Refused error={mounts.error} where="the mounts" />;
-  if (mounts.kind === 'reading') return <Reading what="the authorities" />;
+  if (mounts.kind === 'reading') return <Reading what="PKI mounts" />;
   const [first] = mounts.value;
   if (first === undefined)
     return (
       <>
         <h1>Certificates</h1>
-        <Empty title="There is no certificate authority that you may see">
-          <p>An operator makes one:</p>
+        <Empty title="No accessible certificate authority">
+          <p>An operator can create one:</p>
           <pre>
             {
               'lockstep secrets enable pki\nlockstep write pki/root/generate/internal common_name="Example Root" ttl=87600h'
@@ -52,10 +52,10 @@ export function Certificates({ parts }: Place): JSX.Element {
 
 const rowsAtOnce = 200;
 const horizons: readonly (readonly [within: string, days: number, name: string])[] = [
-  ['7d', 7, 'A week'],
+  ['7d', 7, '7 days'],
   ['30d', 30, '30 days'],
   ['90d', 90, '90 days'],
-  ['366d', 366, 'A year'],
+  ['366d', 366, '1 year'],
 ];
 
 function Inventory({ mount }: { readonly mount: string }): JSX.Element {
@@ -80,7 +80,7 @@ function Inventory({ mount }: { readonly mount: string }): JSX.Element {
           placeholder="web.example.com, or .example.com"
           onChange={(event) => want({ name: event.currentTarget.value.trim() })}
         />
-        <span class="choice" role="group" aria-label="How far ahead">
+        <span class="choice" role="group" aria-label="Expiry window">
           {horizons.map(([within, , name]) => (
             <button key={within} type="button" aria-pressed={within === wanted.within} onClick={() => want({ within })}>
               {name}
@@ -98,11 +98,11 @@ function Inventory({ mount }: { readonly mount: string }): JSX.Element {
         <Horizon ends={all.map(({ untilMs }) => untilMs)} days={days} chosen={span} onChoose={setSpan} />
       )}
       {found.kind === 'read' && all.length === 0 ? (
-        <Empty title="Nothing ends in this time">
+        <Empty title="No certificates expire in this period">
           <p>
             {wanted.name === ''
-              ? 'Look further ahead, or issue the first one.'
-              : 'No certificate of this name does. A dot before a name finds all below it.'}
+              ? 'Select a longer period, or issue a certificate.'
+              : 'No certificate matches this name. Start with a dot to match subdomains.'}
           </p>
         </Empty>
       ) : null}
@@ -113,17 +113,17 @@ function Inventory({ mount }: { readonly mount: string }): JSX.Element {
   );
 }
 
-/** Says so where not all can be seen. */
+/** Renders a notice if the certificate list is truncated. */
 function LeftOut({ read, shown }: { readonly read: number; readonly shown: number }): JSX.Element | null {
   if (shown > rowsAtOnce)
     return (
       <p class="words">
         The first {rowsAtOnce} of {read === certificatesAtOnce ? 'more than ' : ''}
-        {shown.toLocaleString()} stand here. A column above shows its own, and a name finds others.
+        {shown.toLocaleString()} are shown. Select a column or search by name to see others.
       </p>
     );
   if (read < certificatesAtOnce) return null;
-  return <p class="words">The first {certificatesAtOnce.toLocaleString()} were read. Search by name for others.</p>;
+  return <p class="words">The first {certificatesAtOnce.toLocaleString()} were loaded. Search by name for others.</p>;
 }
 
 interface TableProps {
@@ -141,7 +141,7 @@ function Table({ mount, certificates, onChange }: TableProps): JSX.Element {
           <tr>
             <th>Name</th>
             <th>Role</th>
-            <th>Ends</th>
+            <th>Expires</th>
             <th aria-label="Actions" />
           </tr>
         </thead>
@@ -211,7 +211,7 @@ function Revoke({
   const session = useSession();
   return (
     <Dialog title={`Revoke ${certificate.names[0]}?`} onClose={onClose}>
-      <p>Whoever checks revocation refuses it from now on. This can't be taken back; its owner needs a new one.</p>
+      <p>Clients that check revocation will reject this certificate. This cannot be undone.</p>
       <p class="mono small">
         {certificate.serial} <Copy text={certificate.serial} />
       </p>

@@ -8,10 +8,10 @@ import { Chart } from '../components/chart.tsx';
 import { Refused } from '../components/notices.tsx';
 
 const lookEveryMs = 2_000;
-/** Ten minutes. */
+/** Number of samples retained: ten minutes at the poll interval. */
 const ratesKept = 300;
 
-/** Live, of the node that serves this page, since it was opened. */
+/** Live charts of the serving node's metrics since the page was opened. */
 export function Rates(): JSX.Element {
   const session = useSession();
   const [rates, setRates] = useState<readonly Rate[]>([]);
@@ -34,7 +34,7 @@ export function Rates(): JSX.Element {
         () => later(),
         (error: unknown) => {
           setTrouble(refusalOf(error));
-          // Who may not look is not let in by asking on.
+          // Stop polling if permission is denied.
           if (refusalOf(error).status !== 403) later();
         },
       );
@@ -45,13 +45,13 @@ export function Rates(): JSX.Element {
   const times = rates.map(({ atMs }) => atMs / 1000);
   return (
     <section>
-      <h2>This node, now</h2>
-      {trouble === undefined ? null : <Refused error={trouble} where="this node's figures" />}
+      <h2>Node metrics</h2>
+      {trouble === undefined ? null : <Refused error={trouble} where="this node's metrics" />}
       <div class="charts" hidden={trouble?.status === 403}>
-        <Chart title="Requests a second" times={times} values={rates.map((rate) => rate.requestsPerSecond)} />
-        <Chart title="Milliseconds a request" times={times} values={rates.map((rate) => rate.millisecondsPerRequest)} />
-        <Chart title="Entries a second" times={times} values={rates.map((rate) => rate.commitsPerSecond)} />
-        <Chart title="Processor, % of a core" times={times} values={rates.map((rate) => rate.processorPercent)} />
+        <Chart title="Requests per second" times={times} values={rates.map((rate) => rate.requestsPerSecond)} />
+        <Chart title="Mean latency (ms)" times={times} values={rates.map((rate) => rate.millisecondsPerRequest)} />
+        <Chart title="Log entries per second" times={times} values={rates.map((rate) => rate.commitsPerSecond)} />
+        <Chart title="CPU (% of one core)" times={times} values={rates.map((rate) => rate.processorPercent)} />
       </div>
     </section>
   );

@@ -11,7 +11,7 @@ import { SaveSnapshot } from './save-snapshot.tsx';
 
 const lookEveryMs = 2_000;
 
-/** Who is there, who leads, how much may fail. */
+/** Page that shows the cluster's members, leader and failure tolerance. */
 export function Cluster(_place: Place): JSX.Element {
   const session = useSession();
   const [cluster] = useRead(
@@ -36,20 +36,20 @@ export function Cluster(_place: Place): JSX.Element {
   );
 }
 
-/** The one thing to know at three in the morning. */
+/** Shows how many more nodes can fail before the cluster loses quorum. */
 function Margin({ quorum }: { readonly quorum: Fields }): JSX.Element {
   const left = numberOf(quorum['failures_left']);
   const voters = listOf(quorum['voters']).length;
   const reachable = numberOf(quorum['reachable']);
   const words =
     left > 0
-      ? `${left} more ${left === 1 ? 'node' : 'nodes'} may fail, and all goes on.`
+      ? `${left} more ${left === 1 ? 'node' : 'nodes'} can fail without loss of quorum.`
       : voters === 1
-        ? 'There is one voter: when it stops, everything does.'
-        : 'No other node may fail now: bring back the one that is away first.';
+        ? 'A cluster with one voter cannot tolerate a failure.'
+        : 'Another failure would lose quorum. Recover any unreachable nodes first.';
   return (
-    <p class={left > 0 ? 'told yes' : 'told no'}>
-      {reachable} of {voters} voters are there. {words}
+    <p class={left > 0 ? 'verdict yes' : 'verdict no'}>
+      {reachable} of {voters} voters are reachable. {words}
     </p>
   );
 }
@@ -62,7 +62,7 @@ function Members({ members }: { readonly members: readonly Fields[] }): JSX.Elem
         <thead>
           <tr>
             <th>Node</th>
-            <th>Part</th>
+            <th>Role</th>
             <th>State</th>
             <th>Address</th>
             <th aria-label="Actions" />
@@ -83,7 +83,7 @@ function Members({ members }: { readonly members: readonly Fields[] }): JSX.Elem
                 <td class="buttons">
                   {isLeader && members.length > 1 ? (
                     <button type="button" class="quiet" onClick={() => setStepping(name)}>
-                      Hand over
+                      Transfer leadership
                     </button>
                   ) : null}
                 </td>
@@ -99,7 +99,7 @@ function Members({ members }: { readonly members: readonly Fields[] }): JSX.Elem
 
 function stateOf(member: Fields): JSX.Element {
   if (member['is_reachable'] !== true)
-    return <em class="gone">away for {Math.round(numberOf(member['silent_ms']) / 1000)} s</em>;
+    return <em class="gone">unreachable for {Math.round(numberOf(member['silent_ms']) / 1000)} s</em>;
   const behind = numberOf(member['entries_behind']);
   return <>{member['is_caught_up'] === true ? 'up to date' : `${behind.toLocaleString()} entries behind`}</>;
 }
@@ -107,10 +107,10 @@ function stateOf(member: Fields): JSX.Element {
 function HandOver({ name, onClose }: { readonly name: string; readonly onClose: () => void }): JSX.Element {
   const session = useSession();
   return (
-    <Dialog title={`Let another node lead than ${name}?`} onClose={onClose}>
-      <p>Requests wait for a moment and go on. Do this before you stop or upgrade it.</p>
+    <Dialog title={`Transfer leadership from ${name}?`} onClose={onClose}>
+      <p>Requests pause briefly during the transfer. Do this before you stop or upgrade the node.</p>
       <ActionForm
-        doIt="Hand over"
+        doIt="Transfer"
         onCancel={onClose}
         onSubmit={async () => {
           await session.ask('sys/cluster/transfer', { method: 'POST', body: {} });

@@ -32,7 +32,7 @@ async function databaseRoles(session: Session, signal: AbortSignal): Promise<rea
   return (await Promise.all(found)).flat();
 }
 
-/** Database logins, and all that is lent out. */
+/** Page for database credentials and leases. */
 export function Credentials({ query }: Place): JSX.Element {
   const session = useSession();
   const [roles] = useRead('database roles', (signal) => databaseRoles(session, signal));
@@ -43,9 +43,9 @@ export function Credentials({ query }: Place): JSX.Element {
       {roles.kind === 'refused' ? <Refused error={roles.error} where="the databases" /> : null}
       {roles.kind === 'reading' ? <Reading what="roles" /> : null}
       {roles.kind === 'read' && roles.value.length === 0 ? (
-        <Empty title="No database role that you may see">
+        <Empty title="No accessible database roles">
           <p>
-            A role gives out database logins that end by themselves. docs/engines/database.md shows how to make one.
+            A role issues database credentials that expire automatically. See docs/engines/database.md to create one.
           </p>
         </Empty>
       ) : null}
@@ -87,10 +87,10 @@ function RoleRow({
         {mount}/{name}
       </span>
       <span class="about">
-        {isStatic ? 'one account, its password changes' : 'an account of your own, for a while'}
+        {isStatic ? 'static account with a rotated password' : 'temporary dynamic account'}
       </span>
       <button type="button" class="quiet" onClick={() => void get()}>
-        Get a login
+        Get credentials
       </button>
       <Trouble text={trouble} />
       {given === undefined ? null : <Given {...given} />}
@@ -121,7 +121,7 @@ function Given({
       </div>
       {leaseSeconds > 0 ? (
         <div>
-          <dt>Lives</dt>
+          <dt>TTL</dt>
           <dd>
             <Lifeline fromMs={atMs} untilMs={atMs + leaseSeconds * 1000} />
           </dd>

@@ -10,9 +10,9 @@ import { Trouble } from '../components/notices.tsx';
 interface EditProps {
   readonly mount: KvMount;
   readonly name: string;
-  /** Undefined: one may write it, and not see it. */
+  /** The current value, or undefined if the user can write the secret but not read it. */
   readonly was: Fields | undefined;
-  /** The version that is edited. */
+  /** The version being edited, used for check-and-set. */
   readonly cas: number;
   readonly onDone: () => void;
   readonly onCancel: () => void;
@@ -22,17 +22,17 @@ interface Row {
   readonly id: number;
   readonly key: string;
   readonly text: string;
-  /** What is no text stays what it is: it is edited as JSON. */
+  /** True for non-string values, which are edited as JSON to preserve their type. */
   readonly isJson: boolean;
 }
 
-/** By rows, or all of it as JSON. */
+/** Edits a secret as key-value rows or as one JSON document. */
 export function EditSecret({ mount, name, was, cas, onDone, onCancel }: EditProps): JSX.Element {
   const session = useSession();
   const [rows, setRows] = useState<readonly Row[]>(() => rowsOf(was ?? {}));
   const [json, setJson] = useState<string>();
   const [trouble, setTrouble] = useState('');
-  /** Only what is whole can be shown the other way: else what is wrong is said, and nothing is lost. */
+  /** Switches between rows and JSON. If the input is invalid, shows the error and stays in the current mode. */
   const turn = (): void => {
     try {
       if (json === undefined) setJson(JSON.stringify(valueOfRows(rows), undefined, 2));
@@ -54,7 +54,7 @@ export function EditSecret({ mount, name, was, cas, onDone, onCancel }: EditProp
         </button>
       </header>
       {was === undefined ? (
-        <p class="told no">You may not see what is in it now. What you save takes the place of all of it.</p>
+        <p class="verdict no">You cannot read the current value. Saving replaces all of its fields.</p>
       ) : null}
       <Trouble text={trouble} />
       <ActionForm
@@ -151,7 +151,7 @@ export function valueOfRows(rows: readonly Row[]): Fields {
   const nameless = filled.find(({ key }) => key === '');
   if (nameless !== undefined) throw new Error('a field has a value and no name');
   const twice = filled.find(({ key }, at) => filled.findIndex((other) => other.key === key) !== at);
-  if (twice !== undefined) throw new Error(`there are two fields "${twice.key}"`);
+  if (twice !== undefined) throw new Error(`duplicate field "${twice.key}"`);
   return Object.fromEntries(filled.map(({ key, text, isJson }) => [key, isJson ? jsonOf(key, text) : text]));
 }
 
@@ -159,12 +159,12 @@ function jsonOf(key: string, text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
-    throw new Error(`"${key}" was no text, and what is there now is no JSON`);
+    throw new Error(`"${key}" must be valid JSON because it is not a string field`);
   }
 }
 
 function parsed(json: string): Fields {
   const value: unknown = JSON.parse(json);
-  if (!hasFields(value)) throw new Error('a secret is an object: { "field": "value" }');
+  if (!hasFields(value)) throw new Error('a secret must be a JSON object: { "field": "value" }');
   return value;
 }

@@ -17,7 +17,7 @@ interface Progress {
 
 const begun: Progress = { found: [], looked: 0, isOver: false, trouble: '' };
 
-/** `#/find?q=…`: what is found stands there while the search goes on. */
+/** Renders `#/find?q=…`, showing matches as the search progresses. */
 export function Find({ query }: Place): JSX.Element {
   const session = useSession();
   const wanted = query.get('q') ?? '';
@@ -42,15 +42,15 @@ export function Find({ query }: Place): JSX.Element {
       <h1>{wanted === '' ? 'Find a secret' : `“${wanted}”`}</h1>
       <p class="words" role="status">
         {wanted === ''
-          ? 'Type a part of its path, or of its custom metadata.'
+          ? 'Enter part of a path or custom metadata.'
           : isOver
-            ? `${found.length.toLocaleString()} found among ${looked.toLocaleString()} secrets that you may see`
-            : `Looked at ${looked.toLocaleString()} secrets …`}
+            ? `${found.length.toLocaleString()} found among ${looked.toLocaleString()} secrets that you can list`
+            : `Searched ${looked.toLocaleString()} secrets …`}
       </p>
       <Trouble text={trouble} />
       {isOver && found.length === 0 ? (
-        <Empty title="Nothing of that name">
-          <p>Names and custom metadata are searched, values never.</p>
+        <Empty title="No matching secrets">
+          <p>The search covers names and custom metadata, but not values.</p>
         </Empty>
       ) : null}
       <ul class="rows">
@@ -66,7 +66,7 @@ export function Find({ query }: Place): JSX.Element {
         ))}
       </ul>
       {found.length > shownAtOnce ? (
-        <p class="words">The first {shownAtOnce} are shown. A longer word finds fewer.</p>
+        <p class="words">The first {shownAtOnce} are shown. Refine the search to see others.</p>
       ) : null}
     </>
   );

@@ -18,7 +18,7 @@ export function Issue({ mount, onClose }: { readonly mount: string; readonly onC
       {roles.kind === 'reading' ? <Reading what="roles" /> : null}
       {roles.kind === 'refused' ? <Refused error={roles.error} where="the roles" /> : null}
       {roles.kind === 'read' && roles.value.length === 0 ? (
-        <Empty title="There is no role to issue by">
+        <Empty title="This mount has no roles">
           <pre>lockstep write {mount}/roles/web allowed_domains=example.com allow_subdomains=true</pre>
         </Empty>
       ) : null}
@@ -39,8 +39,8 @@ export function Issue({ mount, onClose }: { readonly mount: string; readonly onC
         >
           <Choice name="role" label="Role" choices={roles.value.map((role) => ({ value: role, label: role }))} />
           <Field name="common_name" label="Name" isMono required autoFocus />
-          <Field name="alt_names" label="Other names" hint="Separated by commas" isMono />
-          <Field name="ttl" label="For how long" hint="Like 72h; empty: as the role says" />
+          <Field name="alt_names" label="Alternative names" hint="Separated by commas" isMono />
+          <Field name="ttl" label="TTL" hint="For example, 72h. Leave empty for the role's default" />
         </ActionForm>
       ) : null}
     </Dialog>
@@ -51,8 +51,8 @@ function Issued({ issued, onClose }: { readonly issued: Fields; readonly onClose
   const key = textOf(issued['private_key']);
   const chain = [textOf(issued['certificate']), ...listOf(issued['ca_chain'])].join('\n');
   return (
-    <Dialog title="Here it is, once" onClose={onClose}>
-      <p>The private key is kept nowhere. Take it before you close this.</p>
+    <Dialog title="Certificate issued" onClose={onClose}>
+      <p>The private key is not stored. Copy it before you close this dialog.</p>
       <dl class="fields">
         <div>
           <dt>Private key</dt>

@@ -15,7 +15,7 @@ interface Lease {
   readonly isRenewable: boolean;
 }
 
-/** More are not looked up one by one. */
+/** Maximum leases shown per folder, because each needs its own lookup request. */
 const leasesAtOnce = 50;
 
 interface Level {
@@ -27,7 +27,7 @@ interface Level {
 async function levelAt(session: Session, prefix: string, signal: AbortSignal): Promise<Level> {
   const path = `sys/leases/lookup/${prefix.split('/').map(encodeURIComponent).join('/')}`;
   const names = await listAt(session, path, signal);
-  // Nobody wants to open a folder in which there is just one folder.
+  // Descend automatically if the folder contains only one subfolder.
   const [only] = names;
   if (only?.endsWith('/') === true && names.length === 1) return levelAt(session, `${prefix}${only}`, signal);
   const ids = names.filter((name) => !name.endsWith('/')).map((name) => `${prefix}${name}`);
@@ -39,7 +39,7 @@ async function levelAt(session: Session, prefix: string, signal: AbortSignal): P
   };
 }
 
-/** Undefined: it ended meanwhile. */
+/** Returns the lease, or undefined if it no longer exists. */
 async function leaseOf(session: Session, id: string, signal: AbortSignal): Promise<Lease | undefined> {
   try {
     const { data } = await session.ask('sys/leases/lookup', { method: 'POST', body: { lease_id: id }, signal });
@@ -56,7 +56,7 @@ export function Leases({ prefix, turn }: { readonly prefix: string; readonly tur
   const [level, again] = useRead(`leases ${prefix} ${turn}`, (signal) => levelAt(session, prefix, signal));
   return (
     <section>
-      <h2>Lent out</h2>
+      <h2>Leases</h2>
       {prefix === '' ? null : (
         <p>
           <span class="mono">{prefix}</span> <a href={linkTo('credentials')}>Show all</a>
@@ -65,7 +65,7 @@ export function Leases({ prefix, turn }: { readonly prefix: string; readonly tur
       {level.kind === 'refused' ? <Refused error={level.error} where="leases" /> : null}
       {level.kind === 'reading' ? <Reading what="leases" /> : null}
       {level.kind === 'read' && level.value.folders.length + level.value.leases.length === 0 ? (
-        <Empty title="Nothing is lent out here" />
+        <Empty title="No active leases" />
       ) : null}
       {level.kind === 'read' ? (
         <ul class="rows">
@@ -99,7 +99,7 @@ function LeaseRow({
   const [trouble, setTrouble] = useState('');
   const change = async (how: 'renew' | 'revoke'): Promise<void> => {
     try {
-      // What was taken back is to be gone from the list.
+      // Revoke synchronously, so that the refreshed list omits the lease.
       const body = { lease_id: id, ...(how === 'revoke' ? { sync: true } : {}) };
       await session.ask(`sys/leases/${how}`, { method: 'POST', body });
       onChange();

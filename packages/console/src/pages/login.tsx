@@ -13,12 +13,12 @@ type Way = 'token' | 'userpass' | 'oidc';
 const ways: readonly (readonly [Way, string])[] = [
   ['token', 'Token'],
   ['userpass', 'User name'],
-  ['oidc', 'Company login'],
+  ['oidc', 'OIDC'],
 ];
 
 interface LoginProps {
   readonly clusterName: string;
-  /** Why the session before this one is over. */
+  /** Reason that the previous session ended, or an empty string. */
   readonly farewell: string;
   readonly onLogin: (held: { readonly token: string; readonly self: Fields }) => void;
 }
@@ -42,7 +42,7 @@ export function Login({ clusterName, farewell, onLogin }: LoginProps): JSX.Eleme
       });
       const self = await lookUpSelf(token);
       if (self === undefined)
-        throw new Error('This token does not live: it has ended, was revoked, or is not of this cluster.');
+        throw new Error('This token has expired, was revoked, or belongs to another cluster.');
       onLogin({ token, self });
     } catch (error) {
       setTrouble(refusalOf(error).message);
@@ -73,7 +73,7 @@ export function Login({ clusterName, farewell, onLogin }: LoginProps): JSX.Eleme
 }
 
 function Ways({ way, onChoose }: { readonly way: Way; readonly onChoose: (to: Way) => void }): JSX.Element {
-  /** As all tabs go: one of them is reached by Tab, the others by arrows. */
+  /** Moves between tabs with the arrow keys, following the ARIA tabs pattern. */
   const step = (event: KeyboardEvent & { readonly currentTarget: HTMLElement }): void => {
     const by = { ArrowRight: 1, ArrowLeft: -1 }[event.key];
     const next = by === undefined ? -1 : (ways.findIndex(([id]) => id === way) + by + ways.length) % ways.length;
@@ -83,7 +83,7 @@ function Ways({ way, onChoose }: { readonly way: Way; readonly onChoose: (to: Wa
     event.currentTarget.querySelectorAll('button')[next]?.focus();
   };
   return (
-    <div class="choice" role="tablist" aria-label="How to log in" onKeyDown={step}>
+    <div class="choice" role="tablist" aria-label="Login method" onKeyDown={step}>
       {ways.map(([id, name]) => (
         <button
           key={id}
@@ -107,7 +107,7 @@ function WayFields({ way, mounts }: { readonly way: Way; readonly mounts: Fields
     <Field
       key={`${way} mount`}
       name="mount"
-      label="Mounted at"
+      label="Mount path"
       value={known?.replace(/\/$/, '') ?? way}
       isMono
       required
@@ -116,7 +116,7 @@ function WayFields({ way, mounts }: { readonly way: Way; readonly mounts: Fields
   if (way === 'oidc')
     return (
       <>
-        <Field key="role" name="role" label="Role" hint="Empty: the one that is set for everybody" autoFocus />
+        <Field key="role" name="role" label="Role" hint="Leave empty to use the default role" autoFocus />
         {mount}
       </>
     );
@@ -133,7 +133,7 @@ async function tokenFor(way: Way, field: (name: string) => string): Promise<stri
   if (way === 'token') return field('token');
   const auth = way === 'oidc' ? await loginAtProvider(field('mount'), field('role')) : await loginByPassword(field);
   const token = textOf(auth['client_token']);
-  if (token === '') throw new Error('the node answered without a token');
+  if (token === '') throw new Error('the login response contains no token');
   return token;
 }
 
@@ -142,13 +142,13 @@ async function loginByPassword(field: (name: string) => string): Promise<Fields>
   return (await ask(path, { method: 'POST', body: { password: field('password') } })).auth ?? {};
 }
 
-/** Mounts whose `listing_visibility` shows them to whoever is not logged in yet. */
+/** Fetches the auth mounts that `listing_visibility` exposes to unauthenticated users. */
 function useOpenMounts(): Fields {
   const [mounts, setMounts] = useState<Fields>({});
   useEffect(() => {
     ask('sys/internal/ui/mounts').then(
       ({ data }) => setMounts(fieldsOf(data['auth'])),
-      // Then everybody types where theirs is.
+      // Ignore the failure: the user can still enter the mount path.
       () => undefined,
     );
   }, []);

@@ -9,7 +9,7 @@ import { go, linkTo } from '../place.ts';
 
 const firstRule = 'path "secret/data/team/*" {\n  capabilities = ["read"]\n}\n';
 
-/** An empty name: a new one. */
+/** Page that edits a policy, or creates one if `name` is empty. */
 export function PolicyPage({ name }: { readonly name: string }): JSX.Element {
   const session = useSession();
   const path = `sys/policies/acl/${encodeURIComponent(name)}`;
@@ -18,7 +18,7 @@ export function PolicyPage({ name }: { readonly name: string }): JSX.Element {
   );
   return (
     <>
-      <nav class="trail" aria-label="Where this is">
+      <nav class="trail" aria-label="Breadcrumb">
         <a href={linkTo('access')}>Access</a>
         <span>{name === '' ? 'New policy' : name}</span>
       </nav>
@@ -34,11 +34,11 @@ function Editor({ name, was }: { readonly name: string; readonly was: string }):
   const session = useSession();
   const [text, setText] = useState(was);
   const [isRemoving, setRemoving] = useState(false);
-  if (name === 'root') return <p>Whoever has it may do everything. It has no rules, and can't be changed.</p>;
+  if (name === 'root') return <p>The root policy grants all permissions. It has no rules and cannot be changed.</p>;
   return (
     <>
       <ActionForm
-        doIt={name === '' ? 'Make it' : 'Save'}
+        doIt={name === '' ? 'Create' : 'Save'}
         onSubmit={async (field) => {
           const called = name === '' ? field('name').trim() : name;
           await session.ask(`sys/policies/acl/${encodeURIComponent(called)}`, {
@@ -58,7 +58,7 @@ function Editor({ name, was }: { readonly name: string; readonly was: string }):
       )}
       {isRemoving ? (
         <Dialog title={`Delete ${name}?`} onClose={() => setRemoving(false)}>
-          <p>Tokens that have it keep its name, and lose what it allows at once.</p>
+          <p>Tokens with this policy keep its name but immediately lose the permissions that it grants.</p>
           <ActionForm
             doIt="Delete"
             isDangerous
@@ -74,7 +74,7 @@ function Editor({ name, was }: { readonly name: string; readonly was: string }):
   );
 }
 
-/** A text area whose letters are clear, over the same text in colours. */
+/** Editor that overlays a transparent textarea on a syntax-highlighted copy of its text. */
 function CodeBox({
   text,
   onChange,

@@ -4,14 +4,14 @@ import { useSession } from '../api/session.ts';
 import { refusalOf } from '../api/use-read.ts';
 import { Trouble } from '../components/notices.tsx';
 
-const idle = { isSaving: false, trouble: '' };
+const idle = { isSaving: false, errorMessage: '' };
 
-/** The whole state in one file, sealed as it is on disk. */
+/** Renders a button that downloads an encrypted snapshot of the cluster state. */
 export function SaveSnapshot(): JSX.Element {
   const { token } = useSession();
-  const [state, setState] = useState<{ readonly isSaving: boolean; readonly trouble: string }>(idle);
+  const [state, setState] = useState<{ readonly isSaving: boolean; readonly errorMessage: string }>(idle);
   const save = async (): Promise<void> => {
-    setState({ isSaving: true, trouble: '' });
+    setState({ isSaving: true, errorMessage: '' });
     try {
       const response = await fetch('/v1/sys/storage/raft/snapshot', {
         headers: { 'X-Vault-Token': token },
@@ -19,7 +19,7 @@ export function SaveSnapshot(): JSX.Element {
       });
       if (!response.ok)
         throw new Error(
-          response.status === 403 ? 'your policies do not allow it' : `the node answered ${response.status}`,
+          response.status === 403 ? 'permission denied' : `request failed with status ${response.status}`,
         );
       const link = document.createElement('a');
       link.href = URL.createObjectURL(await response.blob());
@@ -28,17 +28,17 @@ export function SaveSnapshot(): JSX.Element {
       URL.revokeObjectURL(link.href);
       setState(idle);
     } catch (error) {
-      setState({ isSaving: false, trouble: refusalOf(error).message });
+      setState({ isSaving: false, errorMessage: refusalOf(error).message });
     }
   };
   return (
     <section>
       <h2>Snapshot</h2>
-      <p>Everything that the cluster knows, in one file. Only this cluster's seals open it. Keep it elsewhere.</p>
+      <p>A snapshot contains all cluster data. Only this cluster's seals can decrypt it. Store it outside the cluster.</p>
       <button type="button" disabled={state.isSaving} onClick={() => void save()}>
         {state.isSaving ? 'Saving …' : 'Save a snapshot'}
       </button>
-      <Trouble text={state.trouble} />
+      <Trouble text={state.errorMessage} />
     </section>
   );
 }

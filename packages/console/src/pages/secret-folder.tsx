@@ -7,7 +7,7 @@ import { ActionForm, Dialog, Field } from '../components/forms.tsx';
 import { Empty, Reading, Refused } from '../components/notices.tsx';
 import { go, linkTo } from '../place.ts';
 
-/** A folder of tens of thousands is shown in steps, so that the page answers at once. */
+/** Number of names rendered at a time, to keep large folders responsive. */
 const shownAtOnce = 400;
 
 export function Folder({ mount, folder }: { readonly mount: KvMount; readonly folder: string }): JSX.Element {
@@ -31,7 +31,7 @@ export function Folder({ mount, folder }: { readonly mount: KvMount; readonly fo
       {names.kind === 'reading' ? <Reading what="names" /> : null}
       {names.kind === 'read' && all.length === 0 ? (
         <Empty title="This folder is empty">
-          <p>The first secret makes it.</p>
+          <p>Create a secret to get started.</p>
         </Empty>
       ) : null}
       {all.length > 12 ? (
@@ -92,7 +92,7 @@ function NewSecret({
   return (
     <Dialog title="New secret" onClose={onClose}>
       <ActionForm
-        doIt="Go on"
+        doIt="Continue"
         onCancel={onClose}
         onSubmit={async (field) => {
           const name = field('name').replace(/^\/+|\/+$/g, '');
@@ -102,8 +102,8 @@ function NewSecret({
       >
         <Field
           name="name"
-          label={`Name below ${mount.path}/${folder}`}
-          hint="A slash makes a folder"
+          label={`Name in ${mount.path}/${folder}`}
+          hint="Use slashes to create folders"
           isMono
           required
           autoFocus

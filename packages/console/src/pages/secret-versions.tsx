@@ -64,7 +64,7 @@ function Made({ version }: { readonly version: Version }): JSX.Element {
   );
 }
 
-/** Bring back what was deleted, or delete just this version. */
+/** Button that deletes or undeletes one version. */
 function Changes({
   mount,
   name,
@@ -86,10 +86,10 @@ function Changes({
       <button
         type="button"
         class="quiet"
-        aria-label={`${isDeleted ? 'Bring back' : 'Delete'} version ${version.number}`}
+        aria-label={`${isDeleted ? 'Undelete' : 'Delete'} version ${version.number}`}
         onClick={() => void change().catch((error: unknown) => setTrouble(refusalOf(error).message))}
       >
-        {isDeleted ? 'Bring back' : 'Delete'}
+        {isDeleted ? 'Undelete' : 'Delete'}
       </button>
     </>
   );
@@ -101,7 +101,7 @@ interface SideBySideProps {
   readonly versions: readonly [number, number];
 }
 
-/** Two versions, field by field. What differs is seen without showing a value. */
+/** Compares two versions field by field. Values are masked by default. */
 function SideBySide({ mount, name, versions: [older, newer] }: SideBySideProps): JSX.Element {
   const session = useSession();
   const [isShown, setShown] = useState(false);
@@ -121,7 +121,7 @@ function SideBySide({ mount, name, versions: [older, newer] }: SideBySideProps):
       <table class="compared">
         <caption>
           <span>
-            What changed from version {older} to {newer}
+            Changes from version {older} to {newer}
           </span>
           <button type="button" class="quiet" aria-pressed={isShown} onClick={() => setShown(!isShown)}>
             {isShown ? 'Hide values' : 'Show values'}

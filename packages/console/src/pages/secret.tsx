@@ -29,7 +29,7 @@ interface SecretProps {
 
 const noHistory: SecretHistory = { versions: [], current: 0, customMetadata: {} };
 
-/** One secret: its value, hidden; its versions; what can be done with it. */
+/** Page that shows a secret's masked value, versions and actions. */
 export function SecretPage({ mount, name, query }: SecretProps): JSX.Element {
   const here = linkTo('secrets', [mount.path, ...name.split('/')]);
   const version = Number(query.get('version') ?? 0) || undefined;
@@ -60,13 +60,13 @@ export function SecretPage({ mount, name, query }: SecretProps): JSX.Element {
         <span class="buttons">
           {isThere ? <Copy text={commandFor(mount, name)} what="Copy command" /> : null}
           <a class="button" href={`${here}?edit=yes`}>
-            {isThere ? 'Edit' : 'Make it'}
+            {isThere ? 'Edit' : 'Create'}
           </a>
           {isThere ? (
             <Remove
               mount={mount}
               name={name}
-              // Only if the newest version is known to be deleted: not if an old one is, or if one may not see it.
+              // True only if the latest version is known to be deleted. An unreadable or older version does not count.
               isGone={value.kind === 'read' && given === undefined && shown === about.current}
               onDone={refresh}
             />
@@ -85,7 +85,7 @@ export function SecretPage({ mount, name, query }: SecretProps): JSX.Element {
 
 interface ReadSecret {
   readonly history: Read<SecretHistory>;
-  /** Undefined: this version is deleted, or there is none. */
+  /** The value is undefined if the version is deleted or does not exist. */
   readonly value: Read<KvValue | undefined>;
   readonly refresh: () => void;
 }
@@ -93,7 +93,7 @@ interface ReadSecret {
 function useSecret(mount: KvMount, name: string, version: number | undefined): ReadSecret {
   const session = useSession();
   const [history, again] = useRead(`history ${name}`, async (signal) =>
-    // Who may read a secret may not always see its history.
+    // Permission to read a secret does not imply permission to read its metadata.
     mount.isVersioned ? await historyOf(session, mount, name, signal).catch(orElse(noHistory, 403, 404)) : noHistory,
   );
   const current = history.kind === 'read' ? history.value.current : 0;
@@ -115,11 +115,11 @@ function orElse<T>(value: T, ...statuses: readonly number[]): (error: unknown) =
 function Value({ fields, version }: { readonly fields: Fields | undefined; readonly version: number }): JSX.Element {
   if (fields === undefined)
     return (
-      <Empty title={version === 0 ? 'There is no such secret' : `Version ${version} is deleted`}>
+      <Empty title={version === 0 ? 'Secret not found' : `Version ${version} is deleted`}>
         <p>
           {version === 0
-            ? 'Nobody has written it yet.'
-            : 'As long as it is not destroyed, it can be brought back below.'}
+            ? 'No secret has been written at this path.'
+            : 'You can undelete it below unless it has been destroyed.'}
         </p>
       </Empty>
     );
@@ -171,11 +171,11 @@ function Remove({ mount, name, isGone, onDone }: RemoveProps): JSX.Element {
         Delete
       </button>
       {isAsking ? (
-        <Dialog title={forGood ? `Delete ${name} for good?` : `Delete ${name}?`} onClose={close}>
+        <Dialog title={forGood ? `Permanently delete ${name}?` : `Delete ${name}?`} onClose={close}>
           <p>
             {forGood
-              ? 'The secret and all that is known of it go. Nobody can bring them back.'
-              : 'Whoever asks for it finds nothing from now on. It can be brought back from its versions.'}
+              ? 'This deletes the secret with all its versions and metadata. It cannot be undone.'
+              : 'Clients can no longer read the latest version. You can undelete it from the version list.'}
           </p>
           <ActionForm
             doIt="Delete"

@@ -7,7 +7,7 @@ import { linkTo, type Place } from '../place.ts';
 import { Folder } from './secret-folder.tsx';
 import { SecretPage } from './secret.tsx';
 
-/** `#/secrets`, `#/secrets/MOUNT/folder/`, `#/secrets/MOUNT/folder/name`. */
+/** Renders `#/secrets`, `#/secrets/MOUNT/folder/` and `#/secrets/MOUNT/folder/name`. */
 export function Secrets({ parts, query }: Place): JSX.Element {
   const [mountPath, ...rest] = parts;
   if (mountPath === undefined || mountPath === '') return <Mounts />;
@@ -40,11 +40,11 @@ function InMount({
   );
 }
 
-/** Each folder above, as a link. */
+/** Renders a link to each ancestor folder. */
 function Trail({ mountPath, name }: { readonly mountPath: string; readonly name: string }): JSX.Element {
   const steps = name.split('/').filter((part) => part !== '');
   return (
-    <nav class="trail" aria-label="Where this is">
+    <nav class="trail" aria-label="Breadcrumb">
       <a href={linkTo('secrets')}>Secrets</a>
       <a href={linkTo('secrets', [mountPath, ''])}>{mountPath}</a>
       {steps.map((step, at) => {
@@ -73,8 +73,8 @@ function Mounts(): JSX.Element {
       {mounts.kind === 'refused' ? <Refused error={mounts.error} where="the mounts" /> : null}
       {mounts.kind === 'reading' ? <Reading what="the mounts" /> : null}
       {mounts.kind === 'read' && mounts.value.length === 0 ? (
-        <Empty title="You may see no place for secrets">
-          <p>An operator makes one, or gives your policies a path in one:</p>
+        <Empty title="No accessible KV mounts">
+          <p>Ask an operator to grant you access or to create a mount:</p>
           <pre>lockstep secrets enable -path=team kv-v2</pre>
         </Empty>
       ) : null}
@@ -85,7 +85,7 @@ function Mounts(): JSX.Element {
               <a class="row" href={linkTo('secrets', [path, ''])}>
                 <span class="name folder">{path}/</span>
                 <span class="about">{description}</span>
-                <span class="about">{isVersioned ? 'keeps versions' : 'keeps the newest value'}</span>
+                <span class="about">{isVersioned ? 'versioned' : 'unversioned'}</span>
               </a>
             </li>
           ))}

@@ -6,7 +6,7 @@ import { refusalOf } from '../api/use-read.ts';
 import { Field } from '../components/forms.tsx';
 import { Trouble } from '../components/notices.tsx';
 
-/** A node that is sealed shows nothing until enough shares have come. */
+/** Page that collects key shares until the node is unsealed. */
 export function Unseal({ status }: { readonly status: Fields }): JSX.Element {
   const [trouble, setTrouble] = useState('');
   const [progress, setProgress] = useState<number>();
@@ -35,13 +35,13 @@ export function Unseal({ status }: { readonly status: Fields }): JSX.Element {
     <main class="gate">
       <h1>This node is sealed</h1>
       <p>
-        It holds its data, and can read none of it until {needed} key shares were given. Other nodes may be at work.
+        It cannot decrypt its data until {needed} key shares are submitted. Other nodes may still be serving requests.
       </p>
       <Shares given={given} needed={needed} />
       <form onSubmit={(event) => void give(event)} autocomplete="off">
         <Field name="key" label="Key share" type="password" autoFocus required />
         <Trouble text={trouble} />
-        <button type="submit">Give this share</button>
+        <button type="submit">Submit share</button>
       </form>
     </main>
   );
@@ -70,8 +70,8 @@ function Shares({ given, needed }: { readonly given: number; readonly needed: nu
 function NotInitialised(): JSX.Element {
   return (
     <main class="gate">
-      <h1>This cluster is new</h1>
-      <p>It has no keys yet. Whoever makes them gets them once, in a terminal and not in a browser:</p>
+      <h1>This cluster is not initialized</h1>
+      <p>Initialize it from a terminal. The keys are shown only once:</p>
       <pre>lockstep operator init</pre>
     </main>
   );

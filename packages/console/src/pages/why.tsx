@@ -8,19 +8,21 @@ import { localTime } from '../components/time.tsx';
 import { linkTo } from '../place.ts';
 import { Highlighted } from './policy.tsx';
 
-/** Why a request was refused: the rules that matched, what was missing, the smallest rule that would allow it. */
+/**
+ * Explains a denied request: the matching rules, the missing capabilities and the narrowest rule that would allow it.
+ */
 export function Why({ id }: { readonly id: string }): JSX.Element {
   const session = useSession();
   const [told, setTold] = useState<Fields>();
   return (
     <>
-      <nav class="trail" aria-label="Where this is">
+      <nav class="trail" aria-label="Breadcrumb">
         <a href={linkTo('access')}>Access</a>
-        <span>Why was it refused?</span>
+        <span>Explain a denied request</span>
       </nav>
-      <h1>Why was it refused?</h1>
+      <h1>Explain a denied request</h1>
       <p>
-        A refusal ends with “lockstep policy explain” and an id. It is judged again, by the policies as they are now.
+        A permission error ends with “lockstep policy explain” and an ID. Enter the ID to evaluate the request against the current policies.
       </p>
       <ActionForm
         doIt="Explain"
@@ -29,7 +31,7 @@ export function Why({ id }: { readonly id: string }): JSX.Element {
           setTold((await session.ask('sys/policies/explain', { method: 'POST', body: { id: wanted } })).data);
         }}
       >
-        <Field name="id" label="The id in the refusal" value={id} isMono required autoFocus />
+        <Field name="id" label="ID from the error" value={id} isMono required autoFocus />
       </ActionForm>
       {told === undefined ? null : <Told told={told} />}
     </>
@@ -42,22 +44,22 @@ function Told({ told }: { readonly told: Fields }): JSX.Element {
   const suggested = textOf(told['suggested_rule']);
   return (
     <section class="panel" role="status">
-      <p class={isAllowed ? 'told yes' : 'told no'}>
+      <p class={isAllowed ? 'verdict yes' : 'verdict no'}>
         <code>{textOf(told['path'])}</code> {isAllowed ? 'It would be allowed now.' : textOf(told['reason'])}
       </p>
       <dl class="settings">
         <div>
-          <dt>Asked by</dt>
+          <dt>Requested by</dt>
           <dd>
             {textOf(told['display_name'])}, {localTime(Date.parse(textOf(told['refused_at'])))}
           </dd>
         </div>
         <div>
-          <dt>Needs</dt>
+          <dt>Required capability</dt>
           <dd class="mono">{listOf(told['needed_capabilities']).join(' or ')}</dd>
         </div>
         <div>
-          <dt>Its policies</dt>
+          <dt>Token policies</dt>
           <dd>
             {listOf(told['policies']).map((name) => (
               <a key={name} class="tag" href={linkTo('access', ['policy', name])}>
@@ -78,7 +80,7 @@ function Told({ told }: { readonly told: Fields }): JSX.Element {
       {suggested === '' || isAllowed ? null : (
         <>
           <h3>
-            The smallest rule that would allow it <Copy text={suggested} />
+            Suggested rule <Copy text={suggested} />
           </h3>
           <pre class="code">
             <Highlighted text={suggested} />

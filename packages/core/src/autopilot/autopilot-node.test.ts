@@ -27,14 +27,14 @@ const rules: AutopilotRules = {
   votersMin: 3,
 };
 
-/** One for all nodes of a test: whoever leads asks it. */
+/** Autopilot host shared by all nodes of a test cluster. */
 class Operators implements AutopilotHost {
   inForce: AutopilotRules | undefined;
   readonly stays = new Set<number>();
   heldByRestore: string | undefined;
   readonly begun: AutopilotStep[] = [];
   readonly outcomes: StepOutcome[] = [];
-  /** What is done with a step that is due: made at once where nothing else is said. */
+  /** Approves or rejects a step. The default approves immediately. */
   audit: (goOn: (mayBe: boolean) => void) => void = (goOn) => goOn(true);
 
   constructor(changes: Partial<AutopilotRules> = {}) {
@@ -60,14 +60,13 @@ function asked(nodes: TestNodes, by: TestNode): AutopilotOutcome {
   return outcome ?? expect.unreachable();
 }
 
-/** Those that don't lead. */
 function followers(nodes: TestNodes): readonly TestNode[] {
   const leader = nodes.leader();
   return nodes.running.filter(({ id }) => id !== leader.id);
 }
 
-describe('a learner', () => {
-  test('becomes a voter once it has been healthy for long enough, and not before', () => {
+describe('learner promotion', () => {
+  test('promotes a learner only after the stabilization time', () => {
     const operators = new Operators({ stableMs: 30_000 });
     const nodes = cluster(1, { autopilot: operators });
     joined(nodes, 2, { autopilot: operators });
@@ -81,7 +80,7 @@ describe('a learner', () => {
     ]);
   });
 
-  test('that is not meant to vote stays one', () => {
+  test('does not promote a permanent non-voter', () => {
     const operators = new Operators();
     operators.stays.add(2);
     const nodes = cluster(1, { autopilot: operators });
@@ -91,7 +90,7 @@ describe('a learner', () => {
     expect(operators.begun).toEqual([]);
   });
 
-  test('waits for a disk that has room, and for its time anew after that', () => {
+  test('waits for free disk space, then restarts the stabilization time', () => {
     const operators = new Operators();
     const nodes = cluster(1, { autopilot: operators });
     nodes.spaces.set(2, spaceOf('full'));
@@ -104,7 +103,7 @@ describe('a learner', () => {
     expect(nodes.time.nowMs - roomyMs).toBeGreaterThanOrEqual(rules.stableMs);
   });
 
-  test('is promoted by the next leader where the first is lost', () => {
+  test('continues on the next leader after a leader crash', () => {
     const operators = new Operators({ removesDead: false });
     const nodes = cluster(3, { autopilot: operators });
     joined(nodes, 4, { autopilot: operators });
@@ -114,8 +113,8 @@ describe('a learner', () => {
   });
 });
 
-describe('the dead', () => {
-  test('of five are removed one at a time, down to the least number of voters and not further', () => {
+describe('dead member removal', () => {
+  test('removes dead voters one at a time, down to votersMin', () => {
     const operators = new Operators();
     const nodes = cluster(5, { autopilot: operators });
     const [first, second, third] = followers(nodes).map(({ id }) => id);
@@ -136,7 +135,7 @@ describe('the dead', () => {
     expect(operators.begun).toHaveLength(2);
   });
 
-  test('stay where they may, and where the settings are not known', () => {
+  test('removes nothing if cleanup is disabled or the configuration is unavailable', () => {
     for (const operators of [new Operators({ removesDead: false }), new Operators()]) {
       const nodes = cluster(5, { autopilot: operators });
       if (operators.inForce?.removesDead === true) operators.inForce = undefined;
@@ -147,31 +146,31 @@ describe('the dead', () => {
     }
   });
 
-  test('stay while something holds autopilot back, and go after it', () => {
+  test('waits while autopilot is paused', () => {
     const operators = new Operators();
-    operators.heldByRestore = 'a restore is under way';
+    operators.heldByRestore = 'a restore is in progress';
     const nodes = cluster(5, { autopilot: operators });
     nodes.crash(followers(nodes)[0]?.id ?? 0);
     nodes.time.pass(3 * minuteMs);
     expect(operators.begun).toEqual([]);
-    expect(asked(nodes, nodes.leader())).toMatchObject({ condition: { heldBy: 'a restore is under way' } });
+    expect(asked(nodes, nodes.leader())).toMatchObject({ condition: { heldBy: 'a restore is in progress' } });
     operators.heldByRestore = undefined;
     nodes.until(() => membershipOf(nodes.leader()).voters.length === 4);
   });
 
-  test('are not those that the leader itself was cut off from', () => {
+  test('does not let a partitioned leader remove the majority', () => {
     const operators = new Operators();
     const nodes = cluster(5, { autopilot: operators });
     const leader = nodes.leader();
     nodes.cutOff.add(leader.id);
     nodes.time.pass(3 * minuteMs);
-    // It is the others' dead, and comes back as a stranger; of them none is gone.
+    // The majority removes only the partitioned leader.
     expect(membershipOf(nodes.leader()).voters).toEqual([1, 2, 3, 4, 5].filter((id) => id !== leader.id));
     expect(operators.begun).toMatchObject([{ kind: 'remove', node: leader.id }]);
     expect(membershipOf(leader).voters).toHaveLength(5);
   });
 
-  test('are not those that a paused process did not hear', () => {
+  test('does not count a process pause as lost contact', () => {
     const operators = new Operators();
     const nodes = cluster(3, { autopilot: operators });
     nodes.time.pass(10_000);
@@ -182,8 +181,8 @@ describe('the dead', () => {
   });
 });
 
-describe('a step that was begun', () => {
-  test('is not made when it is not due any more once it may be', () => {
+describe('a pending step', () => {
+  test('is dropped if it is no longer needed once approved', () => {
     const operators = new Operators();
     let goOn: ((mayBe: boolean) => void) | undefined;
     operators.audit = (go) => {
@@ -195,11 +194,11 @@ describe('a step that was begun', () => {
     operators.stays.add(2);
     goOn?.(true);
     nodes.until(() => operators.outcomes.length === 1);
-    expect(operators.outcomes).toEqual([{ kind: 'dropped', text: 'it is not due any more' }]);
+    expect(operators.outcomes).toEqual([{ kind: 'dropped', text: 'the step is no longer needed' }]);
     expect(membershipOf(nodes.get(1)).learners).toEqual([2]);
   });
 
-  test('is dropped where it may not be, or nobody says; it is tried again, after a rest', () => {
+  test('is dropped if rejected or timed out, and retried after a delay', () => {
     const operators = new Operators();
     operators.audit = (goOn) => goOn(false);
     const nodes = cluster(1, { autopilot: operators });
@@ -210,11 +209,11 @@ describe('a step that was begun', () => {
     nodes.until(() => operators.begun.length === 2);
     expect(nodes.time.nowMs - droppedMs).toBeGreaterThanOrEqual(autopilotRetryMs);
     nodes.time.pass(autopilotBeginMs + autopilotRetryMs + 2 * autopilotEveryMs);
-    expect(operators.outcomes[1]).toEqual({ kind: 'dropped', text: 'it was not begun in time' });
+    expect(operators.outcomes[1]).toEqual({ kind: 'dropped', text: 'the step timed out before it was proposed' });
     expect(membershipOf(nodes.get(1)).voters).toEqual([1]);
   });
 
-  test('is not made by a node that leads no more', () => {
+  test('is dropped after a leadership change', () => {
     const operators = new Operators();
     let goOn: ((mayBe: boolean) => void) | undefined;
     operators.audit = (go) => {
@@ -228,11 +227,11 @@ describe('a step that was begun', () => {
     nodes.until(() => nodes.leader().id !== before.id);
     goOn?.(true);
     nodes.until(() => operators.outcomes.length > 0);
-    expect(operators.outcomes[0]).toEqual({ kind: 'dropped', text: 'this node leads no more' });
+    expect(operators.outcomes[0]).toEqual({ kind: 'dropped', text: 'this node is no longer the leader' });
     expect(membershipOf(nodes.leader()).learners).toEqual([4]);
   });
 
-  test('gives way to an operator who was faster', () => {
+  test('is dropped if an operator changes the membership first', () => {
     const operators = new Operators();
     let goOn: ((mayBe: boolean) => void) | undefined;
     operators.audit = (go) => {
@@ -251,8 +250,8 @@ describe('a step that was begun', () => {
   });
 });
 
-describe('how the members are', () => {
-  test('is told by any node, in the leader’s words', () => {
+describe('autopilot state', () => {
+  test('returns the leader’s view on every node', () => {
     const operators = new Operators();
     const nodes = cluster(3, { autopilot: operators });
     const dead = followers(nodes)[0]?.id ?? NodeId(0);
@@ -271,7 +270,7 @@ describe('how the members are', () => {
     expect(condition.members.map(({ node }) => node)).toEqual([1, 2, 3]);
     for (const { node, ailment, term, stableMs, unheardMs } of condition.members) {
       if (node === dead) {
-        expect(ailment).toMatch(/^it was heard last \d+ ms ago, at most 10000 ms are healthy$/);
+        expect(ailment).toMatch(/^last contact was \d+ ms ago; the limit is 10000 ms$/);
         expect([term, stableMs]).toEqual([0, undefined]);
         expect(unheardMs).toBeGreaterThan(29_000);
       } else {
@@ -281,7 +280,7 @@ describe('how the members are', () => {
     }
   });
 
-  test('is refused by a leader that has no autopilot, and by one that can’t read its settings', () => {
+  test('is refused if the leader has no autopilot or cannot read its configuration', () => {
     const bare = cluster(1);
     expect(asked(bare, bare.get(1))).toMatchObject({
       kind: 'refused',
@@ -294,7 +293,7 @@ describe('how the members are', () => {
     expect(asked(nodes, nodes.get(1))).toMatchObject({ kind: 'refused', reason: 'not-ready' });
   });
 
-  test('counts a member that was added and never came from when it was added', () => {
+  test('measures lost contact from the join time for a member that never connected', () => {
     const operators = new Operators();
     const nodes = cluster(3, { autopilot: operators });
     nodes.time.pass(3 * minuteMs);

@@ -12,23 +12,26 @@ import { type AutopilotStep, nextStep } from './next-step.ts';
 import type { AutopilotRules } from './rules.ts';
 import { type MembersWatch, watchMembers } from './watch-members.ts';
 
-/** What came of a step: `dropped` before it was proposed, with nothing changed. */
+/** Result of an autopilot step. `dropped` means that the step was never proposed. */
 export type StepOutcome =
   | { readonly kind: 'changed'; readonly index: LogIndex }
   | { readonly kind: 'refused' | 'dropped'; readonly text: string }
   | { readonly kind: 'unknown' };
 
-/** The side of autopilot that knows the operators' settings, and tells what is done. */
+/** Callbacks through which autopilot reads its configuration and reports its steps. */
 export interface AutopilotHost {
-  /** The settings in force; undefined while this node can't tell (it is sealed, or its state is damaged). Asked at every look. */
+  /**
+   * Returns the current configuration, or undefined if this node is sealed or its state is corrupt. Called on every
+   * evaluation.
+   */
   readonly rules: () => AutopilotRules | undefined;
-  /** Whether a learner is meant to vote. */
+  /** Returns whether a learner is eligible for promotion. */
   readonly mayVote: (node: NodeId) => boolean;
-  /** Why nothing is to be changed now; undefined otherwise. */
+  /** Returns the reason why autopilot is paused, or undefined if it is not. */
   readonly heldBy: () => string | undefined;
-  /** A step is due. `goOn` is called once with whether it may be made: then it is weighed again, and made if it is due still. */
+  /** Requests approval for a step. Must call `proceed` once. An approved step is re-evaluated before it is proposed. */
   readonly begin: (step: AutopilotStep, goOn: (mayBe: boolean) => void) => void;
-  /** Called once for each step that was begun, unless the node stops meanwhile. */
+  /** Reports the outcome of each step passed to `begin`, unless the node stops first. */
   readonly ended: (step: AutopilotStep, outcome: StepOutcome) => void;
 }
 
@@ -40,7 +43,7 @@ export interface AutopilotOptions {
   readonly view: () => MembersView;
   readonly reportOf: ReportOf;
   readonly change: (ask: LeaderAsk & { readonly kind: 'change' }, done: (answer: LeaderAnswer) => void) => void;
-  /** Runs it in the next turn of the loop. */
+  /** Queues a callback for the next iteration of the driver loop. */
   readonly enter: (run: () => void) => void;
   readonly log: (event: string, fields: Readonly<Record<string, string | number | boolean>>) => void;
 }
@@ -53,8 +56,8 @@ interface UnderWay {
 }
 
 /**
- * The leader's loop: looks at the members, and makes one change at a time, each due by `nextStep` when it is begun and still when it is
- * proposed. On a node that doesn't lead it does nothing, and remembers nothing.
+ * Promotes stable learners and removes dead members, one change at a time. A step is proposed only if `planNextStep`
+ * selects it both before and after approval. Autopilot runs and keeps state only on the leader.
  */
 export class Autopilot {
   readonly #options: AutopilotOptions;
@@ -70,7 +73,7 @@ export class Autopilot {
     this.#changeRules = defaultRules(options.timings);
   }
 
-  /** Once for each tick. */
+  /** Evaluates the members periodically and starts the next step. Call once per tick. */
   tick(): void {
     const { core, clock } = this.#options;
     const nowMs = clock.nowMs();
@@ -82,12 +85,12 @@ export class Autopilot {
     if (due !== undefined && this.#underWay === undefined && nowMs >= this.#restUntilMs) this.#begin(due, nowMs);
   }
 
-  /** By the last look of this leader; undefined on other nodes, and where it can't tell. */
+  /** Cluster health at the last evaluation. Undefined on followers and while the configuration is unavailable. */
   get health(): ClusterHealth | undefined {
     return this.#health;
   }
 
-  /** How the members are, as this leader sees them; undefined where it can't tell. */
+  /** Returns each member's health, or undefined on followers and while the configuration is unavailable. */
   conditions(): readonly MemberCondition[] | undefined {
     const { core, clock } = this.#options;
     const nowMs = clock.nowMs();
@@ -101,7 +104,7 @@ export class Autopilot {
     }));
   }
 
-  /** Looks once more, and tells what is due by that. */
+  /** Updates member health and returns the next step, if any. */
   #look(nowMs: number): AutopilotStep | undefined {
     const { host, view: viewNow, reportOf } = this.#options;
     const rules = host.rules();
@@ -137,13 +140,13 @@ export class Autopilot {
     if (this.#underWay !== begun) return;
     const { core, clock, change, timings } = this.#options;
     const { step, term } = begun;
-    if (!mayBe) return this.#end({ kind: 'dropped', text: 'it could not be begun' });
+    if (!mayBe) return this.#end({ kind: 'dropped', text: 'the step could not be started' });
     if (core.role !== 'leader' || core.term !== term)
-      return this.#end({ kind: 'dropped', text: 'this node leads no more' });
+      return this.#end({ kind: 'dropped', text: 'this node is no longer the leader' });
     const nowMs = clock.nowMs();
     const due = this.#look(nowMs);
     if (due?.kind !== step.kind || due.node !== step.node || due.membershipIndex !== step.membershipIndex)
-      return this.#end({ kind: 'dropped', text: 'it is not due any more' });
+      return this.#end({ kind: 'dropped', text: 'the step is no longer needed' });
     const proposed = { ...begun, deadlineMs: nowMs + timings.forwardTimeoutMs, isProposed: true };
     this.#underWay = proposed;
     change(this.#changeFor(step), (answer) => {
@@ -161,7 +164,7 @@ export class Autopilot {
   #expire(nowMs: number): void {
     if (this.#underWay === undefined || nowMs < this.#underWay.deadlineMs) return;
     const { isProposed } = this.#underWay;
-    this.#end(isProposed ? { kind: 'unknown' } : { kind: 'dropped', text: 'it was not begun in time' });
+    this.#end(isProposed ? { kind: 'unknown' } : { kind: 'dropped', text: 'the step timed out before it was proposed' });
   }
 
   #end(outcome: StepOutcome): void {

@@ -1,30 +1,32 @@
 import type { NodeId } from '@lockstep/contract/ids';
 import type { Membership } from '../raft/types.ts';
 
-/** How one member is, as the leader's autopilot sees it. */
+/** Health of one member, as observed by the leader's autopilot. */
 export interface MemberCondition {
   readonly node: NodeId;
-  /** In lower case; empty of a healthy one. */
+  /** Lower-case reason why the member is unhealthy. Empty if it is healthy. */
   readonly ailment: string;
-  /** As it told lately; 0 where it told none. */
+  /** Term from the member's latest report, or 0 if there is no recent report. */
   readonly term: number;
-  /** For how long it has been healthy without a break; undefined of one that is not. */
+  /** Time for which the member has been continuously healthy. Undefined if it is unhealthy. */
   readonly stableMs: number | undefined;
-  /** For how long it has not been heard while this leader was looking. */
+  /** Time since the last contact, counted only while this leader was observing. */
   readonly unheardMs: number;
 }
 
-/** What the leader's autopilot knows. Why it changes nothing now is told in `heldBy`; empty where nothing stands against it. */
+/** State of the leader's autopilot. `heldBy` is the reason why it is paused, or empty if it is active. */
 export interface MembersCondition {
   readonly members: readonly MemberCondition[];
   readonly heldBy: string;
 }
 
-/** The cluster in two figures. */
 export interface ClusterHealth {
-  /** Of every member. */
+  /** Whether every member is healthy. */
   readonly isHealthy: boolean;
-  /** Healthy voters that may be lost before the rest is no quorum; of a joint membership, in the worse half. */
+  /**
+   * Number of healthy voters that can fail without losing quorum. In a joint configuration, the lower value of the two
+   * voter sets.
+   */
   readonly failureTolerance: number;
 }
 

@@ -3,12 +3,14 @@ import type { OwnReport } from '../members/member-reports.ts';
 import { healthOf, lagOf, type MembersView } from '../members/members-view.ts';
 import type { AutopilotRules } from './rules.ts';
 
-/** What a member has told about itself lately; undefined when it has told nothing, or nothing that counts. */
+/** Returns a member's latest status report, or undefined if it is missing, stale or untrusted. */
 export type ReportOf = (node: NodeId) => Pick<OwnReport, 'term' | 'disk'> | undefined;
 
 /**
- * What ails a member, in lower case; undefined of a healthy one. As hashicorp/raft-autopilot has it (heard lately, in the leader's term,
- * not far behind), and besides: it needs no snapshot, and its disk takes writes.
+ * Returns a lower-case reason why a member is unhealthy, or undefined if it is healthy.
+ *
+ * Applies the checks of hashicorp/raft-autopilot (last contact, term, log lag). The member must also need no snapshot
+ * and have free disk space.
  */
 export function ailmentOf(
   node: NodeId,
@@ -20,15 +22,15 @@ export function ailmentOf(
 ): string | undefined {
   const health = healthOf(view, node);
   const silentMs = health?.silentMs;
-  if (silentMs === undefined) return 'it has not been heard yet';
+  if (silentMs === undefined) return 'no contact yet';
   if (silentMs > rules.lastContactMs)
-    return `it was heard last ${silentMs} ms ago, at most ${rules.lastContactMs} ms are healthy`;
-  if (health?.isBehindLog !== false) return 'it is being sent a snapshot';
+    return `last contact was ${silentMs} ms ago; the limit is ${rules.lastContactMs} ms`;
+  if (health?.isBehindLog !== false) return 'receiving a snapshot';
   const lag = lagOf(view, node);
-  if (lag > rules.lagEntriesMax) return `it is ${lag} entries behind, at most ${rules.lagEntriesMax} are healthy`;
+  if (lag > rules.lagEntriesMax) return `${lag} entries behind; the limit is ${rules.lagEntriesMax}`;
   const report = reportOf(node);
-  if (report === undefined) return 'it has told nothing of itself lately that counts';
-  if (report.term !== view.term) return `it is in term ${report.term}, the leader in term ${view.term}`;
+  if (report === undefined) return 'no recent valid status report';
+  if (report.term !== view.term) return `term ${report.term} differs from the leader's term ${view.term}`;
   if (report.disk === 'full' || report.disk === 'exhausted') return `its disk is ${report.disk}`;
   return undefined;
 }

@@ -25,7 +25,7 @@ const rules: AutopilotRules = {
 };
 
 interface Seen {
-  /** Undefined: never. */
+  /** Time since the last contact. Undefined means no contact yet. */
   readonly silentMs?: number | undefined;
   readonly lag?: number;
   readonly term?: number;
@@ -45,7 +45,7 @@ interface Sketch {
 
 const dead: Seen = { silentMs: 25 * hourMs };
 
-/** Node 1 leads, in term 3, by the membership of entry 7. */
+/** Builds a view with node 1 as leader in term 3, and membership index 7. */
 function viewOf({ voters, learners = [], outgoing = [], seen = {}, ...more }: Sketch): MembersView {
   const nodes = [...new Set([...voters, ...outgoing, ...learners])].toSorted((a, b) => a - b);
   return {
@@ -72,7 +72,7 @@ function viewOf({ voters, learners = [], outgoing = [], seen = {}, ...more }: Sk
   };
 }
 
-/** As a leader finds them that has been looking for `watchedMs`, at members that were so all the time. */
+/** Returns the health history after observing unchanged members for `watchedMs`. */
 function watched(sketch: Sketch, watchedMs: number, by: AutopilotRules = rules): MembersWatch {
   const reportOf = (node: number): Pick<OwnReport, 'term' | 'disk'> | undefined => {
     const { term = 3, disk = 'ok', tellsNothing = false } = sketch.seen?.[node] ?? {};
@@ -80,7 +80,7 @@ function watched(sketch: Sketch, watchedMs: number, by: AutopilotRules = rules):
   };
   const of = { view: viewOf(sketch), reportOf, rules: by };
   const first = watchMembers(undefined, of, nowMs - watchedMs);
-  // What is between the looks is of no account here.
+  // Skip the intermediate evaluations.
   return watchMembers({ ...first, atMs: nowMs - 1_000 }, of, nowMs);
 }
 
@@ -102,58 +102,58 @@ function due(
 const four: Sketch = { voters: [1, 2, 3], learners: [4] };
 const five: Sketch = { voters: [1, 2, 3, 4, 5] };
 
-describe('nothing is due', () => {
+describe('plans no step', () => {
   test.each<[string, AutopilotStep | undefined]>([
-    ['where all is well', due(five)],
+    ['for a healthy cluster', due(five)],
     ['before an entry of the term is committed', due({ ...four, isReady: false })],
-    ['while a change is under way', due({ ...four, isChangePending: true })],
+    ['while a change is pending', due({ ...four, isChangePending: true })],
     ['in a joint configuration', due({ ...four, outgoing: [1, 2, 5] })],
-    ['for a learner that is not meant to vote', due(four, {}, { stays: [4] })],
-    ['for a learner that was healthy for a moment less than it must be', due(four, {}, { watchedMs: 9_999 })],
+    ['for a permanent non-voter', due(four, {}, { stays: [4] })],
+    ['for a learner just short of the stabilization time', due(four, {}, { watchedMs: 9_999 })],
     ['for a learner that is one entry too far behind', due({ ...four, seen: { 4: { lag: 1_001 } } })],
     [
-      'for a learner further behind than any voter may begin',
+      'for a learner beyond the general promotion lag limit',
       due({ ...four, seen: { 4: { lag: 1_001 } } }, { lagEntriesMax: 5_000 }),
     ],
     ['for a learner that is being sent a snapshot', due({ ...four, seen: { 4: { isBehindLog: true } } })],
     ['for a learner in another term', due({ ...four, seen: { 4: { term: 2 } } })],
     ['for a learner whose disk is full', due({ ...four, seen: { 4: { disk: 'full' } } })],
-    ['for a learner that tells nothing of itself', due({ ...four, seen: { 4: { tellsNothing: true } } })],
+    ['for a learner without a status report', due({ ...four, seen: { 4: { tellsNothing: true } } })],
     [
-      'for a learner that was never heard',
+      'for a learner that never connected',
       due({ ...four, seen: { 4: { silentMs: undefined } } }, { removesDead: false }),
     ],
-    ['for a learner while the voters are no quorum', due({ ...four, seen: { 2: dead, 3: dead } })],
-    ['for the dead where they may stay', due({ ...five, seen: { 5: dead } }, { removesDead: false })],
-    ['for one that was silent just as long as it may be', due({ ...five, seen: { 5: { silentMs: 24 * hourMs } } })],
-    ['for the dead of before this leader looked', due({ ...five, seen: { 5: dead } }, {}, { watchedMs: 24 * hourMs })],
-    ['for the dead where too few voters would be left', due({ ...five, seen: { 5: dead } }, { votersMin: 5 })],
-    ['for a dead voter of three, of which three are to be kept', due({ voters: [1, 2, 3], seen: { 3: dead } })],
-    ['for the dead where the healthy are no quorum before', due({ ...five, seen: { 3: dead, 4: dead, 5: dead } })],
-    ['where the healthy would be no quorum after', due({ voters: [1, 2, 3, 4], seen: { 3: { term: 2 }, 4: dead } })],
-    ['for the only node, whatever ails it', due({ voters: [1], seen: { 1: { disk: 'exhausted' } } }, { votersMin: 1 })],
+    ['for a learner while there is no healthy quorum', due({ ...four, seen: { 2: dead, 3: dead } })],
+    ['for a dead member if cleanup is disabled', due({ ...five, seen: { 5: dead } }, { removesDead: false })],
+    ['for a member exactly at the dead threshold', due({ ...five, seen: { 5: { silentMs: 24 * hourMs } } })],
+    ['for downtime that this leader did not observe', due({ ...five, seen: { 5: dead } }, {}, { watchedMs: 24 * hourMs })],
+    ['for a dead voter if fewer than votersMin would remain', due({ ...five, seen: { 5: dead } }, { votersMin: 5 })],
+    ['for one dead voter of three if votersMin is 3', due({ voters: [1, 2, 3], seen: { 3: dead } })],
+    ['without a healthy quorum before the removal', due({ ...five, seen: { 3: dead, 4: dead, 5: dead } })],
+    ['without a healthy quorum after the removal', due({ voters: [1, 2, 3, 4], seen: { 3: { term: 2 }, 4: dead } })],
+    ['for the only node, even if it is unhealthy', due({ voters: [1], seen: { 1: { disk: 'exhausted' } } }, { votersMin: 1 })],
   ])('%s', (_, step) => {
     expect(step).toBeUndefined();
   });
 });
 
-describe('one step is due', () => {
+describe('plans one step', () => {
   test.each<[string, AutopilotStep | undefined, { readonly kind: string; readonly node: number }]>([
-    ['a learner that was healthy long enough', due(four, {}, { watchedMs: 10_000 }), { kind: 'promote', node: 4 }],
-    ['at the bound of what is behind', due({ ...four, seen: { 4: { lag: 1_000 } } }), { kind: 'promote', node: 4 }],
-    ['the first of two learners', due({ ...four, learners: [4, 5] }), { kind: 'promote', node: 4 }],
-    ['at once where no time is asked', due(four, { stableMs: 0 }, { watchedMs: 1_000 }), { kind: 'promote', node: 4 }],
-    ['a second voter for a lone one', due({ voters: [1], learners: [2] }), { kind: 'promote', node: 2 }],
-    ['the ready before the dead', due({ ...five, learners: [6], seen: { 5: dead } }), { kind: 'promote', node: 6 }],
-    ['a dead voter of five', due({ ...five, seen: { 5: dead } }), { kind: 'remove', node: 5 }],
+    ['promotes a stable learner', due(four, {}, { watchedMs: 10_000 }), { kind: 'promote', node: 4 }],
+    ['promotes a learner exactly at the lag limit', due({ ...four, seen: { 4: { lag: 1_000 } } }), { kind: 'promote', node: 4 }],
+    ['promotes the first of two learners', due({ ...four, learners: [4, 5] }), { kind: 'promote', node: 4 }],
+    ['promotes immediately if stableMs is 0', due(four, { stableMs: 0 }, { watchedMs: 1_000 }), { kind: 'promote', node: 4 }],
+    ['promotes a second voter', due({ voters: [1], learners: [2] }), { kind: 'promote', node: 2 }],
+    ['promotes before removing', due({ ...five, learners: [6], seen: { 5: dead } }), { kind: 'promote', node: 6 }],
+    ['removes one dead voter of five', due({ ...five, seen: { 5: dead } }), { kind: 'remove', node: 5 }],
     [
-      'a dead learner before a dead voter',
+      'removes a dead learner before a dead voter',
       due({ ...five, learners: [6], seen: { 2: dead, 6: dead } }),
       { kind: 'remove', node: 6 },
     ],
-    ['a learner that never came', due({ ...four, seen: { 4: { silentMs: undefined } } }), { kind: 'remove', node: 4 }],
+    ['removes a learner that never connected', due({ ...four, seen: { 4: { silentMs: undefined } } }), { kind: 'remove', node: 4 }],
     [
-      'the longest dead of two voters',
+      'removes the voter with the oldest last contact first',
       due({ ...five, seen: { 2: { silentMs: 26 * hourMs }, 3: { silentMs: 27 * hourMs } } }),
       { kind: 'remove', node: 3 },
     ],
@@ -163,12 +163,12 @@ describe('one step is due', () => {
   });
 });
 
-describe('a watch begins anew', () => {
+describe('the health history resets', () => {
   const sketch: Sketch = { ...four, seen: { 3: dead } };
   const of = { view: viewOf(sketch), reportOf: () => ({ term: 3, disk: 'ok' as const }), rules };
   const before = watched(sketch, 50 * hourMs);
 
-  test('after a pause in which nobody looked, and not before', () => {
+  test('only after a gap longer than the limit', () => {
     const goesOn = watchMembers(before, of, before.atMs + autopilotGapMsMax);
     expect(goesOn.sinceMs).toBe(before.sinceMs);
     const anew = watchMembers(before, of, before.atMs + autopilotGapMsMax + 1);
@@ -184,7 +184,7 @@ describe('a watch begins anew', () => {
     expect(watchMembers(before, { ...of, view }, before.atMs + 1_000)).toMatchObject({ sinceMs: before.atMs + 1_000 });
   });
 
-  test('for a member that was ill in between', () => {
+  test('for a member that was temporarily unhealthy', () => {
     const ill = watchMembers(
       before,
       { ...of, view: viewOf({ ...sketch, seen: { 4: { lag: 2_000 } } }) },
@@ -221,9 +221,9 @@ const sketches: fc.Arbitrary<Sketch> = fc
   )
   .map(([others, all]) => {
     const nodes = ['voter', ...others].map((role, at) => ({ role, node: at + 1 }));
-    const of = (role: string): readonly number[] => nodes.flatMap((one) => (one.role === role ? [one.node] : []));
+    const withRole = (role: string): readonly number[] => nodes.flatMap((one) => (one.role === role ? [one.node] : []));
     const byNode = Object.fromEntries(all.map((one, at) => [at + 1, one]));
-    return { voters: of('voter'), learners: of('learner'), seen: byNode };
+    return { voters: withRole('voter'), learners: withRole('learner'), seen: byNode };
   });
 const anyRules: fc.Arbitrary<AutopilotRules> = fc.record({
   lastContactMs: fc.constantFrom(1_000, 10_000, 100 * hourMs),
@@ -234,7 +234,7 @@ const anyRules: fc.Arbitrary<AutopilotRules> = fc.record({
   votersMin: fc.constantFrom(0, 1, 3, 5),
 });
 
-test('whatever the members are like, the healthy voters are a quorum before and after the step, and it keeps to the settings', () => {
+test('every step preserves a healthy quorum and respects the configuration', () => {
   fc.assert(
     fc.property(
       sketches,
@@ -257,25 +257,25 @@ test('whatever the members are like, the healthy voters are a quorum before and 
         );
         if (made.kind !== 'changed') throw new Error(made.rule);
         const watch = watched(sketch, watchedMs, by);
-        const of = (one: number): MembersWatch['members'][number] => {
+        const getMember = (one: number): MembersWatch['members'][number] => {
           const found = watch.members.find((member) => member.node === one);
           if (found === undefined) throw new Error(`node ${one} is not watched`);
           return found;
         };
         for (const { voters } of [view.membership, made.membership]) {
-          const healthy = voters.filter((voter) => of(voter).ailment === undefined);
+          const healthy = voters.filter((voter) => getMember(voter).ailment === undefined);
           expect(2 * healthy.length).toBeGreaterThan(voters.length);
         }
         expect(node).not.toBe(view.leader);
         if (kind === 'promote') {
           expect(view.membership.learners).toContain(node);
           expect(stays).not.toContain(node);
-          expect(watch.atMs - (of(node).healthyMs ?? watch.atMs + 1)).toBeGreaterThanOrEqual(by.stableMs);
+          expect(watch.atMs - (getMember(node).healthyMs ?? watch.atMs + 1)).toBeGreaterThanOrEqual(by.stableMs);
           return;
         }
         expect(by.removesDead).toBe(true);
-        expect(of(node).ailment).toBeDefined();
-        expect(watch.atMs - of(node).heardMs).toBeGreaterThan(by.deadMs);
+        expect(getMember(node).ailment).toBeDefined();
+        expect(watch.atMs - getMember(node).heardMs).toBeGreaterThan(by.deadMs);
         if (view.membership.voters.includes(node))
           expect(made.membership.voters.length).toBeGreaterThanOrEqual(by.votersMin);
       },
@@ -284,7 +284,7 @@ test('whatever the members are like, the healthy voters are a quorum before and 
   );
 });
 
-test('the healthy get somewhere: among the cases of the property above are many of either step', () => {
+test('the generated clusters cover both promotions and removals', () => {
   const steps = fc
     .sample(sketches, { numRuns: 600, seed: 7 })
     .map((sketch) => due(sketch, { stableMs: 0, votersMin: 1 }));

@@ -6,12 +6,12 @@ import type { MembershipStep } from '../raft/types.ts';
 import type { AutopilotRules } from './rules.ts';
 import type { MembersWatch, WatchedMember } from './watch-members.ts';
 
-/** One change that autopilot would make, of one member, to the membership of that entry. */
+/** A planned promotion or removal. It is valid only for the membership at `membershipIndex`. */
 export interface AutopilotStep {
   readonly kind: 'promote' | 'remove';
   readonly node: NodeId;
   readonly membershipIndex: LogIndex;
-  /** In lower case. */
+  /** Lower-case explanation of the step. */
   readonly reason: string;
 }
 
@@ -19,17 +19,18 @@ export interface AutopilotCase {
   readonly view: MembersView;
   readonly watch: MembersWatch;
   readonly rules: AutopilotRules;
-  /** What every change is held to. */
+  /** Safety rules that apply to every membership change. */
   readonly changeRules: ChangeRules;
-  /** Whether a learner is meant to vote. */
+  /** Returns whether a learner is eligible for promotion. */
   readonly mayVote: (node: NodeId) => boolean;
 }
 
 /**
- * The one change that is due, if any: a function of what the leader knows. Learners that are meant to vote and have been healthy for
- * long enough come first, then the dead, learners before voters and the longest dead before others (the order of
- * hashicorp/raft-autopilot). Never the leader, never while another change is under way, and never a change before or after which the
- * healthy voters would be no quorum.
+ * Returns the next membership change, if any. This is a pure function.
+ *
+ * Uses the order of hashicorp/raft-autopilot: promote stable learners, remove dead learners, then remove dead voters,
+ * oldest last contact first. It never removes the leader, waits for pending changes, and requires a healthy quorum
+ * before and after the change.
  */
 export function nextStep(of: AutopilotCase): AutopilotStep | undefined {
   const { view } = of;
@@ -48,7 +49,7 @@ function nextPromotion(of: AutopilotCase): AutopilotStep | undefined {
     .find(({ node }) => isAllowed(of, { kind: 'add-voter', node }, 1) && isQuorum(of, [...voters, node]));
   if (ready === undefined) return undefined;
   const { node, stableMs } = ready;
-  const reason = `node ${node} has been healthy for ${Math.round(stableMs)} ms, and is meant to vote`;
+  const reason = `node ${node} has been healthy for ${Math.round(stableMs)} ms and is eligible for promotion`;
   return { kind: 'promote', node, membershipIndex: indexOf(view.membership), reason };
 }
 
@@ -64,7 +65,7 @@ function nextRemoval(of: AutopilotCase): AutopilotStep | undefined {
     .find((member) => mayRemove(of, member));
   if (gone === undefined) return undefined;
   const { node, silentMs } = gone;
-  const reason = `node ${node} has not been heard for ${Math.round(silentMs)} ms, more than the ${rules.deadMs} ms of the dead`;
+  const reason = `node ${node} has been unreachable for ${Math.round(silentMs)} ms; the limit is ${rules.deadMs} ms`;
   return { kind: 'remove', node, membershipIndex: indexOf(view.membership), reason };
 }
 
@@ -75,7 +76,7 @@ function mayRemove(of: AutopilotCase, { node, ailment }: WatchedMember): boolean
   return left.length === voters.length || (left.length >= of.rules.votersMin && isQuorum(of, left));
 }
 
-/** As every change is held to it, an operator's as well. */
+/** Applies the same validation as for an operator's membership change. */
 function isAllowed({ view, changeRules }: AutopilotCase, step: MembershipStep, votersMin: number): boolean {
   const rules = { ...changeRules, ifMembershipIndex: undefined, votersMin };
   return planChange(view, { steps: [step], members: [] }, rules).refusals.length === 0;

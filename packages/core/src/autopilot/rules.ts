@@ -1,14 +1,14 @@
-/** What autopilot goes by: the operators' settings. */
+/** Autopilot configuration, set by operators. */
 export interface AutopilotRules {
-  /** A member that was silent for longer is not healthy. */
+  /** Maximum time since the last contact for a healthy member. */
   readonly lastContactMs: number;
-  /** A member that is this many entries behind is healthy still. */
+  /** Maximum number of entries by which a healthy member may trail the leader. */
   readonly lagEntriesMax: number;
-  /** A learner is promoted once it has been healthy for so long without a break. */
+  /** Time for which a learner must be continuously healthy before promotion. */
   readonly stableMs: number;
-  /** Members that were silent for longer than `deadMs` are removed. */
+  /** Whether to remove members that are unreachable for longer than `deadMs`. */
   readonly removesDead: boolean;
   readonly deadMs: number;
-  /** No voter is removed that would leave fewer voters than that. */
+  /** Minimum number of voters that must remain after a removal. */
   readonly votersMin: number;
 }

@@ -5,7 +5,7 @@ import { membersOf } from '../raft/membership.ts';
 import { ailmentOf, type ReportOf } from './judge-member.ts';
 import type { AutopilotRules } from './rules.ts';
 
-/** What one leader has seen of the members, without a break in its looking. Times are of its monotonic clock. */
+/** Member health over one leader's uninterrupted observation period. Times use the leader's monotonic clock. */
 export interface MembersWatch {
   readonly term: Term;
   readonly sinceMs: number;
@@ -15,17 +15,17 @@ export interface MembersWatch {
 
 export interface WatchedMember {
   readonly node: NodeId;
-  /** In lower case; undefined of a healthy one. */
+  /** Lower-case reason why the member is unhealthy. Undefined if it is healthy. */
   readonly ailment: string | undefined;
-  /** Since when it has been healthy at every look. */
+  /** Time since which the member has been continuously healthy. */
   readonly healthyMs: number | undefined;
-  /** When it was heard last; not before the watch began, so that nobody is called dead for what nobody saw. */
+  /** Time of the last contact, clamped to the start of the history so that unobserved time never counts as downtime. */
   readonly heardMs: number;
 }
 
 /**
- * Looks at the members once more. A new term, and a pause in which nobody looked, begin the watch anew: what the leader did not see
- * itself counts neither for a member nor against it.
+ * Re-evaluates every member's health. A new term or a long gap between evaluations resets the history, because only
+ * time that this leader observed may count.
  */
 export function watchMembers(
   before: MembersWatch | undefined,
@@ -40,7 +40,7 @@ export function watchMembers(
     const known = goesOn ? before.members.find((member) => member.node === node) : undefined;
     const { silentMs } = healthOf(view, node) ?? {};
     const healthyMs = ailment === undefined ? (known?.healthyMs ?? nowMs) : undefined;
-    // One that joined since is not dead from before it was there.
+    // A new member's downtime starts when it is first observed.
     const knownMs = known?.heardMs ?? nowMs;
     return { node, ailment, healthyMs, heardMs: Math.max(knownMs, nowMs - (silentMs ?? Number.POSITIVE_INFINITY)) };
   });

@@ -6,7 +6,7 @@ import { TestNodes } from '../test-nodes.fixture.ts';
 
 const year = 365 * 24 * 3_600_000;
 
-/** Three nodes of which the first one leads. */
+/** Starts three nodes and elects node 1. */
 function led(ahead: Readonly<Record<number, number>> = {}): TestNodes {
   const nodes = new TestNodes(3);
   for (const [id, ms] of Object.entries(ahead)) nodes.aheadMs.set(NodeId(Number(id)), ms);
@@ -15,7 +15,7 @@ function led(ahead: Readonly<Record<number, number>> = {}): TestNodes {
   return nodes;
 }
 
-/** The log's time by the leader, as milliseconds after the right one. */
+/** Returns the offset of log time from true time, in milliseconds. */
 function timeOff(nodes: TestNodes, at = 1): number | string {
   let outcome: ReadOutcome | undefined;
   nodes.get(at).node.readIndex((result) => {
@@ -31,7 +31,7 @@ function leaderOf(nodes: TestNodes): number {
 }
 
 describe('log time', () => {
-  test('is the clock of a lone node', () => {
+  test('follows the local clock in a single-node cluster', () => {
     const nodes = new TestNodes(1);
     nodes.time.pass(3_000);
     expect(timeOff(nodes)).toBe(-100);
@@ -40,31 +40,31 @@ describe('log time', () => {
   test.each([
     ['ahead', { 1: year }],
     ['behind', { 1: -900_000 }],
-  ])('is not the leader’s own where that is %s of the others’', (_, ahead) => {
+  ])('ignores a leader’s clock that is %s', (_, ahead) => {
     expect(Math.abs(Number(timeOff(led(ahead))))).toBeLessThanOrEqual(100);
   });
 
-  test('is not moved by a follower’s clock that jumps', () => {
+  test('ignores a clock jump on a follower', () => {
     const nodes = led();
     nodes.aheadMs.set(NodeId(2), year);
     nodes.time.pass(5_000);
     expect(Math.abs(Number(timeOff(nodes)))).toBeLessThanOrEqual(100);
   });
 
-  test('is not moved by the leader’s own clock that jumps, not even until it is noticed', () => {
+  test('ignores a clock jump on the leader, even before it is detected', () => {
     const nodes = led();
     nodes.aheadMs.set(NodeId(1), year);
     expect(Math.abs(Number(timeOff(nodes)))).toBeLessThanOrEqual(100);
   });
 
-  test('follows the clocks where most of them move', () => {
+  test('follows a majority of the clocks', () => {
     const nodes = led();
     for (const id of [1, 2]) nodes.aheadMs.set(NodeId(id), 30_000);
     nodes.time.pass(3_000);
     expect(Math.abs(Number(timeOff(nodes)) - 30_000)).toBeLessThanOrEqual(100);
   });
 
-  test('of two nodes that differ is the earlier one: to expire late is safer', () => {
+  test('uses the earlier of two clocks', () => {
     const nodes = new TestNodes(2);
     nodes.aheadMs.set(NodeId(2), 30_000);
     nodes.get(1).node.campaign();
@@ -72,7 +72,7 @@ describe('log time', () => {
     expect(Math.abs(Number(timeOff(nodes)))).toBeLessThanOrEqual(100);
   });
 
-  test('never goes back, even where most of the clocks do', () => {
+  test('never decreases, even if all clocks do', () => {
     const nodes = led();
     const before = Number(timeOff(nodes)) + nodes.time.nowMs;
     for (const id of [1, 2, 3]) nodes.aheadMs.set(NodeId(id), -900_000);
@@ -81,15 +81,15 @@ describe('log time', () => {
   });
 });
 
-describe('a leader whose clock is off', () => {
-  test(`by less than ${clockOffMsMax / 1000} s leads on`, () => {
+describe('a leader with clock skew', () => {
+  test(`keeps leadership below ${clockOffMsMax / 1000} s of skew`, () => {
     const nodes = led({ 1: clockOffMsMax - 1_000 });
     nodes.time.pass(5_000);
     expect(leaderOf(nodes)).toBe(1);
     expect(nodes.get(1).node.status().clockOffMs).toBe(clockOffMsMax - 1_000);
   });
 
-  test.each([['ahead'], ['behind']])('by more, %s, says so and hands over to one whose clock is right', (way) => {
+  test.each([['ahead'], ['behind']])('logs the skew and transfers leadership when too far %s', (way) => {
     const nodes = led();
     const far = (clockOffMsMax + 1_000) * (way === 'ahead' ? 1 : -1);
     nodes.aheadMs.set(NodeId(1), far);
@@ -98,7 +98,7 @@ describe('a leader whose clock is off', () => {
     expect(nodes.get(1).events).toContain('clock-off');
   });
 
-  test('hands over to nobody whose clock is off too', () => {
+  test('does not transfer leadership to another skewed node', () => {
     const nodes = new TestNodes(5);
     nodes.get(1).node.campaign();
     nodes.time.pass(500);
@@ -108,9 +108,9 @@ describe('a leader whose clock is off', () => {
   });
 });
 
-test('the next leader goes by the clocks that are left to it', () => {
+test('a new leader uses the clocks of the reachable voters', () => {
   const nodes = led({ 1: year });
-  // Nobody answers the leader from here on: it is replaced by one that asks anew.
+  // Partition the leader. Its successor polls the clocks again.
   nodes.cutOff.add(NodeId(1));
   nodes.time.pass(6_000);
   const leader = leaderOf(nodes) === 1 ? 0 : leaderOf(nodes);

@@ -7,7 +7,7 @@ import type { Raft } from '../raft/raft.ts';
 import type { Membership } from '../raft/types.ts';
 import type { Clock } from './timings.ts';
 
-/** A voter's wall clock, as what it is ahead of this node's monotonic clock. */
+/** A voter's wall clock, stored as an offset from this node's monotonic clock. */
 interface Reading {
   readonly aheadMs: number;
   readonly readMs: number;
@@ -24,14 +24,13 @@ export interface MemberClocksOptions {
 }
 
 /**
- * The leader's view of the voters' wall clocks. Log time follows their median, so that one clock that is wrong, or jumps, moves
- * nothing: neither the leader's own nor another's. Each reading is held against this node's monotonic clock, and refused when its
- * round trip was so long that it tells little.
+ * Tracks the voters' wall clocks on the leader. Log time follows their median, so a single wrong clock has no effect,
+ * even the leader's. Readings are anchored to the local monotonic clock and discarded if their round trip was too long.
  */
 export class MemberClocks {
   readonly #options: MemberClocksOptions;
   readonly #readings = new Map<NodeId, Reading>();
-  /** When each round was asked that may still be answered. */
+  /** Send time of each outstanding poll, by id. */
   readonly #asked = new Map<number, number>();
   #lastId = 0;
   #lastAskedMs = Number.NEGATIVE_INFINITY;
@@ -44,7 +43,7 @@ export class MemberClocks {
     this.#options = options;
   }
 
-  /** Once for each turn and tick: asks the voters when this node begins to lead, and every `clockAskMs` after. */
+  /** Polls the voters' clocks after an election and every `clockPollIntervalMs`. Call once per loop iteration. */
   maybeAsk(): void {
     const { core, clock } = this.#options;
     if (core.role !== 'leader') {
@@ -63,7 +62,7 @@ export class MemberClocks {
     for (const node of this.#others()) this.#options.send(node, { kind: 'clock-ask', from: this.#options.id, id });
   }
 
-  /** A leader asks this node. */
+  /** Responds to the leader's poll with the local wall clock. */
   answer(from: NodeId, id: number): void {
     this.#options.send(from, { kind: 'clock', from: this.#options.id, id, wallMs: Math.max(0, this.#wallMs()) });
   }
@@ -77,7 +76,10 @@ export class MemberClocks {
     this.#readings.set(from, { aheadMs: wallMs - (nowMs - tripMs / 2), readMs: nowMs });
   }
 
-  /** Whether a quorum of the voters, this node included, has told its time since this node began to lead. Then time may be stamped. */
+  /**
+   * Returns whether a quorum, including this node, has reported its clocks in this term. Timestamps may be issued only
+   * after that.
+   */
   isKnown(): boolean {
     if (this.#term !== this.#options.core.term) return false;
     const { id } = this.#options;
@@ -86,8 +88,8 @@ export class MemberClocks {
   }
 
   /**
-   * Milliseconds since the Unix epoch by the median of the voters' clocks; of an even number the earlier of the two in the middle,
-   * since to expire late is safer than to expire early.
+   * Returns the median of the voters' clocks, in milliseconds since the Unix epoch. An even count uses the lower
+   * median, because late expiry is safer than early expiry.
    */
   nowMs(): number {
     const { id, clock } = this.#options;
@@ -101,7 +103,7 @@ export class MemberClocks {
     return nowMs + (ahead[(ahead.length - 1) >> 1] ?? this.#wallMs() - nowMs);
   }
 
-  /** How far this leader's own clock is ahead of the median. */
+  /** Offset of the leader's clock from the median. Positive if it is ahead. */
   get offMs(): number {
     return this.#term === undefined ? 0 : Math.round(this.#wallMs() - this.nowMs());
   }
@@ -114,12 +116,12 @@ export class MemberClocks {
     this.#asked.clear();
   }
 
-  /** A leader whose clock is off hands over to the voter that has most of the log among those whose clock is right. */
+  /** If the leader's clock is skewed, transfers leadership to the most up-to-date voter with an accurate clock. */
   #judge(): void {
     if (!this.isKnown()) return;
     const { core, handOver, log, clock } = this.#options;
     const { offMs } = this;
-    // Found twice: all clocks may have been set at once, and the others' be read only now.
+    // Require skew on two consecutive polls: if all clocks were set at once, the first readings are stale.
     const isOff = Math.abs(offMs) > clockOffMsMax && this.#wasOff;
     this.#wasOff = Math.abs(offMs) > clockOffMsMax;
     if (isOff !== this.#isOff) log(isOff ? 'clock-off' : 'clock-right', { offMs });

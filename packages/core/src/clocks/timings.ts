@@ -1,37 +1,38 @@
-/** Time as the driver sees it. Production gives it the process's clocks, the simulator its own. */
+/** The driver's time source: system clocks in production, virtual clocks in the simulator. */
 export interface Clock {
-  /** Monotonic milliseconds; only differences mean anything. */
+  /** Returns monotonic time in milliseconds. Only differences are meaningful. */
   readonly nowMs: () => number;
-  /** Milliseconds since the Unix epoch, by this machine's clock, right or wrong. */
+  /** Returns the local wall clock, in milliseconds since the Unix epoch. It may be inaccurate. */
   readonly wallMs: () => number;
-  /** Calls `run` once, not before `ms` have passed; the result cancels it. */
+  /** Calls `run` once after at least `ms`. Returns a function that cancels the timer. */
   readonly setTimer: (ms: number, run: () => void) => () => void;
 }
 
 export interface Timings {
-  /** Raft's unit of time. */
+  /** Duration of one Raft tick. */
   readonly tickMs: number;
   readonly heartbeatTicks: number;
-  /** Election timeouts are drawn from this to twice this. */
+  /** Minimum election timeout. The actual timeout is randomized up to twice this value. */
   readonly electionTicks: number;
-  /** How long a transaction or a read waits for a leader before `no-leader`. */
+  /** Maximum wait for a leader before a request is refused with `no-leader`. */
   readonly leaderWaitMs: number;
-  /** How long a forwarded transaction waits for the leader's answer before its outcome is unknown. */
+  /** Maximum wait for the leader's response to a forwarded transaction. After that, its outcome is unknown. */
   readonly forwardTimeoutMs: number;
   /** How long a read is retried before it is refused. */
   readonly readDeadlineMs: number;
-  /** After how long a forwarded read is asked again, under a fresh id. */
+  /** Delay before an unanswered ReadIndex request is resent with a new id. */
   readonly readResendMs: number;
-  /** After how long a snapshot that was offered and not yet installed is offered again. */
+  /** Delay before a snapshot that has not been installed is offered again. */
   readonly snapshotOfferMs: number;
   /** How long compaction waits for a follower that installs a snapshot. */
   readonly snapshotHoldMs: number;
 }
 
 /**
- * Elections after 1–2 s: under that, a busy JavaScript process or one slow fsync costs a leader (etcd 1 s, hashicorp/raft 1 s).
- * A leader wait of 5 s covers the longest timeout and two tied votes. A forwarded transaction is answered right after its
- * append, so 10 s of silence is a leader that is gone or paused. Reads are asked again after one shortest election timeout.
+ * Default timings. The election timeout is 1–2 s (etcd and hashicorp/raft: 1 s); with less, a busy event loop or one
+ * slow fsync would trigger an election. The 5 s leader wait covers the longest timeout and two split votes. A leader
+ * responds right after appending, so 10 s without a response means that it is down or paused. Reads are resent after
+ * the minimum election timeout.
  */
 export const defaultTimings: Timings = {
   tickMs: 50,

@@ -21,13 +21,13 @@ export interface DiskCareOptions {
   readonly memberships: MembershipHistory;
   readonly send: (to: NodeId, message: PeerMessage) => void;
   readonly weigh: (accuser: NodeId) => Weight;
-  /** This node must neither vote nor acknowledge any more. */
+  /** Stops this node from voting and acknowledging entries. */
   readonly takeNoPart: () => void;
 }
 
 const unmeasured = { level: 'ok', freeBytes: 0, stopBytes: 0 } as const;
 
-/** All that this node does about disks that are full, hang, or have gone back: its own, and what the others tell of theirs. */
+/** Detects and handles full, stalled and rolled-back disks, both locally and from peers' status reports. */
 export class DiskCare {
   readonly #options: DiskCareOptions;
   readonly quarantine: Quarantine;
@@ -67,27 +67,27 @@ export class DiskCare {
     });
   }
 
-  /** A write of the log hangs. */
+  /** Whether a log write is stalled. */
   get isStalled(): boolean {
     return this.#stall.isStalled;
   }
 
-  /** Nothing is stored any more that can wait. */
+  /** Whether free space is so low that only essential writes, such as votes, are stored. */
   get isExhausted(): boolean {
     return this.#gate.isExhausted;
   }
 
-  /** No write has hung for some time, and clients' writes find room. */
+  /** Whether the disk has space for client writes and has not stalled recently. */
   get isFit(): boolean {
     return this.#stall.isCalm && !this.#gate.isFull;
   }
 
-  /** Clients' writes are refused. */
+  /** Whether client writes are refused for lack of disk space. */
   get refusesWrites(): boolean {
     return this.#gate.refusesWrites;
   }
 
-  /** Once for each tick. */
+  /** Runs the disk checks and transfers leadership if the disk is stalled. Call once per tick. */
   tick(): void {
     const { core } = this.#options;
     this.#reports.maybeTell();
@@ -99,23 +99,23 @@ export class DiskCare {
     if (core.role === 'leader' && target !== undefined) core.transferLeader(target);
   }
 
-  /** The voter that should lead instead of this node: one with room on its disk, if there is one. */
+  /** Returns the best target for a leadership transfer, preferring voters with free disk space. */
   successor(): NodeId | undefined {
     const { core } = this.#options;
     return mostAdvanced(core, (node) => this.#gate.hasRoom(node)) ?? mostAdvanced(core);
   }
 
-  /** What a member has told about itself lately; undefined where that is nothing, or does not count. */
+  /** Returns a member's latest status report, or undefined if it is missing, stale or untrusted. */
   reportOf(node: NodeId): OwnReport | undefined {
     return this.#reports.isTrusted(node) ? this.#reports.of(node) : undefined;
   }
 
-  /** What a node has drawn for its run; undefined before it has told. */
+  /** Returns the random id of a node's current process, or undefined before its first report. */
   runOf(node: NodeId): number | undefined {
     return this.#reports.runOf(node);
   }
 
-  /** Whether a node's disk holds all that is remembered of it. */
+  /** Returns false if the node's disk was rolled back or its build is outdated. */
   isTrusted(node: NodeId): boolean {
     return this.#reports.isTrusted(node);
   }
@@ -136,7 +136,7 @@ export class DiskCare {
     this.#reports.accused(from, known);
   }
 
-  /** A batch is to be written, and later all up to `sequence` are durable. */
+  /** Records a batch that is about to be written. Call `written` once it is durable. */
   writing(batch: PersistBatch | undefined): void {
     this.#durableTerm.writing(batch);
   }
@@ -146,8 +146,8 @@ export class DiskCare {
   }
 
   /**
-   * Whether a Raft message may be stepped. Not one from a node whose disk has gone back. On an exhausted disk entries are as good as
-   * lost on the way: what is on it already stays safe, and votes still fit.
+   * Returns whether a Raft message may be processed. Messages from untrusted nodes are dropped. If the local disk is
+   * exhausted, entries and snapshots are dropped too, which preserves existing data and leaves space for votes.
    */
   admits(from: NodeId, message: Message): boolean {
     if (!this.#reports.isTrusted(from)) return false;
@@ -165,7 +165,10 @@ export class DiskCare {
     };
   }
 
-  /** A leader tells no node a commit index above what that node has acknowledged, durably, to it or to an earlier leader. */
+  /**
+   * Detects a local disk rollback. A heartbeat's commit index never exceeds the index that this node has durably
+   * acknowledged.
+   */
   #isPastEnd({ from, term, commit }: Extract<Message, { type: 'heartbeat' }>): boolean {
     const { core } = this.#options;
     if (term < core.term || commit <= core.lastIndex) return false;

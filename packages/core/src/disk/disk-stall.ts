@@ -10,33 +10,33 @@ export interface DiskStallOptions {
 }
 
 /**
- * Whether the log's disk keeps up. A write that takes longer than half of the shortest election timeout is a stall: the node gives
- * up leadership before the others have to find out by its silence, and does not stand for election until the disk has been quick
- * for some time, so that a slow disk does not take leadership back between two slow writes.
+ * Detects log writes that take longer than half the minimum election timeout. A stalled leader transfers leadership
+ * before its followers time out. It then delays campaigning, so that it does not regain leadership between two slow
+ * writes.
  */
 export class DiskStall {
   readonly #options: DiskStallOptions;
   #isStalled = false;
   #stalledMs = Number.NEGATIVE_INFINITY;
-  /** Stalls that began since the process started. */
+  /** Number of stalls since the process started. */
   count = 0;
 
   constructor(options: DiskStallOptions) {
     this.#options = options;
   }
 
-  /** A write is under way that takes too long. */
+  /** Whether a pending write has exceeded the stall threshold. */
   get isStalled(): boolean {
     return this.#isStalled;
   }
 
-  /** It has not stalled for some election timeouts. */
+  /** Whether `stallRecoveryTimeouts` election timeouts have passed without a stall. */
   get isCalm(): boolean {
     const { clock } = this.#options;
     return !this.#isStalled && clock.nowMs() - this.#stalledMs >= this.#timeoutMs * stallCalmTimeouts;
   }
 
-  /** Once for each tick. */
+  /** Checks the age of the oldest pending write. Call once per tick. */
   watch(): void {
     const { store, clock, log } = this.#options;
     const { oldestPendingMs } = store.stats();

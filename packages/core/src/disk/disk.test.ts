@@ -20,7 +20,7 @@ function read(at: TestNode): { outcome: ReadOutcome | undefined } {
   return result;
 }
 
-/** Three nodes, of which node 1 leads. */
+/** Starts three nodes and elects node 1. */
 function led(options: TestStart = {}): TestNodes {
   const nodes = new TestNodes(3, options);
   nodes.get(1).node.campaign();
@@ -34,7 +34,7 @@ function leaderOf(nodes: TestNodes): TestNode | undefined {
   return leaders.toSorted((a, b) => b.node.status().raft.term - a.node.status().raft.term)[0];
 }
 
-/** What each node's state holds, without the times. */
+/** Returns a node's applied transactions without their timestamps. */
 function textsOf(node: TestNode): readonly string[] {
   return node.machine.texts.map((text) => text.slice(text.indexOf(':') + 1));
 }
@@ -42,7 +42,7 @@ function textsOf(node: TestNode): readonly string[] {
 const refusedFull = { kind: 'refused', reason: 'disk-full' };
 
 describe('a full disk', () => {
-  test('of the leader refuses writes on every node, takes what frees space, and moves leadership to a node with room', () => {
+  test('on the leader blocks writes, allows deletions and triggers a leadership transfer', () => {
     const nodes = led();
     nodes.spaces.set(1, spaceOf('full'));
     while (nodes.get(1).node.status().diskSpace?.level !== 'full') nodes.time.pass(1);
@@ -59,7 +59,7 @@ describe('a full disk', () => {
     expect(textsOf(nodes.get(1)).join()).toBe(textsOf(nodes.get(2)).join());
   });
 
-  test('is known to the others within a second: they refuse for the leader', () => {
+  test('on the leader makes followers refuse writes within a second', () => {
     const nodes = led();
     for (const id of [1, 2, 3]) nodes.spaces.set(id, spaceOf('full'));
     nodes.time.pass(reportMs + 100);
@@ -67,7 +67,7 @@ describe('a full disk', () => {
     expect(nodes.get(3).node.status().reports.get(nodes.get(1).id)).toMatchObject({ disk: 'full', freeBytes: 900 });
   });
 
-  test('everywhere leaves leadership where it is, reads go on, and writes go on when space returns', () => {
+  test('on all nodes keeps the leader, allows reads, and recovers when space is freed', () => {
     const nodes = led();
     for (const id of [1, 2, 3]) nodes.spaces.set(id, spaceOf('full'));
     nodes.time.pass(3 * handOverEveryMs);
@@ -84,7 +84,7 @@ describe('a full disk', () => {
     expect(again.outcome?.kind).toBe('appended');
   });
 
-  test('on so many voters that the rest are no quorum refuses writes, on one of three it does not', () => {
+  test('on followers blocks writes only if no quorum has space', () => {
     const nodes = led();
     nodes.spaces.set(3, spaceOf('full'));
     nodes.time.pass(reportMs + 100);
@@ -96,7 +96,7 @@ describe('a full disk', () => {
     expect(leaderOf(nodes)?.id).toBe(1);
   });
 
-  test('and a low one is only a warning', () => {
+  test('does not block writes at the low level', () => {
     const nodes = led();
     for (const id of [1, 2, 3]) nodes.spaces.set(id, spaceOf('low'));
     nodes.time.pass(reportMs + 100);
@@ -105,7 +105,7 @@ describe('a full disk', () => {
     expect(written.outcome?.kind).toBe('appended');
   });
 
-  test('does not stand for election while others may, and leads all the same when nobody else does', () => {
+  test('makes a node campaign only if no other node takes the lead', () => {
     const nodes = led();
     nodes.spaces.set(2, spaceOf('full'));
     nodes.time.pass(reportMs + 100);
@@ -122,11 +122,11 @@ describe('a full disk', () => {
 });
 
 describe('an exhausted disk', () => {
-  test('begins below a quarter of what must be free', () => {
+  test('starts below a quarter of stopBytes', () => {
     expect(exhaustedShare).toBe(0.25);
   });
 
-  test('of the leader refuses even what frees space', () => {
+  test('on the leader blocks deletions too', () => {
     const nodes = led();
     for (const id of [1, 2, 3]) nodes.spaces.set(id, spaceOf('exhausted'));
     const relief = propose(nodes.get(1), 'delete', true);
@@ -136,7 +136,7 @@ describe('an exhausted disk', () => {
     expect([relief.outcome, control]).toEqual([refusedFull, refusedFull]);
   });
 
-  test('of a follower takes no entry, acknowledges none, and catches up by itself when space returns', () => {
+  test('on a follower stops replication until space is freed', () => {
     const nodes = led();
     nodes.spaces.set(3, spaceOf('exhausted'));
     for (const text of ['a', 'b', 'c']) {
@@ -152,8 +152,8 @@ describe('an exhausted disk', () => {
   });
 });
 
-describe('a disk that hangs', () => {
-  test('costs the leader its leadership within three election timeouts; nothing false is acknowledged', () => {
+describe('a stalled disk', () => {
+  test('ends leadership within three election timeouts, without false acknowledgements', () => {
     const nodes = led();
     const before = propose(nodes.get(1), 'before');
     nodes.time.pass(100);
@@ -164,7 +164,7 @@ describe('a disk that hangs', () => {
     const leader = leaderOf(nodes);
     expect([2, 3]).toContain(leader?.id);
     expect(leader?.node.status().raft.term).toBeGreaterThan(nodes.get(1).node.status().raft.vote === 1 ? 1 : 0);
-    // What the hanging leader had sent on before its own write hung is committed by the others, and told as appended: that is true.
+    // Entries replicated before the stall are committed by the other nodes, so `appended` is correct.
     nodes.time.pass(electionMs);
     for (const { outcome } of [own, forwarded]) {
       if (outcome?.kind === 'appended') expect(textsOf(leader ?? nodes.get(2)).join()).toMatch(/own|forwarded/);
@@ -172,7 +172,7 @@ describe('a disk that hangs', () => {
     expect(nodes.get(1).machine.texts.length).toBeLessThanOrEqual(textsOf(nodes.get(2)).length);
   });
 
-  test('lets what comes meanwhile wait for the next leader, and refuses it where there is none', () => {
+  test('queues proposals for the next leader, and refuses them if none is elected', () => {
     const nodes = led();
     nodes.hanging.add(nodes.get(1).id);
     propose(nodes.get(1), 'hangs');
@@ -195,20 +195,20 @@ describe('a disk that hangs', () => {
     expect(alone.get(1).node.status().raft.lastIndex).toBe(lastIndex);
   });
 
-  test('is not electable, and recovers by itself', () => {
+  test('prevents campaigning until the node recovers', () => {
     const nodes = led();
     nodes.hanging.add(nodes.get(2).id);
     propose(nodes.get(1), 'a');
     nodes.time.pass(electionMs);
     nodes.cutOff.add(nodes.get(1).id);
-    // Two of three, of which one can't write: no quorum can commit, and the one that hangs never campaigns.
+    // One of the two reachable nodes cannot write, so nothing commits. The stalled node must not campaign.
     for (let ms = 0; ms < 6 * electionMs; ms += 10) {
       nodes.time.pass(10);
       expect(nodes.get(2).node.status().raft.role).toBe('follower');
     }
     nodes.cutOff.delete(nodes.get(1).id);
     nodes.hanging.delete(nodes.get(2).id);
-    // The write that hung was dropped by the simulated disk for good: the node comes back as a new process.
+    // The simulated disk never completes the stalled write, so restart the node.
     const { image, machine } = { image: nodes.get(2).log.durableImage(), machine: nodes.get(2).machine };
     nodes.network.leave(nodes.get(2).id);
     const again = restart(nodes, 2, { image, machine });
@@ -218,7 +218,7 @@ describe('a disk that hangs', () => {
     expect(textsOf(again).at(-1)).toBe('b');
   });
 
-  test('only for a while gives leadership away, and is not elected again at once', () => {
+  test('causes a leadership transfer and delays re-election, even after a brief stall', () => {
     const slow = { ms: 1 };
     const nodes = led();
     nodes.slowness.set(1, () => slow.ms);
@@ -231,7 +231,7 @@ describe('a disk that hangs', () => {
     expect(stalls.slice(0, 2)).toEqual(['disk-stalled', 'disk-recovered']);
     expect(stalls.length).toBe(2 * nodes.get(1).node.status().diskStalls);
     expect(leaderOf(nodes)?.id).not.toBe(1);
-    // It leaves leadership to the others while it is not calm.
+    // The node does not campaign during the recovery period.
     const roleAfterCampaign = (): string => {
       nodes.get(1).node.campaign();
       nodes.time.pass(1);
@@ -253,7 +253,7 @@ function restart(
   return nodes.start(nodes.get(id).id, ids, { ...before, ...options });
 }
 
-/** Node 3 as it was some entries ago, while the others go on. */
+/** Copies node 3's disk, commits more entries, stops the node and returns the stale copy. */
 function withOldCopy(nodes: TestNodes): { readonly image: MemoryLogImage; readonly machine: TestMachine } {
   const image = nodes.get(3).log.durableImage();
   const machine = new TestMachine(nodes.get(3).id);
@@ -268,7 +268,7 @@ function withOldCopy(nodes: TestNodes): { readonly image: MemoryLogImage; readon
 }
 
 describe('a disk that was rolled back', () => {
-  test('is recognised by the leader that its node had acknowledged entries to: it neither votes nor acknowledges', () => {
+  test('is detected by the leader, and the node stops voting and acknowledging', () => {
     const nodes = led();
     const again = restart(nodes, 3, withOldCopy(nodes));
     nodes.time.pass(500);
@@ -284,7 +284,7 @@ describe('a disk that was rolled back', () => {
     expect(read(again).outcome).toEqual({ kind: 'refused', reason: 'no-leader' });
   });
 
-  test('is recognised by any node that remembers, though the leader is another one meanwhile', () => {
+  test('is detected after a leadership change', () => {
     const nodes = led();
     const before = withOldCopy(nodes);
     nodes.get(1).node.transferLeader(nodes.get(2).id);
@@ -295,7 +295,7 @@ describe('a disk that was rolled back', () => {
     expect(again.node.quarantine()).toMatch(/entry 4\b/);
   });
 
-  test('is recognised after all the others were restarted, by what they had kept', () => {
+  test('is detected from stored high-water marks after all peers restart', () => {
     const kept = new Map<number, Map<number, Footprint>>();
     const memoryOf = (id: number): PeerMemory => {
       const footprints = kept.get(id) ?? new Map<number, Footprint>();
@@ -338,12 +338,12 @@ describe('a disk that was rolled back', () => {
     }
     for (const id of [3, 2, 1]) restart(nodes, id, images.get(id) ?? expect.unreachable(), { memory: memoryOf(id) });
     nodes.time.pass(4 * electionMs);
-    expect(nodes.get(3).node.quarantine()).toMatch(/was told that this node held entry \d+/);
+    expect(nodes.get(3).node.quarantine()).toMatch(/recorded that this node held entry \d+/);
     expect([1, 2]).toContain(leaderOf(nodes)?.id);
     expect(textsOf(leaderOf(nodes) ?? nodes.get(3))).toEqual(['a', 'b', 'c']);
   });
 
-  test('is recognised by its term, though no entry came after the copy', () => {
+  test('is detected from the term alone', () => {
     const nodes = led();
     const image = nodes.get(3).log.durableImage();
     nodes.get(1).node.transferLeader(nodes.get(2).id);
@@ -362,21 +362,21 @@ describe('a disk that was rolled back', () => {
     expect(again.node.quarantine()).toMatch(/held entry \d+ and term 3/);
   });
 
-  test('keeps its node out from the start of every later run, and what it says counts nowhere', () => {
+  test('keeps the node quarantined after a restart', () => {
     const nodes = led();
     const before = withOldCopy(nodes);
-    const again = restart(nodes, 3, before, { quarantine: 'it went back' });
+    const again = restart(nodes, 3, before, { quarantine: 'disk rolled back' });
     nodes.time.pass(6 * electionMs);
-    expect(again.node.quarantine()).toBe('it went back');
+    expect(again.node.quarantine()).toBe('disk rolled back');
     expect(again.node.status().electionsStarted).toBe(0);
     expect(again.log.durableImage()).toEqual(before.image);
     expect(leaderOf(nodes)?.id).toBe(1);
   });
 
-  test('a node that restarts with its own disk is no such case, whatever was truncated', () => {
+  test('is not reported after a normal restart with log truncation', () => {
     const nodes = led();
     for (let round = 0; round < 4; round++) {
-      // A leader whose last entries nobody has: they are cut when it comes back.
+      // The leader's unreplicated entries are truncated when it rejoins.
       const leader = leaderOf(nodes) ?? expect.unreachable();
       nodes.cutOff.add(leader.id);
       propose(leader, `lost ${round}`);

@@ -1,7 +1,7 @@
 import type { Term } from '@lockstep/contract/ids';
 import type { PersistBatch } from '../raft/types.ts';
 
-/** The term that this node's disk certainly holds: what it may tell others to remember. */
+/** Tracks the highest term that is durable on disk. Only this term may be reported to peers. */
 export class DurableTerm {
   #term: Term;
   readonly #writing: { readonly sequence: number; readonly term: Term }[] = [];
@@ -14,13 +14,13 @@ export class DurableTerm {
     return this.#term;
   }
 
-  /** A batch that is to be written. */
+  /** Records a batch that is about to be written. */
   writing(batch: PersistBatch | undefined): void {
     if (batch?.hardState === undefined || batch.hardState.term === this.#newest) return;
     this.#writing.push({ sequence: batch.sequence, term: batch.hardState.term });
   }
 
-  /** Batches up to `sequence` are durable. */
+  /** Marks the batches up to `sequence` as durable. */
   written(sequence: number): void {
     while (this.#writing[0] !== undefined && this.#writing[0].sequence <= sequence) {
       this.#term = this.#writing[0].term;

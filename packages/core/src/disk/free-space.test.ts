@@ -4,7 +4,7 @@ import { type DiskSpace, FreeSpace } from './free-space.ts';
 const warnBytes = 1_000;
 const stopBytes = 400;
 
-/** A watch over directories whose free bytes the test sets; `next` lets one second pass. */
+/** Starts a monitor with fake free-space values. `next` advances time by one second. */
 async function watching(free: Record<string, number | Error>): Promise<{
   readonly watch: FreeSpace;
   readonly measured: DiskSpace['level'][];
@@ -52,16 +52,16 @@ test.each([
   [100, 'full'],
   [99, 'exhausted'],
   [0, 'exhausted'],
-] as const)('%d bytes free are %s', async (free, level) => {
+] as const)('classifies %d free bytes as %s', async (free, level) => {
   const { watch } = await watching({ a: free });
   expect(watch.space).toEqual({ level, freeBytes: free, warnBytes, stopBytes });
 });
 
-test('of several disks the one with the least counts', async () => {
+test('uses the disk with the least free space', async () => {
   expect((await watching({ a: 5_000, b: 399 })).watch.space).toMatchObject({ level: 'full', freeBytes: 399 });
 });
 
-test('a level is left for a better one only a tenth above its bound, and for a worse one at once', async () => {
+test('degrades immediately, but recovers only 10% above the threshold', async () => {
   const free = { a: 399 };
   const { measured, events, next } = await watching(free);
   const levels: string[] = [];
@@ -74,7 +74,7 @@ test('a level is left for a better one only a tenth above its bound, and for a w
   expect(events.length).toBe(6);
 });
 
-test('a disk that does not answer keeps its last figure, and is logged once', async () => {
+test('keeps the last value and logs once if a measurement fails', async () => {
   const free: Record<string, number | Error> = { a: 399 };
   const { watch, events, next } = await watching(free);
   free['a'] = new Error('EIO: i/o error, statfs');
@@ -86,7 +86,7 @@ test('a disk that does not answer keeps its last figure, and is logged once', as
   expect(await next()).toBe('ok');
 });
 
-test('a watch that was stopped measures no more', async () => {
+test('stops measuring after stop()', async () => {
   const { watch, isWaiting } = await watching({ a: 5_000 });
   expect(isWaiting()).toBe(true);
   watch.stop();

@@ -2,32 +2,32 @@ import { diskLevelRise, exhaustedShare, freeSpaceCheckMs } from '../limits.ts';
 import type { DiskLevel } from '../peers/node-report.ts';
 import type { Clock } from '../clocks/timings.ts';
 
-/** What is free where the node's data lies. */
+/** Free space on the node's data disk. */
 export interface DiskSpace {
   readonly level: DiskLevel;
   readonly freeBytes: number;
-  /** Below it: `low`. */
+  /** Threshold below which the level is `low`. */
   readonly warnBytes: number;
-  /** Below it: `full`. */
+  /** Threshold below which the level is `full`. */
   readonly stopBytes: number;
 }
 
 export interface FreeSpaceOptions {
-  /** On one disk or on several: the one with the least counts. */
+  /** Directories to measure. The one with the least free space determines the level. */
   readonly directories: readonly string[];
   readonly warnBytes: number;
   readonly stopBytes: number;
-  /** Bytes that this process may still write there; `fs.statfs` in a real node. */
+  /** Returns the bytes available to this process in a directory. Production uses `fs.statfs`. */
   readonly freeBytes: (directory: string) => Promise<number>;
   readonly clock: Pick<Clock, 'setTimer'>;
   readonly log: (event: string, fields: Readonly<Record<string, string | number>>) => void;
-  /** After each measurement. */
+  /** Called after each measurement. */
   readonly onMeasured?: (space: DiskSpace) => void;
 }
 
 /**
- * Measures the free space each second. A level that has fallen rises again only when a good deal more is free than its bound says,
- * so that a file that comes and goes does not turn writes off and on.
+ * Measures free disk space every second. The level recovers with hysteresis, so that temporary files do not toggle
+ * writes off and on.
  */
 export class FreeSpace {
   readonly #options: FreeSpaceOptions;
@@ -42,14 +42,14 @@ export class FreeSpace {
     this.#space = { level: 'ok', freeBytes: Number.MAX_SAFE_INTEGER, warnBytes, stopBytes };
   }
 
-  /** Measures once before it resolves. */
+  /** Starts a monitor and resolves after its first measurement. */
   static async watch(options: FreeSpaceOptions): Promise<FreeSpace> {
     const watching = new FreeSpace(options);
     await watching.#measure();
     return watching;
   }
 
-  /** As it was measured last. */
+  /** The most recent measurement. */
   get space(): DiskSpace {
     return this.#space;
   }
@@ -66,7 +66,7 @@ export class FreeSpace {
       this.#measured(Math.min(...free));
       this.#hasFailed = false;
     } catch (cause) {
-      // The last figure stands: a disk that can't even be asked shows itself at the next write.
+      // Keep the last value. If the disk has failed, the next write will detect it.
       if (!this.#hasFailed)
         log('disk-space-unknown', { reason: cause instanceof Error ? cause.message : String(cause) });
       this.#hasFailed = true;

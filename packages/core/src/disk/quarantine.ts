@@ -2,7 +2,10 @@ import type { NodeId } from '@lockstep/contract/ids';
 import { reportMs } from '../limits.ts';
 import type { NodeOptions } from '../node-options.ts';
 
-/** What somebody's word counts that this disk has gone back: with the cluster's keys, without, or against what he said with them. */
+/**
+ * Credibility of a peer's claim that the local disk was rolled back: `proven` if the peer has the cluster keys,
+ * `refuted` if it contradicts the peer's earlier authenticated message, and `unproven` otherwise.
+ */
 export type Weight = 'proven' | 'unproven' | 'refuted';
 
 export interface QuarantineOptions extends Pick<NodeOptions, 'clock' | 'log' | 'quarantine' | 'onQuarantine'> {
@@ -11,13 +14,15 @@ export interface QuarantineOptions extends Pick<NodeOptions, 'clock' | 'log' | '
 }
 
 /**
- * Whether this node must take no part, because others remember more than its disk holds: it must not vote with what it has forgotten. Where one
- * who has the cluster's keys says so, it holds for every later run. Whoever has a member's disk could say it as well, to all
- * nodes, and shut the cluster for good: so another's word holds for this run only, after a moment in which one with the keys may confirm it;
- * and not at all where that member had the keys before, in this run, and found nothing missing.
+ * Takes this node out of service if peers detect that its disk was rolled back, because it may have lost votes and
+ * entries.
+ *
+ * A claim proven with the cluster keys persists across restarts. An unproven claim could come from a stolen disk and
+ * must not disable the cluster permanently, so it takes effect after a short wait for proof and lasts until the next
+ * restart. A refuted claim is ignored.
  */
 export class Quarantine {
-  /** Undefined where it takes part. */
+  /** Reason for the quarantine, or undefined if the node is not quarantined. */
   why: string | undefined;
   readonly #options: QuarantineOptions;
   #suspicion: { readonly why: string; readonly untilMs: number } | undefined;
@@ -27,7 +32,7 @@ export class Quarantine {
     this.why = options.quarantine;
   }
 
-  /** It neither votes nor acknowledges, for now or for good. */
+  /** Whether the node is barred from voting and acknowledging, temporarily or permanently. */
   get isSilenced(): boolean {
     return this.why !== undefined || this.#suspicion !== undefined;
   }
@@ -39,7 +44,7 @@ export class Quarantine {
     else if (weight === 'unproven') this.#suspicion ??= { why, untilMs: this.#options.clock.nowMs() + 2 * reportMs };
   }
 
-  /** Once for each tick. */
+  /** Starts the quarantine once an unproven claim's wait has expired. Call once per tick. */
   tick(): void {
     if (this.#suspicion === undefined || this.#suspicion.untilMs > this.#options.clock.nowMs()) return;
     this.#begin(this.#suspicion.why, false);

@@ -4,7 +4,7 @@ import { Raft } from '../raft/raft.ts';
 import type { Start } from './recover-start.ts';
 import type { Timings } from '../clocks/timings.ts';
 
-/** The pure core of a node, as its log and state are at the start. */
+/** Creates the Raft core from the log and state recovered at startup. */
 export function coreOf(
   { id, random, raftLimits, lease, newRaft = (options) => new Raft(options) }: NodeOptions,
   { electionTicks, heartbeatTicks }: Timings,

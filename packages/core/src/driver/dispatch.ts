@@ -10,10 +10,10 @@ import type { Message } from '../raft/types.ts';
 import type { Reads } from '../proposals/reads.ts';
 import type { StateCare } from '../state/state-care.ts';
 
-/** Who takes which of a peer's messages. */
+/** Driver components that handle peer messages. */
 export interface Receivers {
   readonly raft: (from: NodeId, message: Message) => void;
-  /** A peer that serves clients asks something of this node. */
+  /** Called when a peer forwards a client request to this node. */
   readonly asked: (from: NodeId) => void;
   /** Whether a peer has proven on its current connection that it has the cluster's keys. */
   readonly hasShownKeys: (from: NodeId) => boolean;
@@ -27,7 +27,7 @@ export interface Receivers {
   readonly introductions: Introductions;
 }
 
-/** Hands a peer's message to the part of the driver that it is for. */
+/** Routes a peer message to its handler. */
 export function dispatch(to: Receivers, from: NodeId, message: PeerMessage): void {
   switch (message.kind) {
     case 'raft':
@@ -61,7 +61,7 @@ export function dispatch(to: Receivers, from: NodeId, message: PeerMessage): voi
     case 'ask':
       return to.leaderRequests.calls.receive(from, message.id, message.ask);
     case 'sealed':
-      // It was opened before.
+      // `PeerMessenger` decrypts these messages before dispatch.
       return;
     case 'answer':
       return to.leaderRequests.calls.answered(from, message.id, message.answer);

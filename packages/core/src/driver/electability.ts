@@ -1,22 +1,21 @@
 import { unfitTimeoutsMax } from '../limits.ts';
 
-/** What a node knows about itself when its election timeout has passed. */
+/** Local conditions that determine whether a node may campaign. */
 export interface Fitness {
   readonly isSealed: boolean;
   readonly isLogEmpty: boolean;
-  /** A write hangs. */
   readonly isDiskStalled: boolean;
-  /** No write has hung for some time, and clients' writes find room. */
+  /** Whether the disk has space for client writes and has not stalled recently. */
   readonly isDiskFit: boolean;
   readonly isInstalling: boolean;
-  /** False of a node that was removed, and knows it. */
+  /** False once the node has learned of its removal. */
   readonly isMember: boolean;
 }
 
 /**
- * Whether this node may campaign. A node whose disk hangs, or whose log and state don't belong together just now, may not. A
- * sealed one, and one whose disk is full or hung lately, leaves it to the others for some timeouts, since as leader it could order
- * no client's transaction, or would soon have to hand over; but a log that is still empty has no unsealed node to wait for.
+ * Decides whether this node may campaign. It never does while its disk is stalled or it is installing a snapshot. A
+ * node that is sealed, or whose disk is full or stalled recently, would be a poor leader and first waits several
+ * election timeouts. A sealed node with an empty log does not wait, because a new cluster has no unsealed nodes.
  */
 export class Electability {
   readonly #fitness: () => Fitness;
@@ -30,7 +29,7 @@ export class Electability {
     this.#leaderlessTimeouts = 0;
   }
 
-  /** To be asked once for each election timeout. */
+  /** Returns whether the node may campaign now. Call once per election timeout. */
   isElectable(): boolean {
     const { isSealed, isLogEmpty, isDiskStalled, isDiskFit, isInstalling, isMember } = this.#fitness();
     if (isDiskStalled || isInstalling || !isMember) return false;

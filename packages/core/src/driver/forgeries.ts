@@ -2,7 +2,7 @@ import type { NodeId } from '@lockstep/contract/ids';
 import { forgeryLogMs } from '../limits.ts';
 import type { NodeOptions } from '../node-options.ts';
 
-/** Counts what came from a member's address, with its TLS key, and can't be its own word; tells operators, who may have lost a disk. */
+/** Counts and logs forged messages sent with a member's TLS key. They can indicate a stolen disk. */
 export class Forgeries {
   count = 0;
   readonly #options: Pick<NodeOptions, 'clock' | 'log'>;
@@ -12,7 +12,7 @@ export class Forgeries {
     this.#options = options;
   }
 
-  /** `event` is logged once in a while for each node, however often it comes. */
+  /** Counts a forgery. Logging is rate-limited per event and node. */
   found(event: 'unproven-request' | 'impossible-message', from: NodeId, why: string): void {
     const { clock, log } = this.#options;
     this.count++;

@@ -37,36 +37,36 @@ const why = (from: NodeId, message: Message): string | undefined =>
   whyImpossible({ from, to: self, message }, core, latestTerm(5));
 
 test.each<readonly [string, NodeId, Message]>([
-  ['a term beyond all elections', leader, heartbeat(leader, 5 + termLeapMax + 1)],
-  ['a second leader of a term', member, heartbeat(member, 5)],
-  ['another sender than it came from', member, heartbeat(leader, 5)],
-  ['another receiver', leader, { ...heartbeat(leader, 5), to: member }],
+  ['an implausibly high term', leader, heartbeat(leader, 5 + termLeapMax + 1)],
+  ['a second leader in the same term', member, heartbeat(member, 5)],
+  ['a mismatched sender', member, heartbeat(leader, 5)],
+  ['a mismatched recipient', leader, { ...heartbeat(leader, 5), to: member }],
   ['entries of later terms than the leader’s', leader, append(4, [5, highest])],
-  ['entries of falling terms', leader, append(4, [5, 4])],
-  ['entries that follow a later one', leader, append(5, [4])],
-])('no member says %s', (_, from, message) => {
+  ['entries with decreasing terms', leader, append(4, [5, 4])],
+  ['entries with a term below prevTerm', leader, append(5, [4])],
+])('rejects %s', (_, from, message) => {
   expect(why(from, message)).toMatch(/^its |^it is |^node 2 leads/);
 });
 
 test.each<readonly [string, NodeId, Message]>([
-  ['that many elections were held while this node was away', leader, heartbeat(leader, 5 + termLeapMax)],
-  ['that it leads the next term', member, heartbeat(member, 6)],
-  ['entries of its own and earlier terms', leader, append(4, [4, 5, 5])],
-])('a member may say %s', (_, from, message) => {
+  ['the maximum term increase', leader, heartbeat(leader, 5 + termLeapMax)],
+  ['a new leader in the next term', member, heartbeat(member, 6)],
+  ['entries of the current and earlier terms', leader, append(4, [4, 5, 5])],
+])('accepts %s', (_, from, message) => {
   expect(why(from, message)).toBeUndefined();
 });
 
-test('a newcomer takes any term that it can take part in', () => {
+test('a new node accepts any term up to termMax', () => {
   expect([latestTerm(0), latestTerm(1), latestTerm(termMax)]).toEqual([termMax, 1 + termLeapMax, termMax]);
 });
 
 describe('with a stolen TLS key', () => {
   const said: readonly (readonly [string, (from: NodeId, term: number) => Message])[] = [
-    ['one heartbeat of the highest term', (from) => ({ ...heartbeat(from, highest), to: self })],
-    ['one vote asked for in it', (from) => ({ ...vote, from, term: Term(highest) })],
-    ['one refusal of a vote in it', (from) => ({ ...refusal, from, term: Term(highest) })],
+    ['a heartbeat with the highest term', (from) => ({ ...heartbeat(from, highest), to: self })],
+    ['a vote request with the highest term', (from) => ({ ...vote, from, term: Term(highest) })],
+    ['a vote rejection with the highest term', (from) => ({ ...refusal, from, term: Term(highest) })],
     [
-      'one append with an entry of it',
+      'an entry with the highest term',
       (from, term) => {
         const entry: Entry = { index: LogIndex(2), term: Term(highest), type: 'noop', data: new Uint8Array(0) };
         const after = { prevIndex: LogIndex(1), prevTerm: Term(term), entries: [entry] };
@@ -77,7 +77,7 @@ describe('with a stolen TLS key', () => {
   const vote = { type: 'vote', to: self, lastIndex: index, lastTerm: Term(1), transfer: true } as const;
   const refusal = { type: 'vote-reply', to: self, rejected: true } as const;
 
-  test.each(said)('%s ends no node, and the cluster goes on', (_, say) => {
+  test.each(said)('%s does not disrupt the cluster', (_, say) => {
     const nodes = new TestNodes(3);
     nodes.get(1).node.campaign();
     nodes.until(() => nodes.get(2).machine.applied.length > 0);
@@ -88,7 +88,7 @@ describe('with a stolen TLS key', () => {
     peers.setPeers([{ node: self, address: '1:1' }]);
     peers.send(self, [{ kind: 'raft', message: say(member, term) }]);
     nodes.time.pass(500);
-    // Whoever leads then: an election must still be possible.
+    // An election must still be possible.
     nodes.get(2).node.campaign();
     nodes.time.pass(3_000);
     let isAppended = false;
@@ -102,7 +102,7 @@ describe('with a stolen TLS key', () => {
   });
 });
 
-test('a node that an earlier build led to such a term says so when it starts, and what to do', () => {
+test('startup fails with recovery instructions if the stored term exceeds termMax', () => {
   const nodes = new TestNodes(3);
   const { log, machine } = nodes.get(1);
   log.write([batch({ hardState: hardState(highest, 0, 0) })], () => undefined);

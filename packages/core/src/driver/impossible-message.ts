@@ -3,14 +3,16 @@ import { termLeapMax, termMax } from '../limits.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Entry, Message } from '../raft/types.ts';
 
-/** Up to which term this run of a node may be led. A newcomer has nothing to compare with. */
+/**
+ * Returns the highest term that this process accepts. A new node (term 0) has no baseline and accepts up to `termMax`.
+ */
 export function latestTerm(startTerm: number): number {
   return startTerm === 0 ? termMax : Math.min(termMax, startTerm + termLeapMax);
 }
 
 /**
- * Why no member can have said that; undefined where one can. Raft takes any message's loss, delay and repetition, but it believes its
- * members: one word of a term without end, or of entries in an impossible order, would end every node that hears it.
+ * Returns the reason why no correct member could have sent a message, or undefined if it is plausible. Raft does not
+ * tolerate Byzantine faults: one huge term or out-of-order entry would crash every recipient.
  */
 export function whyImpossible(
   { from, to, message }: { readonly from: NodeId; readonly to: NodeId; readonly message: Message },
@@ -19,13 +21,13 @@ export function whyImpossible(
 ): string | undefined {
   const { term } = message;
   if (message.from !== from || message.to !== to) return `it is from node ${message.from} to node ${message.to}`;
-  if (term > latest) return `its term ${term} is beyond what elections can lead to from term ${core.term}`;
+  if (term > latest) return `its term ${term} is implausibly far ahead of term ${core.term}`;
   if (message.type !== 'append' && message.type !== 'heartbeat' && message.type !== 'snapshot') return undefined;
   if (term === core.term && core.leader !== 0 && core.leader !== from) return `node ${core.leader} leads term ${term}`;
-  if (message.type === 'snapshot' && message.meta.term > term) return `its snapshot is of term ${message.meta.term}`;
+  if (message.type === 'snapshot' && message.meta.term > term) return `its snapshot has the future term ${message.meta.term}`;
   if (message.type !== 'append') return undefined;
   const { prevTerm, entries } = message;
-  return isInOrder(prevTerm, entries, term) ? undefined : 'its entries are of terms that never follow each other';
+  return isInOrder(prevTerm, entries, term) ? undefined : 'its entry terms are out of order';
 }
 
 function isInOrder(prevTerm: number, entries: readonly Entry[], last: number): boolean {

@@ -1,13 +1,16 @@
 import { inboxMessagesMax } from '../limits.ts';
 import type { PeerMessage } from '../peers/peers.ts';
 
-/** Bounds what peers' messages may wait for one turn. */
+/** Limits the number of peer messages queued for one loop iteration. */
 export class Inbox {
   #waiting = 0;
-  /** Since the start. */
+  /** Number of messages dropped since startup. */
   dropped = 0;
 
-  /** What of these is kept. As on a full network the rest is lost; streams' own flow control lets that happen only to a node that is stuck. */
+  /**
+   * Returns the messages that fit and drops the rest. Because streams have flow control, only a stuck node drops
+   * messages.
+   */
   take(messages: readonly PeerMessage[]): readonly PeerMessage[] {
     const room = inboxMessagesMax - this.#waiting;
     const taken = messages.length > room ? messages.slice(0, room) : messages;
@@ -16,7 +19,7 @@ export class Inbox {
     return taken;
   }
 
-  /** A turn takes all that waits. */
+  /** Resets the count after a loop iteration has consumed the queue. */
   empty(): void {
     this.#waiting = 0;
   }

@@ -3,9 +3,8 @@ import { LogIndex as asLogIndex, Term as asTerm } from '@lockstep/contract/ids';
 import type { Raft } from '../raft/raft.ts';
 
 /**
- * Knows whether this node, as leader, may order transactions and confirm reads yet: once its state holds everything that
- * came before its own term, and a quorum has told its clocks. Only then is the log's time known (entries are opaque here), and the
- * keyring up to date.
+ * Tracks whether a new leader may append transactions and confirm reads. It must first apply all entries of earlier
+ * terms and read a quorum's clocks. Only then are the log time and the keyring current.
  */
 export class Leadership {
   readonly #core: Raft;
@@ -24,7 +23,10 @@ export class Leadership {
     return this.#core.role === 'leader';
   }
 
-  /** To be asked in every turn before anything is proposed: the first time in a term, the log ends with the term's no-op. */
+  /**
+   * Returns whether the leader is ready. Call before proposing in every loop iteration: the first call in a term
+   * assumes that the last entry is the term's no-op.
+   */
   isReady(): boolean {
     if (this.#core.role !== 'leader') return false;
     if (this.#core.term !== this.#term) {
@@ -35,7 +37,7 @@ export class Leadership {
   }
 }
 
-/** The voter that has most of the log, among those that were heard and that `isFit` takes; undefined when there is none. */
+/** Returns the recently active, eligible voter with the highest match index, excluding this node. */
 export function mostAdvanced(core: Raft, isFit: (node: NodeId) => boolean = () => true): NodeId | undefined {
   const { id, progress } = core.status();
   const fit = progress.filter(

@@ -6,9 +6,9 @@ import type { Compaction } from '../state/compaction.ts';
 import type { StateCare } from '../state/state-care.ts';
 import type { TurnLoop } from './turn-loop.ts';
 
-/** The little of a node's status that a watcher of every turn looks at. */
+/** Subset of the node status that is cheap enough to read on every loop iteration. */
 export interface NodeLoad extends Pick<DriverStatus, 'raft' | 'proposalsWaiting'> {
-  /** The core has more to hand out: the last turn ended at its limit of rounds, and another follows. */
+  /** Whether the Raft core has more output because the last iteration reached `readyRoundsMax`. */
   readonly hasMore: boolean;
 }
 
@@ -24,7 +24,7 @@ interface Counting {
   readonly state: Pick<StateCare, 'isRefetching' | 'refetchedCount'>;
 }
 
-/** What the driver's parts count by themselves. */
+/** Collects the counters of the driver's components. */
 export function countsOf({
   loop,
   feed,

@@ -14,7 +14,7 @@ function entry(index: number): Entry {
   return { index: LogIndex(index), term: Term(1), type: 'transactions', data: new Uint8Array(1) };
 }
 
-/** From node 1, to node 2. */
+/** Builds an append from node 1 to node 2. */
 function append(of: { prev: number; commit: number; entries?: readonly Entry[]; term?: number }): PeerMessage {
   const { prev, commit, entries = [], term = 1 } = of;
   const place = { prevIndex: LogIndex(prev), prevTerm: Term(1), commit: LogIndex(commit) };
@@ -33,7 +33,7 @@ function peersThat(send: Peers['send']): Peers {
   return { send, setPeers: () => undefined, close: () => Promise.resolve() };
 }
 
-/** What leaves for node 2 in one turn. */
+/** Queues messages for node 2, flushes, and returns the messages that were sent. */
 function flushed(
   outbox: Outbox,
   messages: readonly PeerMessage[],
@@ -50,28 +50,28 @@ function flushed(
 
 const kept: readonly (readonly [why: string, messages: readonly PeerMessage[]])[] = [
   ['entries', [append({ prev: 3, commit: 2, entries: [entry(4)] }), append({ prev: 4, commit: 3 })]],
-  ['an append at another place', [append({ prev: 3, commit: 2 }), append({ prev: 4, commit: 2, entries: [entry(5)] })]],
+  ['an append at a different index', [append({ prev: 3, commit: 2 }), append({ prev: 4, commit: 2, entries: [entry(5)] })]],
   ['a later commit index', [append({ prev: 3, commit: 3 }), append({ prev: 3, commit: 2, entries: [entry(4)] })]],
   ['an append of another term', [append({ prev: 3, commit: 2 }), append({ prev: 3, commit: 2, term: 2 })]],
-  ['a refusal', [reply(3, { rejected: true }), reply(4)]],
-  ['an acknowledgement before a refusal', [reply(3), reply(4, { rejected: true })]],
+  ['a rejection', [reply(3, { rejected: true }), reply(4)]],
+  ['an acknowledgement before a rejection', [reply(3), reply(4, { rejected: true })]],
   ['a later acknowledgement', [reply(4), reply(3)]],
-  ['what something else follows', [append({ prev: 3, commit: 2 }), readIndex, append({ prev: 3, commit: 3 })]],
+  ['non-adjacent appends', [append({ prev: 3, commit: 2 }), readIndex, append({ prev: 3, commit: 3 })]],
 ];
-test.each(kept)('%s is not left out', (_why, messages) => {
+test.each(kept)('does not coalesce %s', (_why, messages) => {
   expect(flushed(new Outbox(), messages)).toEqual(messages);
 });
 
-test('a commit index alone is left out when entries follow that carry it', () => {
+test('drops a commit update if the next append carries it', () => {
   const entries = append({ prev: 3, commit: 3, entries: [entry(4)] });
   expect(flushed(new Outbox(), [append({ prev: 3, commit: 2 }), entries])).toEqual([entries]);
 });
 
-test('of several acknowledgements the last is enough', () => {
+test('sends only the last of several acknowledgements', () => {
   expect(flushed(new Outbox(), [reply(3), reply(4), reply(6)])).toEqual([reply(6)]);
 });
 
-test('an acknowledgement that repeats the last one waits for company', () => {
+test('piggybacks a duplicate acknowledgement on the next frame', () => {
   const outbox = new Outbox();
   expect(flushed(outbox, [reply(3)])).toEqual([reply(3)]);
   expect(flushed(outbox, [reply(3)])).toEqual([]);
@@ -79,7 +79,7 @@ test('an acknowledgement that repeats the last one waits for company', () => {
   expect(flushed(outbox, [readIndex])).toEqual([readIndex]);
 });
 
-test('and no longer than for a tick', () => {
+test('sends a deferred acknowledgement at the next tick', () => {
   const outbox = new Outbox();
   flushed(outbox, [reply(3)]);
   expect(flushed(outbox, [reply(3)])).toEqual([]);
@@ -87,7 +87,7 @@ test('and no longer than for a tick', () => {
   expect(flushed(outbox, [], 'all')).toEqual([]);
 });
 
-test('and not at all when a later one leaves', () => {
+test('drops a deferred acknowledgement when a later one is sent', () => {
   const outbox = new Outbox();
   flushed(outbox, [reply(3)]);
   expect(flushed(outbox, [reply(3), reply(4)])).toEqual([reply(4)]);
@@ -97,25 +97,25 @@ test('and not at all when a later one leaves', () => {
 test.each([
   ['in another term', (outbox: Outbox) => flushed(outbox, [reply(3, { term: 2 })]), [reply(3, { term: 2 })]],
   [
-    'after a refusal',
+    'after a rejection',
     (outbox: Outbox) => [...flushed(outbox, [reply(9, { rejected: true })]), ...flushed(outbox, [reply(3)])],
     [reply(9, { rejected: true }), reply(3)],
   ],
   [
-    'after the stream broke',
+    'after a disconnect',
     (outbox: Outbox) => {
       outbox.disconnected(n2);
       return flushed(outbox, [reply(3)]);
     },
     [reply(3)],
   ],
-] as const)('an acknowledgement %s is no repetition', (_when, act, sent) => {
+] as const)('does not defer an acknowledgement %s', (_when, act, sent) => {
   const outbox = new Outbox();
   flushed(outbox, [reply(3)]);
   expect(act(outbox)).toEqual(sent);
 });
 
-test('peers are kept apart', () => {
+test('keeps a separate queue per peer', () => {
   const outbox = new Outbox();
   outbox.add(n2, append({ prev: 3, commit: 2 }));
   outbox.add(n3, append({ prev: 3, commit: 3 }));
@@ -143,7 +143,7 @@ function confirmed(index: number): PeerMessage {
   return { kind: 'read-index-reply', id: 1, outcome: { kind: 'confirmed', index, timeMs: 1 } };
 }
 
-test('a commit index that nobody there waits for waits for company', () => {
+test('defers a commit update that the peer is not waiting for', () => {
   const outbox = new Outbox();
   expect(flushed(outbox, [entries])).toEqual([entries]);
   expect(flushed(outbox, [committed])).toEqual([]);
@@ -151,7 +151,7 @@ test('a commit index that nobody there waits for waits for company', () => {
   expect(flushed(outbox, [readIndex], 'all')).toEqual([readIndex]);
 });
 
-test('and no longer than for a tick, and the last one is enough', () => {
+test('sends only the last deferred commit update at the next tick', () => {
   const outbox = new Outbox();
   flushed(outbox, [append({ prev: 3, commit: 2, entries: [entry(4)] })]);
   expect(flushed(outbox, [append({ prev: 4, commit: 3 }), committed])).toEqual([]);
@@ -159,7 +159,7 @@ test('and no longer than for a tick, and the last one is enough', () => {
   expect(flushed(outbox, [], 'all')).toEqual([]);
 });
 
-test('and not at all when entries follow that carry it', () => {
+test('drops a deferred commit update if an append carries it', () => {
   const outbox = new Outbox();
   flushed(outbox, [entries]);
   expect(flushed(outbox, [committed])).toEqual([]);
@@ -170,8 +170,8 @@ test('and not at all when entries follow that carry it', () => {
 
 test.each([
   ['its own proposal', proposed(4)],
-  ['what a read of its own waits for', confirmed(4)],
-])('a commit index leaves at once for a peer that was told the place of %s', (_what, answer) => {
+  ['a read index', confirmed(4)],
+])('sends a commit update immediately to a peer waiting for %s', (_what, answer) => {
   const outbox = new Outbox();
   flushed(outbox, [entries]);
   expect(flushed(outbox, [answer])).toEqual([answer]);
@@ -180,7 +180,7 @@ test.each([
   expect(flushed(outbox, [after])).toEqual([]);
 });
 
-test('of several places that a peer was told each commit index leaves at once, until the last', () => {
+test('sends commit updates immediately up to the last awaited index', () => {
   const outbox = new Outbox();
   flushed(outbox, [append({ prev: 3, commit: 3, entries: [entry(4), entry(5)] })]);
   flushed(outbox, [proposed(4)]);
@@ -192,7 +192,7 @@ test('of several places that a peer was told each commit index leaves at once, u
   expect(flushed(outbox, [append({ prev: 5, commit: 6 })])).toEqual([]);
 });
 
-test('one that waits leaves with the answer that makes the peer wait for it', () => {
+test('piggybacks a deferred commit update on a read response', () => {
   const outbox = new Outbox();
   flushed(outbox, [entries]);
   flushed(outbox, [committed]);
@@ -201,16 +201,16 @@ test('one that waits leaves with the answer that makes the peer wait for it', ()
 });
 
 test.each([
-  ['that brings no news, and so asks where the logs agree', (): PeerMessage => append({ prev: 4, commit: 3 })],
-  ['at another place than the end of what was sent', () => append({ prev: 3, commit: 4 })],
+  ['that probes the follower’s log', (): PeerMessage => append({ prev: 4, commit: 3 })],
+  ['that does not follow the last entry sent', () => append({ prev: 3, commit: 4 })],
   ['of another term', () => append({ prev: 4, commit: 4, term: 2 })],
-])('an empty append %s leaves at once', (_which, made) => {
+])('immediately sends an empty append %s', (_which, made) => {
   const outbox = new Outbox();
   flushed(outbox, [entries]);
   expect(flushed(outbox, [made()])).toEqual([made()]);
 });
 
-test('a commit index leaves at once on a new stream', () => {
+test('sends a commit update immediately after a reconnect', () => {
   const outbox = new Outbox();
   flushed(outbox, [entries]);
   flushed(outbox, [append({ prev: 4, commit: 4 })]);

@@ -7,16 +7,16 @@ import type { Message } from '../raft/types.ts';
 type AppendReply = Extract<Message, { type: 'append-reply' }>;
 
 /**
- * What leaves for each peer at the end of a turn, as one frame. A frame costs both ends far more than what is in it, so a message
- * that the next one makes superfluous is left out, as are heartbeats to a busy peer; one that only repeats an acknowledgement, or tells
- * a commit index that nobody there waits for, waits for company, for a tick at most. Raft takes any message's loss and delay, so
- * that this changes nothing but what is sent.
+ * Batches outgoing messages into one frame per peer and loop iteration, because per-frame overhead dominates the cost.
+ *
+ * Superseded messages and redundant heartbeats are dropped. Duplicate acknowledgements and non-urgent commit updates
+ * are deferred to the next frame, for at most one tick. This is safe because Raft tolerates message loss and delay.
  */
 export class Outbox {
   readonly #waiting = new Map<NodeId, PeerMessage[]>();
-  /** What was acknowledged to each peer last. */
+  /** Last acknowledgement sent to each peer. */
   readonly #acknowledged = new Map<NodeId, AppendReply>();
-  /** What waits for company. */
+  /** Duplicate acknowledgements deferred to the next frame. */
   readonly #repeated = new Map<NodeId, PeerMessage>();
   readonly #commits = new Map<NodeId, { readonly kind: 'raft'; readonly message: Append }>();
   readonly #quietCommits = new QuietCommits();
@@ -30,7 +30,9 @@ export class Outbox {
     else this.#push(to, message);
   }
 
-  /** Once for each turn, and with `all` once for each tick. */
+  /**
+   * Sends the queued messages. Call once per loop iteration, and pass `all` on ticks to include every deferred message.
+   */
   flush(peers: Pick<Peers, 'send'>, what: 'news' | 'all'): void {
     for (const [to, message] of this.#commits) if (what === 'all' || this.#waiting.has(to)) this.#push(to, message);
     for (const [to, message] of this.#repeated) if (what === 'all' || this.#waiting.has(to)) this.#push(to, message);
@@ -44,7 +46,7 @@ export class Outbox {
     this.#commits.clear();
   }
 
-  /** The stream to that peer broke: what was acknowledged may not have arrived. */
+  /** Resets a peer's tracking state, because earlier messages may not have arrived. */
   disconnected(from: NodeId): void {
     this.#acknowledged.delete(from);
     this.#heartbeats.disconnected(from);
@@ -52,7 +54,7 @@ export class Outbox {
     this.#commits.delete(from);
   }
 
-  /** A peer's message, before anything is made of it. */
+  /** Records an incoming message. Call before the Raft core processes it. */
   heard(from: NodeId, message: Message): void {
     this.#heartbeats.heard(from, message);
   }
@@ -80,7 +82,7 @@ export class Outbox {
 
   #push(to: NodeId, message: PeerMessage): void {
     if (message.kind === 'raft' && message.message.type === 'append-reply') this.#repeated.delete(to);
-    // Whatever append follows tells a commit index at least as high.
+    // A later append carries a commit index that is at least as high.
     if (message.kind === 'raft' && message.message.type === 'append') this.#commits.delete(to);
     const waiting = this.#waiting.get(to);
     const last = waiting?.at(-1);
@@ -90,12 +92,12 @@ export class Outbox {
   }
 }
 
-/** Whether a peer that gets `next` learns all that `message`, sent right before it, would tell it. */
+/** Returns whether `next` makes the immediately preceding `message` redundant. */
 function isSuperfluous(message: PeerMessage, next: PeerMessage): boolean {
   if (message.kind !== 'raft' || next.kind !== 'raft' || message.message.term !== next.message.term) return false;
   const [before, after] = [message.message, next.message];
   if (before.type === 'append' && after.type === 'append') {
-    // The commit index alone, and then entries at the same place.
+    // An empty append is redundant if the next append starts at the same index.
     return before.entries.length === 0 && before.prevIndex === after.prevIndex && before.commit <= after.commit;
   }
   if (before.type === 'append-reply' && after.type === 'append-reply') {

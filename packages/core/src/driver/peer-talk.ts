@@ -14,7 +14,7 @@ import { whyUnproven } from './unproven-leader.ts';
 
 export interface PeerTalkOptions extends Pick<NodeOptions, 'id' | 'machine' | 'clock' | 'log' | 'stored'> {
   readonly core: () => Raft;
-  /** Who they are, by the membership in force. */
+  /** Returns the current members. */
   readonly members: () => readonly Member[];
   readonly peers: () => Peers;
   readonly receivers: () => Receivers;
@@ -22,7 +22,10 @@ export interface PeerTalkOptions extends Pick<NodeOptions, 'id' | 'machine' | 'c
   readonly enter: (run: () => void) => void;
 }
 
-/** All that is said to the peers and heard of them: gathered for each turn, and sealed or opened where a TLS key must not be enough. */
+/**
+ * Sends and receives all peer messages. It batches them per loop iteration, and encrypts those that require the cluster
+ * keys in addition to TLS.
+ */
 export class PeerTalk {
   readonly outbox: Outbox = new Outbox();
   readonly inbox: Inbox = new Inbox();
@@ -44,12 +47,12 @@ export class PeerTalk {
     });
   }
 
-  /** Once for each turn, and with `all` once for each tick. */
+  /** Sends the queued messages. Call once per loop iteration, with `all` on ticks. */
   flush(what: 'news' | 'all'): void {
     this.outbox.flush(this.#sealed, what);
   }
 
-  /** After this node's report. */
+  /** Returns the key proof that follows this node's status report on a new stream. */
   greeting(to: NodeId): readonly PeerMessage[] {
     return this.#sealed.greeting(to);
   }
@@ -61,19 +64,22 @@ export class PeerTalk {
     });
   }
 
-  /** What its word counts that this node's disk has gone back. Who had the keys and found it whole is somebody else by now. */
+  /**
+   * Evaluates a peer's claim that the local disk was rolled back. An unproven claim is forged if that peer previously
+   * confirmed the disk using the cluster keys.
+   */
   weigh(accuser: NodeId): Weight {
     if (this.hasShownKeys(accuser)) return 'proven';
     if (!this.#sealed.hasVouched(accuser)) return 'unproven';
     this.forgeries.found(
       'impossible-message',
       accuser,
-      'it found this disk whole before, and now says that it went back',
+      'its rollback claim contradicts its earlier authenticated confirmation',
     );
     return 'refuted';
   }
 
-  /** Whether that node has shown the cluster's keys since it was connected. */
+  /** Returns whether the peer has proven possession of the cluster keys on its current connection. */
   hasShownKeys(node: NodeId): boolean {
     return this.#sealed.hasShownKeys(node);
   }

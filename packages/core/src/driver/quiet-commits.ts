@@ -1,7 +1,7 @@
 import type { NodeId } from '@lockstep/contract/ids';
 import type { Append, PeerMessage } from '../peers/peers.ts';
 
-/** What one peer was sent of a term's log: up to where, and which commit index with it. */
+/** Term, last entry index and commit index most recently sent to a peer. */
 interface Told {
   readonly term: number;
   readonly end: number;
@@ -9,16 +9,18 @@ interface Told {
 }
 
 /**
- * Tells the appends that say no more than a later commit index from those that somebody waits for. A peer needs the commit index at once
- * only for what it was told the place of: its own proposals, and the positions that its reads wait for. For the rest it
- * comes soon enough with whatever is sent next.
+ * Decides which commit index updates can be deferred. A peer needs one immediately only while it waits for its own
+ * proposal or read index to commit. Other updates are piggybacked on the next frame.
  */
 export class QuietCommits {
   readonly #told = new Map<NodeId, Told>();
-  /** The last place that each peer was told of and has no commit index for. */
+  /** Highest index whose commit each peer is waiting for. */
   readonly #awaited = new Map<NodeId, number>();
 
-  /** An answer that makes the peer wait for an entry. A commit index that waits leaves with it. */
+  /**
+   * Records a proposal or read response that makes the peer wait for an index. Any deferred update is sent with that
+   * response.
+   */
   answered(to: NodeId, message: PeerMessage): void {
     if (message.kind !== 'proposed' && message.kind !== 'read-index-reply') return;
     if (message.outcome.kind === 'refused') return;
@@ -26,7 +28,7 @@ export class QuietCommits {
     if ((this.#told.get(to)?.commit ?? 0) < index) this.#awaited.set(to, Math.max(this.#awaited.get(to) ?? 0, index));
   }
 
-  /** Whether `append` may wait for company: it repeats the end of what the peer was sent with a later commit index, and nobody there awaits any. */
+  /** Returns whether `append` only advances the commit index of a peer that is not waiting for it. */
   mayWait(to: NodeId, append: Append): boolean {
     const { term, prevIndex, commit, entries } = append;
     const told = this.#told.get(to);
@@ -34,7 +36,7 @@ export class QuietCommits {
     return !this.#awaited.has(to);
   }
 
-  /** It leaves with this turn, or waits. */
+  /** Records an append, whether it is sent now or deferred. */
   sent(to: NodeId, { term, prevIndex, commit, entries }: Append): void {
     this.#told.set(to, { term, end: prevIndex + entries.length, commit });
     if ((this.#awaited.get(to) ?? Number.POSITIVE_INFINITY) <= commit) this.#awaited.delete(to);

@@ -28,7 +28,7 @@ function echo(readPosition: number): Message {
   return { ...toLeader, type: 'heartbeat-reply', readPosition };
 }
 
-/** A peer that has echoed position 0, took entries and answered. */
+/** Returns a filter whose peer has confirmed read position 0 and acknowledged entries. */
 function busy(): QuietHeartbeats {
   const quiet = new QuietHeartbeats();
   quiet.isWanted(n2, heartbeat());
@@ -38,17 +38,17 @@ function busy(): QuietHeartbeats {
   return quiet;
 }
 
-test('a heartbeat to a peer that took entries and answered is withheld, the next one without either is not', () => {
+test('suppresses one heartbeat after the peer acknowledges entries', () => {
   const quiet = busy();
   expect(quiet.isWanted(n2, heartbeat())).toBe(false);
   expect(quiet.isWanted(n2, heartbeat())).toBe(true);
 });
 
 const wanted: readonly (readonly [when: string, quiet: (quiet: QuietHeartbeats) => Message])[] = [
-  ['that asks for a new read position', () => heartbeat(1)],
+  ['with a new read position', () => heartbeat(1)],
   ['in another term', () => heartbeat(0, 4)],
   [
-    'after a break of the stream',
+    'after a disconnect',
     (quiet) => {
       quiet.disconnected(n2);
       return heartbeat();
@@ -66,11 +66,11 @@ test('a heartbeat to another peer is sent', () => {
 
 const unanswered: readonly (readonly [what: string, reply: Message | undefined])[] = [
   ['nothing', undefined],
-  ['a refusal', acknowledged(2, { rejected: true })],
-  ['an acknowledgement that is old', acknowledged(1)],
+  ['a rejection', acknowledged(2, { rejected: true })],
+  ['a stale acknowledgement', acknowledged(1)],
   ['an acknowledgement of another term', acknowledged(2, { term: 2 })],
 ];
-test.each(unanswered)('a peer that answers with %s gets its heartbeat', (_what, reply) => {
+test.each(unanswered)('sends a heartbeat to a peer that responds with %s', (_what, reply) => {
   const quiet = busy();
   expect(quiet.isWanted(n2, heartbeat())).toBe(false);
   quiet.isWanted(n2, entries());
@@ -78,7 +78,7 @@ test.each(unanswered)('a peer that answers with %s gets its heartbeat', (_what, 
   expect(quiet.isWanted(n2, heartbeat())).toBe(true);
 });
 
-test('no more than a few are withheld in a row', () => {
+test('limits consecutive suppressed heartbeats', () => {
   const quiet = busy();
   const sent = Array.from({ length: heartbeatsWithheldMax + 2 }, (_, round) => {
     const isSent = quiet.isWanted(n2, heartbeat());
@@ -89,7 +89,7 @@ test('no more than a few are withheld in a row', () => {
   expect(sent).toEqual([...Array.from({ length: heartbeatsWithheldMax }, () => false), true, false]);
 });
 
-test('everything that is no heartbeat is sent', () => {
+test('passes all other message types', () => {
   const quiet = busy();
   for (const message of [entries(), acknowledged(9), echo(4)]) expect(quiet.isWanted(n2, message)).toBe(true);
 });

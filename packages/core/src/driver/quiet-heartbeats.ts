@@ -2,10 +2,10 @@ import type { NodeId } from '@lockstep/contract/ids';
 import { heartbeatsWithheldMax } from '../limits.ts';
 import type { Message } from '../raft/types.ts';
 
-/** What passed between this node and one peer in a term, as far as it makes heartbeats superfluous. */
+/** Replication activity with one peer in one term. */
 interface Line {
   readonly term: number;
-  /** Entries were sent, and later ones than before acknowledged, since the last heartbeat was due. */
+  /** Whether entries were sent since the last heartbeat was due. `isAcknowledged` covers the same interval. */
   isSent: boolean;
   isAnswered: boolean;
   acknowledged: number;
@@ -15,14 +15,14 @@ interface Line {
 }
 
 /**
- * Withholds the heartbeats that say nothing. A peer that took entries and answered, all within a heartbeat's time, knows its leader and is
- * known to it; a heartbeat's answer would only make the leader send once more what is on its way. One that asks a read's question is
- * never withheld, and never more than a few in a row. To Raft they are lost messages.
+ * Suppresses heartbeats to a peer that received and acknowledged entries in the last heartbeat interval. The heartbeat
+ * response would only make the leader resend in-flight entries. ReadIndex heartbeats are always sent, and consecutive
+ * suppressions are limited. Raft treats a suppressed heartbeat as lost.
  */
 export class QuietHeartbeats {
   readonly #lines = new Map<NodeId, Line>();
 
-  /** Whether to send what is to be sent. */
+  /** Records an outgoing message and returns false if it is a redundant heartbeat. */
   isWanted(to: NodeId, message: Message): boolean {
     if (message.type === 'append' && message.entries.length > 0) this.#line(to, message.term).isSent = true;
     if (message.type !== 'heartbeat') return true;
@@ -50,7 +50,7 @@ export class QuietHeartbeats {
   #line(node: NodeId, term: number): Line {
     const known = this.#lines.get(node);
     if (known?.term === term) return known;
-    // Unknown yet what it has echoed: the first heartbeat goes out, whatever it asks.
+    // Starting `echoed` at -1 ensures that the first heartbeat is sent.
     const line = { term, isSent: false, isAnswered: false, acknowledged: 0, echoed: -1, withheld: 0 };
     this.#lines.set(node, line);
     return line;

@@ -6,27 +6,28 @@ import { withRoster } from '../members/founding.ts';
 import type { StateMachine } from '../port.ts';
 import type { HardState, Membership, PersistBatch, SnapshotMeta } from '../raft/types.ts';
 
-/** What a node begins with: its log as it will be once `firstWrite` is durable. */
+/** Initial state of a node. `stored` describes the log after `firstWrite` is durable. */
 export interface Start {
-  /** What the state holds. A damaged one counts as what the log begins after, until it is replaced. */
+  /** Applied index of the state machine. For a corrupt state, this is the log's snapshot index. */
   readonly stateApplied: LogIndex;
   readonly stored: StoredLog;
-  /** Control entries up to here have taken effect; committed entries are handed out from the next one on. */
+  /** Index through which control entries have taken effect. Delivery of committed entries resumes after it. */
   readonly applied: LogIndex;
-  /** To be written before anything else. */
+  /** Batch that completes an interrupted snapshot installation. It must be written first. */
   readonly firstWrite: PersistBatch | undefined;
 }
 
 /**
- * Puts the log and the state of a restarted node together. A crash between the switch of the state to a snapshot and the reset
- * of the log is finished here. Refuses with `damaged` what no crash can leave: such a node must not vote.
+ * Reconciles the log and the state machine at startup, and completes an interrupted snapshot installation.
+ *
+ * @throws {LockstepError} `damaged` if a crash cannot explain a mismatch. Such a node must not vote.
  */
 export function recoverStart(stored: StoredLog, machine: StateMachine, bootstrap: Membership): Start {
   requireTerm(stored);
   const installed = machine.installedSnapshot?.();
   const firstWrite = installed === undefined || logHolds(stored, installed) ? undefined : resetTo(installed, stored);
   const log = firstWrite === undefined || installed === undefined ? stored : afterReset(stored, installed);
-  // A damaged state is replaced before it takes an entry: wherever it stands, the log is what counts.
+  // A corrupt state is replaced before it applies entries, so ignore its applied index.
   const isDamaged = machine.isDamaged?.() ?? false;
   const applied = isDamaged ? log.snapshot.index : machine.appliedIndex();
   if (applied > log.lastIndex) {
@@ -53,21 +54,24 @@ export function recoverStart(stored: StoredLog, machine: StateMachine, bootstrap
   };
 }
 
-/** An earlier build believed whatever term a member's key told it of; from the last one that can be counted no election leads on. */
+/**
+ * Rejects a stored term above `termMax`. Earlier builds accepted forged terms that were too high for any further
+ * election.
+ */
 function requireTerm({ hardState: { term } }: StoredLog): void {
   if (term <= termMax) return;
   throw new LockstepError(
     'damaged',
-    `log: this node is in term ${term}, to which no elections lead: somebody with a member's TLS key has told it so. stop all nodes, run lockstep cluster recover on the one whose log is the longest, and let the others join anew`,
+    `log: term ${term} is implausibly high and was forged with a member's TLS key; stop all nodes, run lockstep cluster recover on the node with the longest log, and rejoin the others`,
   );
 }
 
-/** A newcomer that was left behind before it knew of anybody. */
+/** Preserves the roster of a joining node that a forced recovery excluded before it learned the membership. */
 function kept({ roster }: Membership): Pick<Membership, 'roster'> {
   return roster === undefined ? {} : { roster };
 }
 
-/** Whether the log agrees with the snapshot: it holds that very entry, or has committed or compacted past it. */
+/** Returns whether the log contains the snapshot's last entry, or has committed or compacted past it. */
 function logHolds(stored: StoredLog, snapshot: SnapshotMeta): boolean {
   if (snapshot.index <= stored.snapshot.index || snapshot.index <= stored.hardState.commit) return true;
   if (snapshot.index > stored.lastIndex) return false;
@@ -86,7 +90,7 @@ function resetTo(snapshot: SnapshotMeta, stored: StoredLog): PersistBatch {
   };
 }
 
-/** A log never ends in a term that the node has not reached. */
+/** Returns the hard state after a log reset. Its term is at least the snapshot's term. */
 function hardStateAt(snapshot: SnapshotMeta, stored: StoredLog): HardState {
   const { term, vote } = stored.hardState;
   if (snapshot.term <= term) return { term, vote, commit: snapshot.index };

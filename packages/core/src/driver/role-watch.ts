@@ -1,6 +1,6 @@
 import type { Ready, Role } from '../raft/types.ts';
 
-/** Notices when this node begins or ceases to lead, and how often it has tried to. */
+/** Logs this node's leadership changes and counts the elections that it starts. */
 export class RoleWatch {
   readonly #log: (event: 'leader' | 'not-leader', fields: { readonly term: number }) => void;
   #role: Role = 'follower';

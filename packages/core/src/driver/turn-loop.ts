@@ -4,16 +4,16 @@ import type { Clock } from '../clocks/timings.ts';
 export interface TurnLoopOptions {
   readonly clock: Clock;
   readonly tickMs: number;
-  /** Runs a turn after the input that is already there. */
+  /** Schedules a loop iteration after pending I/O. */
   readonly schedule: (turn: () => void) => void;
-  /** One turn, after everything that was entered has run. `isTick`: a tick is due. */
+  /** Runs one iteration, after the queued callbacks. `isTick` is true if a Raft tick is due. */
   readonly turn: (isTick: boolean) => void;
   readonly onError: (error: unknown) => void;
 }
 
 /**
- * Runs everything that happens to a node in turns, one at a time. However late the timer is, one tick comes of it: a process
- * that was paused must not think that many election timeouts have passed, before it has read what came meanwhile.
+ * Serializes all of a node's work into loop iterations (turns). A late timer produces only one tick, so that a paused
+ * process reads its pending messages before any election timeout expires.
  */
 export class TurnLoop {
   readonly #options: TurnLoopOptions;
@@ -40,14 +40,14 @@ export class TurnLoop {
     this.wake();
   }
 
-  /** Runs `run` at the beginning of the next turn, in the order of the calls. */
+  /** Queues `run` for the start of the next iteration, in FIFO order. */
   enter(run: () => void): void {
     if (this.#isStopped) return;
     this.#entered.push(run);
     this.wake();
   }
 
-  /** Asks for another turn. */
+  /** Schedules another iteration. */
   wake(): void {
     if (this.#isScheduled || this.#isStopped) return;
     this.#isScheduled = true;
@@ -72,7 +72,7 @@ export class TurnLoop {
       this.#isTickDue = false;
       this.#options.turn(isTick);
     } catch (error) {
-      // The core, the store or the state broke a promise: nothing that this node knows can be relied on any more.
+      // An invariant of the core, store or state machine failed, so the node cannot continue safely.
       this.stop();
       this.#options.onError(error);
     }
@@ -90,7 +90,7 @@ export class TurnLoop {
     this.#armTimer();
     if (!isLate) return this.#tickDue();
     this.lateTickCount++;
-    // Two rounds of input first: what came while this process was paused may well show that the leader is alive.
+    // Process two rounds of I/O first: messages received during the pause may show that the leader is alive.
     this.#options.schedule(() => this.#options.schedule(() => this.#tickDue()));
   }
 

@@ -26,10 +26,10 @@ function whyChange(steps: readonly MembershipStep[], told: readonly Member[]): s
   return whyUnproven({ from: leader, message }, core, { isFounding: () => false, isGenuine: () => false, members });
 }
 
-test('a sealed leader may tell of a disk that nobody knew yet, and of nothing else about members', () => {
+test('a sealed leader may record a new incarnation, but make no other member change', () => {
   const update = [{ kind: 'update', node: newcomer }] as const;
   expect(whyChange(update, [member(newcomer, 33)])).toBeUndefined();
-  const refused = /^its entry 8 is of type membership, and node 2 leads without having shown the keys/;
+  const refused = /^its entry 8 is of type membership, and node 2 leads without having proven the cluster keys/;
   expect(whyChange(update, [member(newcomer, 33, 'another key')])).toMatch(refused);
   expect(whyChange([{ kind: 'update', node: self }], [member(self, 99)])).toMatch(refused);
   expect(whyChange([{ kind: 'remove', node: newcomer }], [member(newcomer, 33)])).toMatch(refused);

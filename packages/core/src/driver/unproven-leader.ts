@@ -6,20 +6,23 @@ import { decodeMembers } from '../raft/roster-codec.ts';
 import type { Entry, Member, Message } from '../raft/types.ts';
 
 /**
- * Why an unsealed node does not take what a leader sends that has not shown the cluster's keys. Whoever has a voter's disk can win an election.
- * What he appends then would be in every log for good: a transaction that opens nowhere ends each node at each start, a change of members
- * throws them all out, a restore brings back what was revoked. A sealed member that leads has nothing of that to say that is new: it opens
- * its term, ends a change that was begun, and hands on what others ordered, which can be told for transactions, and waits for the keys else.
+ * Returns the reason to reject a message from a leader that has not proven the cluster keys, or undefined if it is
+ * safe.
+ *
+ * An attacker with a voter's disk can win an election and append permanent entries: an undecryptable transaction
+ * crashes every node, a membership change evicts them, and a restore revives revoked credentials. A legitimate sealed
+ * leader only appends a no-op, completes pending changes and replicates earlier entries. Earlier transactions can be
+ * authenticated; other entries wait for proof of the keys.
  */
 export function whyUnproven(
   { from, message }: { readonly from: NodeId; readonly message: Message },
   core: Pick<Raft, 'holds' | 'lastIndex'>,
   known: Pick<StateMachine, 'isFounding' | 'isGenuine'> & { readonly members: readonly Member[] },
 ): string | undefined {
-  const unseal = `, and node ${from} leads without having shown the keys that this node has: see docs/operations/disk.md`;
-  // A newcomer has nothing to lose, and no other way in.
+  const unseal = `, and node ${from} leads without having proven the cluster keys: see docs/operations/disk.md`;
+  // A node with an empty log has no data to lose and no other way to join.
   if (core.lastIndex === 0) return undefined;
-  if (message.type === 'snapshot') return `it brings another state${unseal}`;
+  if (message.type === 'snapshot') return `it contains a snapshot${unseal}`;
   if (message.type !== 'append') return undefined;
   const unknown = message.entries.find((entry) => !core.holds(entry) && !isHarmless(entry, known));
   return unknown === undefined ? undefined : `its entry ${unknown.index} is of type ${unknown.type}${unseal}`;
@@ -40,7 +43,7 @@ function isHarmless(entry: Entry, known: Parameters<typeof whyUnproven>[2]): boo
   }
 }
 
-/** It only leaves a joint configuration, or tells of members' disks that nobody knew yet. */
+/** Returns whether a change only leaves a joint configuration or records previously unknown incarnations. */
 function isHarmlessChange(data: Uint8Array, members: readonly Member[]): boolean {
   try {
     const { steps, context } = decodeMembershipChange(data);

@@ -1,9 +1,12 @@
-/** CRC-32C (Castagnoli; RFC 3720 appendix B.4), which LevelDB's log files carry. Node's zlib has only the other CRC-32. */
+/**
+ * Computes the CRC-32C (RFC 3720, appendix B.4) of the byte range [from, until). LevelDB uses this checksum, and Node's
+ * zlib has only CRC-32.
+ */
 export function crc32c(bytes: Uint8Array, from: number, until: number): number {
   let crc = 0xffff_ffff;
   let at = from;
   for (; at + 4 <= until; at += 4) {
-    // Four bytes a step through four tables: 3 times as fast as bytewise, and a full scan reads up to 64 MiB.
+    // Slicing-by-4 is three times as fast as a byte-wise loop, which matters because a full scan reads up to 64 MiB.
     crc ^=
       (byte(bytes, at) | (byte(bytes, at + 1) << 8) | (byte(bytes, at + 2) << 16) | (byte(bytes, at + 3) << 24)) >>> 0;
     crc =
@@ -13,7 +16,10 @@ export function crc32c(bytes: Uint8Array, from: number, until: number): number {
   return (crc ^ 0xffff_ffff) >>> 0;
 }
 
-/** LevelDB stores a checksum rotated and offset, so that a file of checksummed files can be checksummed itself. */
+/**
+ * Reverses LevelDB's CRC masking (a rotation and an offset), which makes it safe to checksum data that contains
+ * checksums.
+ */
 export function unmasked(masked: number): number {
   const rotated = (masked - 0xa282_ead8) >>> 0;
   return ((rotated >>> 17) | (rotated << 15)) >>> 0;

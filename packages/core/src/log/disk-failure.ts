@@ -1,11 +1,20 @@
-/** What the system says of a disk that is full, used up by quota, or failing; a file system that failed is mounted anew read-only. */
+/**
+ * Error codes for a full, over-quota or failing disk. EROFS is included because a failed file system is remounted
+ * read-only.
+ */
 const codes: readonly unknown[] = ['ENOSPC', 'EDQUOT', 'EFBIG', 'EIO', 'EROFS'];
 
-/** LevelDB passes on nothing but the words for them (strerror(3) of glibc and of musl), after the file's path; of a table that was cut it says "Invalid argument". */
+/**
+ * Matches disk errors from LevelDB, which reports only the path and the strerror(3) text of glibc or musl. A truncated
+ * table gives "Invalid argument".
+ */
 const wordsOfLevelDb =
   /^IO error: .*: (?:No space left on device|(?:Disk q|Q)uota exceeded|File too large|(?:Input\/output|I\/O) error|Read-only file system|Invalid argument)$/i;
 
-/** Whether it was the disk that failed, wherever in the chain of causes. A lock, a missing file or a permission is not that. */
+/**
+ * Returns true if the error or any of its causes is a disk failure. Lock, missing-file and permission errors do not
+ * count.
+ */
 export function isDiskFailure(error: unknown): boolean {
   if (!(error instanceof Error)) return false;
   return (

@@ -6,13 +6,13 @@ import { entryBytesMax } from './limits.ts';
 import { asBuffer, damaged, EntryKey, readU53, writeU53 } from './log-records.ts';
 
 /*
- * The records of the log, each under the index of its first entry:
+ * Log record format. Each record is keyed by the index of its first entry:
  *
  *   one entry   crc:u32 chain:u32 type:u8 term:u53 data
  *   several     crc:u32 chain:u32 255:u8 count:u32 (type:u8 term:u53 length:u32 data)*
  *
- * The crc is over the key and all that follows it; chain is the predecessor's crc. It ties each record to the whole log before it:
- * a record of an earlier life of the log, or a hole that happens to fit, breaks it. Type numbers are for ever.
+ * `crc` covers the key and the rest of the value. `chain` is the previous record's crc, so a stale or missing record
+ * is detected even if the indexes line up. Type numbers are persisted and must never change.
  */
 
 const entryTypes = ['noop', 'transactions', 'membership', 'control'] as const satisfies readonly EntryType[];
@@ -22,13 +22,13 @@ const severalHeadBytes = 13;
 const entryHeadBytes = 13;
 
 export interface EntryRecord {
-  /** At least one, with consecutive indexes. Their data are views of the record's value. */
+  /** One or more entries with consecutive indexes. Their `data` fields share memory with the encoded record. */
   readonly entries: readonly Entry[];
   readonly checksum: number;
   readonly chain: number;
 }
 
-/** Encodes records into one growing buffer: what `encode` returns holds until its next call. */
+/** Encodes log records into a reusable buffer. The result of `encode` is valid only until the next call. */
 export class RecordEncoding {
   #scratch: Buffer = Buffer.allocUnsafeSlow(64 * 1024);
   readonly #key = new EntryKey();
@@ -59,18 +59,18 @@ export class RecordEncoding {
 
 const keyOfRead = new EntryKey();
 
-/** The record under the key of index `first`. */
+/** Decodes the record stored at index `first`. Throws if its checksum or structure is invalid. */
 export function decodeRecord(first: LogIndex, value: Uint8Array): EntryRecord {
   const what = `log entry ${first}`;
   const bytes = asBuffer(value);
   if (bytes.length < severalHeadBytes) throw damaged(what, `is only ${bytes.length} bytes`);
   const checksum = bytes.readUInt32LE(0);
-  if (crc32(bytes.subarray(4), crc32(keyOfRead.of(first))) !== checksum) throw damaged(what, 'fails its checksum');
+  if (crc32(bytes.subarray(4), crc32(keyOfRead.of(first))) !== checksum) throw damaged(what, 'checksum mismatch');
   const entries = bytes.readUInt8(8) === several ? readSeveral(first, bytes, what) : [readOne(first, bytes, what)];
   return { entries, checksum, chain: chainOf(bytes) };
 }
 
-/** What a record names as its predecessor's checksum. */
+/** Returns the checksum of the preceding record, as stored in this record's `chain` field. */
 export function chainOf(value: Uint8Array): number {
   return asBuffer(value).readUInt32LE(4);
 }
@@ -113,7 +113,7 @@ function readSeveral(first: LogIndex, bytes: Buffer, what: string): readonly Ent
     entries.push({ index, term, type: typeAt(bytes, at, what), data: view(bytes, data, length) });
     at = data + length;
   }
-  if (at !== bytes.length || entries.length === 0) throw damaged(what, 'is not as long as its entries');
+  if (at !== bytes.length || entries.length === 0) throw damaged(what, 'record length does not match its entries');
   return entries;
 }
 
@@ -123,7 +123,7 @@ function typeAt(bytes: Buffer, at: number, what: string): EntryType {
   return type;
 }
 
-/** A plain view, so that a slice of it copies. */
+/** Returns a plain Uint8Array view, whose `slice` copies the bytes, unlike that of a Buffer. */
 function view(bytes: Buffer, from: number, length: number = bytes.length - from): Uint8Array {
   return new Uint8Array(bytes.buffer, bytes.byteOffset + from, length);
 }

@@ -42,7 +42,7 @@ const open = (directory: string): ReturnType<typeof openLevelLog> =>
     onFatal: (error) => expect.unreachable(String(error)),
   });
 
-/** Nine entries, of which five are known to be committed, and then those given. */
+/** Creates a log of nine entries (five committed) followed by `more`, and returns its directory. */
 async function written(membership = threeVoters, more: readonly Entry[] = []): Promise<string> {
   const directory = newDirectory();
   const { store } = await open(directory);
@@ -57,7 +57,7 @@ const word = Buffer.from('by force');
 const force = (directory: string, more: Partial<ForceOptions> = {}): ReturnType<typeof forceLevelLog> =>
   forceLevelLog({ directory, clusterId, node, founders: [], decide: () => Promise.resolve(word), ...more });
 
-/** Looks at it without changing it. */
+/** Returns the recovery plan without modifying the log. */
 async function told(directory: string, more: Partial<ForceOptions> = {}): Promise<ForcePlan> {
   let found: ForcePlan | undefined;
   await force(directory, {
@@ -76,19 +76,19 @@ interface Found {
   readonly last: number;
 }
 
-async function found(directory: string): Promise<Found> {
+async function readSummary(directory: string): Promise<Found> {
   const { stored, store } = await open(directory);
   await store.close();
   return { membership: stored.membership, hardState: stored.hardState, last: stored.lastIndex };
 }
 
-describe('a forced membership is refused', () => {
-  test('of a log that is not there, another node’s, another cluster’s', async () => {
+describe('forcing the membership fails', () => {
+  test('if the log is missing or belongs to another node or cluster', async () => {
     await expect(force(newDirectory())).rejects.toMatchObject({ code: 'not-initialized' });
     const directory = await written();
     await expect(force(directory, { node: NodeId(2) })).rejects.toMatchObject({ code: 'failed-precondition' });
     await expect(force(directory, { clusterId: 'c2' })).rejects.toMatchObject({ code: 'failed-precondition' });
-    expect((await found(directory)).membership).toEqual(threeVoters);
+    expect((await readSummary(directory)).membership).toEqual(threeVoters);
   });
 
   test('while the node runs', async () => {
@@ -101,7 +101,7 @@ describe('a forced membership is refused', () => {
     await store.close();
   });
 
-  test('of a node that is alone already, that was removed, that knows of nobody', async () => {
+  test('if the node is the only voter, was removed or is not a member', async () => {
     const alone = { ...threeVoters, voters: [node] };
     await expect(force(await written(alone))).rejects.toThrow('node 1 is its cluster’s only voter');
     const others = { ...threeVoters, voters: [NodeId(2), NodeId(3)] };
@@ -112,24 +112,24 @@ describe('a forced membership is refused', () => {
     return expect(force(await written(gone))).rejects.toThrow('node 1 was removed from its cluster');
   });
 
-  test('by who decides, and then nothing is changed', async () => {
+  test('without changing the log if the decide callback throws', async () => {
     const directory = await written(withLearner);
     const decide = (): Promise<never> => Promise.reject(new Error('not now'));
     await expect(force(directory, { decide })).rejects.toThrow('not now');
-    expect(await found(directory)).toEqual({ membership: withLearner, hardState: hardState(6, 2, 5), last: 9 });
+    expect(await readSummary(directory)).toEqual({ membership: withLearner, hardState: hardState(6, 2, 5), last: 9 });
   });
 
-  test('of a log with a damaged table', async () => {
+  test('if a table file is corrupt', async () => {
     const directory = await written();
-    await found(directory);
+    await readSummary(directory);
     const table = readdirSync(directory).find((name) => name.endsWith('.ldb')) ?? '';
     truncateSync(join(directory, table), statSync(join(directory, table)).size - 1);
     await expect(force(directory)).rejects.toMatchObject({ code: 'damaged' });
   });
 });
 
-describe('a forced membership', () => {
-  test('is told first, with what would be lost, and changes nothing then', async () => {
+describe('forcing the membership', () => {
+  test('reports what would be lost and changes nothing in a dry run', async () => {
     const directory = await written(withLearner);
     const { forced } = await told(directory);
     expect(forced).toMatchObject({ lastIndex: 9, lastTerm: 4, commit: 5, before: withLearner });
@@ -138,10 +138,10 @@ describe('a forced membership', () => {
       [3, ''],
       [4, 'four'],
     ]);
-    expect(await found(directory)).toEqual({ membership: withLearner, hardState: hardState(6, 2, 5), last: 9 });
+    expect(await readSummary(directory)).toEqual({ membership: withLearner, hardState: hardState(6, 2, 5), last: 9 });
   });
 
-  test('is this node alone, in the next epoch, with everything in its log and an entry that says so', async () => {
+  test('leaves one voter in the next epoch, keeps all entries and appends a control entry', async () => {
     const directory = await written(withLearner);
     await force(directory);
     const { stored, store } = await open(directory);
@@ -159,11 +159,11 @@ describe('a forced membership', () => {
     await expect(force(directory)).rejects.toThrow('only voter');
   });
 
-  test('keeps who this node is, and the keys of those who are left behind, where only the configuration says so', async () => {
+  test('takes addresses and key pins from the configuration if the log has no roster', async () => {
     const founders = [1, 2, 3].map((id) => ({ node: NodeId(id), address: `n${id}:1`, pin: `pin${id}` }));
     const directory = await written();
     await force(directory, { founders });
-    const { roster } = (await found(directory)).membership;
+    const { roster } = (await readSummary(directory)).membership;
     expect(roster?.members).toMatchObject([{ node: 1, peerAddress: 'n1:1', pin: 'pin1' }]);
     expect(roster?.removed).toEqual([
       { node: 2, pin: 'pin2' },
@@ -171,7 +171,7 @@ describe('a forced membership', () => {
     ]);
   });
 
-  test('leaves those behind whose coming had not taken effect here, and shows the control entries', async () => {
+  test('removes nodes of unapplied membership changes and reports the control entries', async () => {
     const nine = { name: 'nine', peerAddress: 'n9:1', apiAddress: '', grpcAddress: '', pin: 'pin9', incarnation: 9 };
     const coming = encodeMembershipChange({
       transition: 'auto',
@@ -189,9 +189,9 @@ describe('a forced membership', () => {
   });
 });
 
-test('a forced membership that is cut short at any byte is the old one or the new one', async () => {
+test('a torn write of a forced membership leaves either the old or the new membership', async () => {
   const before = await written(withLearner);
-  const [old, directory] = [await found(before), newDirectory()];
+  const [old, directory] = [await readSummary(before), newDirectory()];
   cpSync(before, directory, { recursive: true });
   await force(directory);
   const log = readdirSync(directory).find((name) => name.endsWith('.log')) ?? expect.unreachable();
@@ -200,21 +200,21 @@ test('a forced membership that is cut short at any byte is the old one or the ne
   for (const kept of [0, 1, 6, 7, 8, bytes >> 2, bytes >> 1, bytes - 2, bytes - 1, bytes]) {
     const cut = newDirectory();
     cpSync(directory, cut, { recursive: true });
-    // The floor is raised last, so a crash in the write finds the one of before.
+    // The marker file is updated last, so a crash during the write leaves the old marker.
     copyFileSync(join(before, 'MARKER'), join(cut, 'MARKER'));
     truncateSync(join(cut, log), kept);
-    const now = await found(cut);
+    const now = await readSummary(cut);
     outcomes.add(now.last);
     if (now.last === old.last) expect(now).toEqual(old);
     else expect(now).toMatchObject({ membership: { voters: [1], roster: { epoch: 2 } }, hardState: { commit: 10 } });
   }
   expect([...outcomes].toSorted((a, b) => a - b)).toEqual([9, 10]);
-  // Once it was told to be done, a lost end is noticed.
+  // After the operation has completed, the marker file detects a lost tail.
   truncateSync(join(directory, log), bytes - 1);
-  await expect(found(directory)).rejects.toMatchObject({ code: 'damaged' });
+  await expect(readSummary(directory)).rejects.toMatchObject({ code: 'damaged' });
 });
 
-test('a term that nothing can follow is left for one that elections never reached', async () => {
+test('replaces a term that cannot be incremented with one that no election has reached', async () => {
   const directory = newDirectory();
   const { store } = await open(directory);
   const absurd = Number.MAX_SAFE_INTEGER;
@@ -222,7 +222,7 @@ test('a term that nothing can follow is left for one that elections never reache
   await store.close();
   expect((await told(directory)).forced.impossibleTerm).toBe(absurd);
   await force(directory);
-  const after = await found(directory);
+  const after = await readSummary(directory);
   expect(after).toMatchObject({ membership: { voters: [1] }, last: 10 });
   expect(after.hardState).toEqual(hardState(4 + termLeapMax, 1, 10));
 });

@@ -13,11 +13,11 @@ import { Marker } from './marker.ts';
 import { RecordLog } from './record-log.ts';
 import { scanLevelDb } from './scan-leveldb.ts';
 
-/** What would be, of a log that was checked. */
+/** The changes that `forceSingleNodeMembership` would make to a validated log. */
 export interface ForcePlan {
   readonly forced: ForcedMembership;
   readonly stored: StoredLog;
-  /** All in the log. */
+  /** All control entries in the log. */
   readonly controls: readonly Entry[];
 }
 
@@ -25,19 +25,21 @@ export interface ForceOptions {
   readonly directory: string;
   readonly clusterId: string;
   readonly node: NodeId;
-  /** What the configuration says of the members: it counts where the log was written before memberships said so. */
+  /** Members from the node's configuration, used for older logs whose membership has no roster. */
   readonly founders: readonly FoundingMember[];
   /**
-   * Told what would be, while no other process can open the log. What it resolves to becomes the data of the control entry that the log goes
-   * on with; undefined changes nothing, and so does what it throws.
+   * Called with the plan while the log is locked. Resolve to the data of the control entry to append. Resolving to
+   * undefined or throwing leaves the log unchanged.
    */
   readonly decide: (plan: ForcePlan) => Promise<Uint8Array | undefined>;
 }
 
 /**
- * Makes the node whose log lies in this directory the only member of its cluster, in one synced write. For a stopped node of a cluster
- * whose quorum is lost for good. The log is checked as at any start; refused are a log that another process has open, one that is damaged,
- * and what `forcedMembership` refuses.
+ * Makes a stopped node the only member of its cluster, in one synced write, to recover from a permanent loss of quorum.
+ * The log is validated as on a normal start.
+ *
+ * @throws {LockstepError} If the log is missing, corrupt or open in another process, or if the node is already the only
+ * voter or is not a member.
  */
 export async function forceLevelLog(options: ForceOptions): Promise<ForcedMembership> {
   try {
@@ -107,9 +109,9 @@ async function write(
   records.append({ ...place, type: 'control', data });
   records.flush(batch);
   batch.put(metaKey, encodeMeta(meta)).put(hardStateKey, encodeHardState(hardState));
-  // First the floor under the term is lowered: a crash before the rest is written leaves a log that can be recovered once more.
+  // Lower the marker's term first, so that recovery can be repeated after a crash before the batch is written.
   if (impossibleTerm !== undefined) await marker.write({ ...hardState, lastIndex: recovered.stored.lastIndex });
-  // One write, so that a crash leaves the cluster that was or the one that is to be.
+  // One atomic write, so a crash leaves either the old or the new membership.
   await batch.write({ sync: true });
   await marker.write({ term: hardState.term, vote: hardState.vote, lastIndex: place.index });
 }

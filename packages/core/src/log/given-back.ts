@@ -2,14 +2,15 @@ import type { LogDatabase } from './log-recovery.ts';
 import { EntryKey } from './log-records.ts';
 
 /**
- * Gives the space of deleted records back. LevelDB by itself does so only when the level that holds them is full, and each is ten times the
- * one above it: on a busy machine a log of a hundred megabytes came to hold gigabytes of what it had deleted. What is deleted altogether is
- * read for it and not written again. Beside the log's calls, which go on meanwhile.
+ * Reclaims the disk space of deleted records by running a LevelDB compaction concurrently with other log operations.
+ *
+ * LevelDB compacts a level only when it is full, and each level is ten times larger than the last, so a 100 MB log can
+ * retain gigabytes of deleted data. Compacting a fully deleted range reads it but rewrites nothing.
  */
 export class GivenBack {
   readonly #database: LogDatabase;
   readonly #bytesMin: number;
-  /** Not again before there is twice what stayed the last time. */
+  /** Size that triggers the next compaction: at least twice the size left by the previous one. */
   #dueBytes: number;
   #running: Promise<void> | undefined;
 
@@ -19,7 +20,10 @@ export class GivenBack {
     this.#dueBytes = bytesMin;
   }
 
-  /** All records up to the one that starts at `last` are deleted. Rejects where LevelDB fails; resolves at once while it works already. */
+  /**
+   * Compacts the deleted records through index `last` if their size has reached the threshold. Returns at once if a
+   * compaction is running. Rejects if LevelDB fails.
+   */
   async deleted(last: number): Promise<void> {
     if (this.#running !== undefined) return;
     this.#running = this.#giveBack(last);
@@ -30,7 +34,7 @@ export class GivenBack {
     }
   }
 
-  /** Resolves once nothing is under way. */
+  /** Resolves when no compaction is running. */
   async settled(): Promise<void> {
     await this.#running?.catch(() => undefined);
   }
@@ -45,7 +49,7 @@ export class GivenBack {
   }
 }
 
-/** `level` is typed for browsers, too, whose databases have none of this. */
+/** Checks for the compaction methods, which the `level` types omit because browser databases lack them. */
 function isSized(database: LogDatabase): database is LogDatabase & Sized {
   return 'compactRange' in database && 'approximateSize' in database;
 }

@@ -19,8 +19,8 @@ import {
 } from './log-samples.fixture.ts';
 
 /*
- * Whatever one fault does to a log's files, the log is refused, or it opens with every entry that its marker file promises. No
- * entry comes back changed, and none is missing from the middle.
+ * After any single fault in its files, a log either fails to open or contains every entry up to the marker file's
+ * index, unmodified and without gaps.
  */
 
 const written = 14;
@@ -28,7 +28,7 @@ const compacted = 3;
 
 interface Image {
   readonly directory: string;
-  /** The end of the log that the marker file promises: nothing at or before it may vanish. */
+  /** Last index recorded in the marker file. Entries up to this index must survive. */
   readonly floor: number;
 }
 
@@ -41,7 +41,7 @@ beforeAll(async () => {
   root = await mkdtemp(join(tmpdir(), 'level-damage-'));
   crashed = await imageOf('crashed', { isClosed: false });
   closed = await imageOf('closed', { isClosed: true });
-  // LevelDB moves what it finds in its log into a table when it opens.
+  // On open, LevelDB flushes its write-ahead log to a table.
   const directory = join(root, 'reopened');
   await cp(closed.directory, directory, { recursive: true });
   await (await openIn(directory)).store.close();
@@ -59,7 +59,7 @@ function openIn(directory: string): Promise<OpenedLog> {
   });
 }
 
-/** Entries of 30 to 900 bytes in two terms, each in a write of its own, and a compaction. */
+/** Creates a disk image with individually written entries of 30 to 900 bytes, two terms and one compaction. */
 async function imageOf(name: string, { isClosed }: { readonly isClosed: boolean }): Promise<Image> {
   const directory = join(root, `${name}-live`);
   const { store } = await openIn(directory);
@@ -90,7 +90,7 @@ type Fault =
   | { readonly kind: 'cut'; readonly place: number }
   | { readonly kind: 'remove' };
 
-/** `place` is a share of the file's length. */
+/** Applies a fault to a file. `fault.place` is the offset as a fraction of the file's length. */
 async function damage(file: string, fault: Fault): Promise<void> {
   if (fault.kind === 'remove') return rm(file);
   const { size } = await stat(file);
@@ -103,7 +103,7 @@ async function damage(file: string, fault: Fault): Promise<void> {
   await writeFile(file, bytes);
 }
 
-/** LevelDB's own diary and lock say nothing about the log. */
+/** Lists the database files, except LevelDB's info logs and lock file. */
 async function filesOf(directory: string): Promise<readonly string[]> {
   return (await readdir(directory))
     .filter((name) => name !== 'LOG' && name !== 'LOG.old' && name !== 'LOCK')
@@ -112,7 +112,10 @@ async function filesOf(directory: string): Promise<readonly string[]> {
 
 let copies = 0;
 
-/** Opens a copy with the fault: undefined where it is refused, otherwise the last index. Anything but a clean refusal or a true log fails. */
+/**
+ * Opens a corrupted copy of the image. Returns the last index, or undefined if the corruption is detected. Fails the
+ * test on any other error or on wrong contents.
+ */
 async function lastAfter(image: Image, harm: (directory: string) => Promise<void>): Promise<number | undefined> {
   const copy = join(root, `copy-${copies++}`);
   await cp(image.directory, copy, { recursive: true });
@@ -154,15 +157,15 @@ const anyFault: fc.Arbitrary<Fault> = fc.oneof(
 );
 
 describe.each([
-  ['that a crash left', () => crashed],
-  ['that was closed', () => closed],
-  ['whose entries lie in a table', () => reopened],
+  ['after a crash', () => crashed],
+  ['after a clean close', () => closed],
+  ['with its entries in a table', () => reopened],
 ])('a log %s', (_name, image) => {
-  test('opens whole where nothing happened to it', async () => {
+  test('opens with all entries if there is no fault', async () => {
     expect(await lastAfter(image(), async () => undefined)).toBe(written);
   });
 
-  test('is refused or whole up to its marker, whatever one fault does to any of its files', async () => {
+  test('is rejected or intact up to its marker after any single file fault', async () => {
     const files = await filesOf(image().directory);
     await fc.assert(
       fc.asyncProperty(fc.nat(files.length - 1), anyFault, async (file, fault) => {
@@ -173,7 +176,7 @@ describe.each([
   });
 });
 
-/** Where LevelDB's log file has its records: offsets of their first fragments, and the file's end. */
+/** Returns the offsets of the records in a LevelDB write-ahead log, followed by the file's length. */
 async function recordOffsets(file: string): Promise<readonly number[]> {
   const bytes = await readFile(file);
   const offsets: number[] = [];
@@ -181,23 +184,23 @@ async function recordOffsets(file: string): Promise<readonly number[]> {
   return [...offsets, bytes.length];
 }
 
-describe('at every record of a log that was closed', () => {
+describe('at every record of a closed log', () => {
   const logFile = async (directory: string): Promise<string> =>
     join(directory, (await readdir(directory)).find((name) => name.endsWith('.log')) ?? 'none');
 
-  test('a flipped byte in its head or its body is refused: every entry had been acknowledged, so none may vanish', async () => {
+  test('a flipped bit in the header or body never silently loses an entry', async () => {
     const offsets = await recordOffsets(await logFile(closed.directory));
     expect(offsets.length).toBeGreaterThan(written);
     for (const offset of offsets.slice(0, -1)) {
       for (const within of [0, 6, 20]) {
         const last = await lastAfter(closed, async (copy) => flip(await logFile(copy), offset + within));
-        // The last record may be a commit index alone, or the deletion of compacted entries.
+        // The last record may contain only a commit index or the deletion of compacted entries.
         if (last !== undefined) expect(last, `record at ${offset}, byte ${within}`).toBe(written);
       }
     }
   });
 
-  test('a cut is refused, unless what it took away was no entry', async () => {
+  test('truncation is detected unless it removes no entry', async () => {
     const offsets = await recordOffsets(await logFile(closed.directory));
     for (const offset of offsets.slice(0, -1)) {
       for (const within of [0, 9]) {
@@ -217,7 +220,7 @@ async function flip(file: string, at: number): Promise<void> {
   await handle.close();
 }
 
-test('entries of one write vanish together or not at all', async () => {
+test('rejects a log that lost part of an acknowledged write', async () => {
   const directory = join(root, 'together');
   const { store } = await openIn(directory);
   await write(store, batch({ hardState: hardState(2, 2, 0), entries: entries(1, 5, 2) }));
@@ -226,7 +229,7 @@ test('entries of one write vanish together or not at all', async () => {
   await store.close();
   const file = (await readdir(image)).find((name) => name.endsWith('.log')) ?? 'none';
   const { size } = await stat(join(image, file));
-  // The vote lies in the same record, and the marker file, written before the write was acknowledged, knows of it.
+  // The truncated record also contains the vote, which was saved in the marker file before the write was acknowledged.
   for (const cut of [1, 60, 200]) {
     const copy = join(root, `together-${cut}`);
     await cp(image, copy, { recursive: true });
@@ -235,7 +238,7 @@ test('entries of one write vanish together or not at all', async () => {
   }
 });
 
-test('one flipped bit in any byte of a table is refused, but for the padding before its end', async () => {
+test('detects a flipped bit in any byte of a table except the footer padding', async () => {
   const name = (await filesOf(reopened.directory)).find((file) => file.endsWith('.ldb')) ?? 'none';
   const bytes = await readFile(join(reopened.directory, name));
   checkTable(name, bytes, bytes.length);
@@ -251,7 +254,7 @@ test('one flipped bit in any byte of a table is refused, but for the padding bef
     }
     bytes[at] = original;
   }
-  // Two handles of at least two bytes each come before the padding.
+  // In the footer, two block handles of at least two bytes each precede the padding.
   const handlesBytesMin = 4;
   expect(survivors.every((at) => at >= bytes.length - 48 + handlesBytesMin && at < bytes.length - 8)).toBe(true);
 });

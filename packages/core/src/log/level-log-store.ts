@@ -24,15 +24,17 @@ interface Opened {
 interface Call {
   readonly kind: 'change' | 'read' | 'upkeep';
   readonly askedMs: number;
-  /** Does the work; what it resolves to gives the answer. */
+  /** Performs the operation and resolves to a function that invokes the caller's callback. */
   readonly run: () => Promise<() => void>;
 }
 
 type ReadRange = Parameters<LogStore['read']>[0];
 
 /**
- * The log in LevelDB. One call is under way at a time, in the order they were made. LevelDB goes on acknowledging after a
- * failed write and loses what it acknowledged, so the first failure of any kind poisons the store for good.
+ * A Raft log store backed by LevelDB. Calls run one at a time, in order.
+ *
+ * After a failed write, LevelDB acknowledges further writes and then loses them, so the first failure of any kind
+ * disables the store permanently.
  */
 export class LevelLog implements LogStore {
   readonly #database: LogDatabase;
@@ -44,16 +46,16 @@ export class LevelLog implements LogStore {
   readonly #log: RecordLog;
   readonly #givenBack: GivenBack;
   readonly #calls: Call[] = [];
-  /** Calls from outside among them. */
+  /** Number of queued calls, excluding internal maintenance. */
   #waiting = 0;
   #running: Promise<void> | undefined;
   #state: 'open' | 'closing' | 'poisoned' = 'open';
 
   #meta: LogMeta;
   #hardState: HardState;
-  /** How far the log certainly survives a crash: what the marker may promise. */
+  /** Last index known to be synced to disk. The marker file never records a higher one. */
   #syncedIndex: number;
-  /** Records before the log that are still on the disk. */
+  /** Start indexes of compacted records that have not been deleted yet. */
   readonly #leftovers: number[] = [];
 
   #markedMs: number;
@@ -88,10 +90,11 @@ export class LevelLog implements LogStore {
       for (const batch of batches) this.#add(operations, batch);
       this.#log.flush(operations);
       const { mark } = this.#marker;
-      // A floor above the log's new end would make the next open refuse a sound log.
+      // Lower the marker before truncating, or the next open would reject a valid log as too short.
       if (this.#log.lastIndex < mark.lastIndex) await this.#mark({ ...mark, lastIndex: LogIndex(this.#log.lastIndex) });
       await this.#commit(operations, mustSync);
-      // A vote must be on the disk twice before it leaves: with a lost tail of LevelDB's log it could be given again.
+      // Save the vote in the marker file before it is sent. Otherwise, losing the tail of LevelDB's log could let the
+      // node vote twice.
       if (mustSync && this.#isVoteUnmarked()) await this.#mark(this.#floor());
       this.#markLater();
       return done;
@@ -130,13 +133,13 @@ export class LevelLog implements LogStore {
   }
 
   stats(): LogStoreStats {
-    // The store's own upkeep writes as well, so a disk that hangs under it hangs for all that comes after.
+    // Maintenance writes count too, because a stalled one blocks all later calls.
     const oldest = this.#calls.find((call) => call.kind !== 'read');
     const oldestPendingMs = oldest === undefined ? 0 : this.#now() - oldest.askedMs;
     return { lastSyncMs: this.#lastSyncMs, oldestPendingMs, writes: this.#writes, syncs: this.#syncs };
   }
 
-  /** Finishes the calls that were made, answers them, and lets go of the directory. Later calls are refused. */
+  /** Completes the queued calls and releases the directory. Later calls are ignored. */
   async close(): Promise<void> {
     if (this.#state === 'open') this.#state = 'closing';
     clearTimeout(this.#markerTimer);
@@ -161,7 +164,7 @@ export class LevelLog implements LogStore {
   }
 
   async #drain(): Promise<void> {
-    // No call is answered before it has returned.
+    // Yield so that callbacks never run synchronously.
     await Promise.resolve();
     try {
       for (let call = this.#calls[0]; call !== undefined; call = this.#calls[0]) {
@@ -182,7 +185,7 @@ export class LevelLog implements LogStore {
     this.#calls.length = 0;
     clearTimeout(this.#markerTimer);
     const message = cause instanceof Error ? cause.message : String(cause);
-    this.#onFatal(new LockstepError('internal', `log store failed and is closed for good: ${message}`, { cause }));
+    this.#onFatal(new LockstepError('internal', `log store failed and is permanently closed: ${message}`, { cause }));
   }
 
   async #commit(operations: WriteBatch, mustSync: boolean): Promise<void> {
@@ -220,7 +223,10 @@ export class LevelLog implements LogStore {
     if (!isBegun) this.#enqueue('upkeep', () => this.#forgetSome());
   }
 
-  /** One batch of deletes, then back to the end of the queue. Synced, since unsynced pages may reach the disk out of order. */
+  /**
+   * Deletes one batch of compacted records and queues the next. The write is synced because unsynced pages may reach
+   * the disk out of order.
+   */
   async #forgetSome(): Promise<() => void> {
     const operations = this.#database.batch();
     for (const start of this.#leftovers.slice(0, deletesPerBatchMax)) operations.del(this.#key.of(start));
@@ -250,7 +256,10 @@ export class LevelLog implements LogStore {
     this.#markedMs = this.#now();
   }
 
-  /** Has the floor raised soon, and by a timer if it was raised just now, so that it follows the log also into silence. */
+  /**
+   * Schedules a marker update, at most once per `markerIntervalMs`. The timer lets the marker catch up even if no more
+   * writes arrive.
+   */
   #markLater(): void {
     if (this.#markerTimer !== undefined || !this.#isFloorUnmarked()) return;
     const waitMs = Math.max(0, markerIntervalMs - (this.#now() - this.#markedMs));

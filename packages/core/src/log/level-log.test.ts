@@ -45,7 +45,7 @@ async function openIn(directory: string, options: Partial<LevelLogOptions> = {})
   return opened;
 }
 
-/** What the disk holds if the process dies now. */
+/** Copies the directory to capture the state that a process crash would leave. */
 async function crashImage(directory: string): Promise<string> {
   const copy = await newDirectory();
   await cp(directory, copy, { recursive: true });
@@ -60,7 +60,7 @@ async function newestLogFile(directory: string): Promise<string> {
 async function bytesIn(directory: string): Promise<number> {
   let bytes = 0;
   for (const name of await readdir(directory)) {
-    // LevelDB deletes files meanwhile.
+    // LevelDB may delete files concurrently.
     const found = await stat(join(directory, name)).catch(() => undefined);
     bytes += found?.size ?? 0;
   }
@@ -76,7 +76,7 @@ async function flipBit(file: string, offset: number): Promise<void> {
   await handle.close();
 }
 
-/** A crash image of a log of `count` entries of 700 bytes, each in a write of its own, in term 1 with a vote for node 2. */
+/** Creates a crash image with `count` individually written 700-byte entries, in term 1 with a vote for node 2. */
 async function imageOf(count: number): Promise<string> {
   const directory = await newDirectory();
   const { store } = await openIn(directory);
@@ -102,8 +102,8 @@ function entryKey(index: number): Buffer {
   return key;
 }
 
-describe('damage is refused', () => {
-  test('a flipped bit in the middle of LevelDB’s log names the file and the offset', async () => {
+describe('corruption detection', () => {
+  test('reports the file and offset of a flipped bit in the middle of the write-ahead log', async () => {
     const image = await imageOf(100);
     const file = await newestLogFile(image);
     await flipBit(file, 35_000);
@@ -111,15 +111,15 @@ describe('damage is refused', () => {
       code: 'damaged',
       message: expect.stringMatching(
         new RegExp(
-          `^${file} is damaged at offset 3[45]\\d{3}: .*another write begins at 3[56]\\d{3}; .*remove it from the cluster and let it join again`,
+          `^${file} is corrupt at offset 3[45]\\d{3}: .*another write begins at 3[56]\\d{3}; .*remove it from the cluster and let it join again`,
         ),
       ),
     });
   });
 
-  test('a bit flipped anywhere is refused, or is in the last record, or changes nothing', async () => {
+  test('detects a flipped bit anywhere before the last record', async () => {
     const image = await imageOf(12);
-    // On a slow machine the mark may know of the last record already.
+    // Use an older marker, because on a slow machine the current one may already cover the last record.
     await cp(join(await imageOf(11), 'MARKER'), join(image, 'MARKER'));
     const file = await newestLogFile(image);
     const original = await readFile(file);
@@ -134,16 +134,16 @@ describe('damage is refused', () => {
     }
   });
 
-  test('a page of zeros in the middle is no padding', async () => {
+  test('does not treat a zeroed page in the middle as padding', async () => {
     const image = await imageOf(60);
     const file = await newestLogFile(image);
     const bytes = await readFile(file);
     bytes.fill(0, 8192, 12_288);
     await writeFile(file, bytes);
-    await expect(openIn(image)).rejects.toThrow(/is damaged at offset \d+/);
+    await expect(openIn(image)).rejects.toThrow(/is corrupt at offset \d+/);
   });
 
-  test('a whole write cut out of LevelDB’s log is missed by its sequence', async () => {
+  test('detects a missing write by its sequence number', async () => {
     const image = await imageOf(6);
     const file = await newestLogFile(image);
     const bytes = await readFile(file);
@@ -151,10 +151,10 @@ describe('damage is refused', () => {
     const record = 7 + 12 + 1 + 1 + 9 + 2 + 717;
     const start = bytes.length - 3 * record;
     await writeFile(file, Buffer.concat([bytes.subarray(0, start), bytes.subarray(start + record)]));
-    await expect(openIn(image)).rejects.toThrow(/write \d+ follows where \d+ should/);
+    await expect(openIn(image)).rejects.toThrow(/found sequence number \d+, expected \d+/);
   });
 
-  test('a synced tail that is gone shows in the marker file', async () => {
+  test('detects a lost synced tail with the marker file', async () => {
     const directory = await newDirectory();
     const { store } = await openIn(directory);
     for (let index = 1; index <= 5; index++) await write(store, batch({ entries: [entry(index, 1, 700)] }));
@@ -162,11 +162,11 @@ describe('damage is refused', () => {
     const file = await newestLogFile(directory);
     await truncate(file, (await stat(file)).size - 1500);
     await expect(openIn(directory)).rejects.toThrow(
-      'log is damaged: it ends at 2, but entries up to 5 were durable: a synced tail is lost',
+      'log is corrupt: it ends at 2, but entries up to 5 were durable: a synced tail is lost',
     );
   });
 
-  test('a lost vote shows in the marker file, at once and not only after its interval', async () => {
+  test('detects a lost vote even before the marker interval has elapsed', async () => {
     const directory = await newDirectory();
     const { store } = await openIn(directory);
     await write(store, batch({ hardState: hardState(4, 0, 0) }));
@@ -174,13 +174,13 @@ describe('damage is refused', () => {
     await write(store, batch({ hardState: hardState(4, 3, 0) }));
     const image = await crashImage(directory);
     await truncate(await newestLogFile(image), before);
-    await expect(openIn(image)).rejects.toThrow('hard state is damaged: it lost a vote for node 3 in term 4');
+    await expect(openIn(image)).rejects.toThrow('hard state is corrupt: it lost a vote for node 3 in term 4');
     const emptied = await crashImage(directory);
     await truncate(await newestLogFile(emptied), 0);
-    await expect(openIn(emptied)).rejects.toThrow(/it is empty, but a marker file says that it was not/);
+    await expect(openIn(emptied)).rejects.toThrow(/it is empty, but a marker file exists/);
   });
 
-  test('a missing entry, a changed one, one of another life of the log, a falling term', async () => {
+  test('detects missing, modified and moved entries, and entries from another log', async () => {
     const image = await imageOf(9);
     const after = async (change: (database: Level<Buffer, Buffer>) => Promise<void>): Promise<string> => {
       const copy = await crashImage(image);
@@ -191,7 +191,7 @@ describe('damage is refused', () => {
       );
     };
     expect(await after((database) => database.del(entryKey(4)))).toBe(
-      'log is damaged: entry 5 follows entry 3: those between are missing',
+      'log is corrupt: entry 5 follows entry 3: those between are missing',
     );
     expect(
       await after(async (database) => {
@@ -199,9 +199,9 @@ describe('damage is refused', () => {
         value[300] = 1;
         await database.put(entryKey(4), value);
       }),
-    ).toBe('log entry 4 is damaged: fails its checksum');
+    ).toBe('log entry 4 is corrupt: checksum mismatch');
     expect(await after(async (database) => database.put(entryKey(5), await database.get(entryKey(4))))).toBe(
-      'log entry 5 is damaged: fails its checksum',
+      'log entry 5 is corrupt: checksum mismatch',
     );
     const elsewhere = await newDirectory();
     const { store } = await openIn(elsewhere);
@@ -213,11 +213,11 @@ describe('damage is refused', () => {
       foreign = await database.get(entryKey(5));
     });
     expect(await after((database) => database.put(entryKey(5), foreign))).toBe(
-      'log is damaged: entry 5 does not belong to the log before it',
+      'log is corrupt: entry 5 does not belong to the log before it',
     );
   });
 
-  test('a commit index past the end, and missing parts', async () => {
+  test('detects a commit index past the end, and a missing marker or metadata', async () => {
     const image = await imageOf(3);
     const committed = await newDirectory();
     const { store } = await openIn(committed);
@@ -242,16 +242,16 @@ describe('damage is refused', () => {
     }
     const empty = await newDirectory();
     await cp(join(image, 'MARKER'), join(empty, 'MARKER'));
-    await expect(openIn(empty)).rejects.toThrow(/it is empty, but a marker file says that it was not/);
+    await expect(openIn(empty)).rejects.toThrow(/it is empty, but a marker file exists/);
   });
 });
 
-describe('what is not damage is accepted', () => {
-  test('a torn tail: the file cut within its last record', async () => {
+describe('recovery without corruption', () => {
+  test('accepts a file truncated within its last record', async () => {
     const image = await imageOf(50);
     const file = await newestLogFile(image);
     await truncate(file, (await stat(file)).size - 300);
-    // Whatever was torn was not synced, so that the marker can't know of it yet.
+    // A torn write was never synced, so the marker cannot cover it.
     await cp(join(await imageOf(49), 'MARKER'), join(image, 'MARKER'));
     const { stored, store } = await openIn(image);
     expect(stored.lastIndex).toBe(49);
@@ -259,7 +259,7 @@ describe('what is not damage is accepted', () => {
     expect(shape((await openIn(await crashImage(image))).stored).last).toBe(50);
   });
 
-  test('a torn write of many fragments of which only some reached the disk', async () => {
+  test('accepts a torn write whose fragments only partly reached the disk', async () => {
     const directory = await newDirectory();
     const { store } = await openIn(directory);
     await write(store, batch({ entries: [entry(1, 1)] }));
@@ -274,11 +274,11 @@ describe('what is not damage is accepted', () => {
     expect((await openIn(image)).stored.lastIndex).toBe(1);
   });
 
-  test('a write whose head is cut by the end of a block, at every place', async () => {
+  test('accepts a write whose header crosses a block boundary at any offset', async () => {
     const directory = await newDirectory();
     const { store } = await openIn(directory);
     await write(store, batch({ entries: [entry(1, 1)] }));
-    // What LevelDB and the log add to an entry's bytes: fragment, write, operation, key, two lengths, entry.
+    // Bytes added to each entry: fragment header, batch header, operation tag, key, two lengths and entry header.
     const overhead = 7 + 12 + 1 + 1 + 9 + 3 + 17;
     const block = 32 * 1024;
     let index = 1;
@@ -292,13 +292,13 @@ describe('what is not damage is accepted', () => {
     expect((await openIn(await crashImage(directory))).stored.lastIndex).toBe(index);
   });
 
-  test('one unreadable slot of the marker file', async () => {
+  test('accepts a marker file with one unreadable slot', async () => {
     const image = await imageOf(3);
     await flipBit(join(image, 'MARKER'), 20);
     expect((await openIn(image)).stored.lastIndex).toBe(3);
   });
 
-  test('a log cut below what the marker promised, by Raft and not by the disk', async () => {
+  test('accepts a log that Raft truncated below the marker index', async () => {
     const directory = await newDirectory();
     const { store } = await openIn(directory, { now: () => 0 });
     await write(store, batch({ entries: entries(1, 40), hardState: hardState(1, 1, 3) }));
@@ -309,7 +309,7 @@ describe('what is not damage is accepted', () => {
     expect((await openIn(await crashImage(directory))).stored.lastIndex).toBe(6);
   });
 
-  test('entries that a crash kept from being deleted after a compaction', async () => {
+  test('deletes compacted entries left behind by a crash', async () => {
     const directory = await newDirectory();
     const { store } = await openIn(directory, { layout: { ...defaultLayout, recordEntriesMax: 1 } });
     await write(store, batch({ entries: entries(1, 2000), hardState: hardState(1, 0, 2000) }));
@@ -323,7 +323,7 @@ describe('what is not damage is accepted', () => {
     expect((await openIn(await crashImage(image))).stored.firstIndex).toBe(1991);
   });
 
-  test('the marker follows a log that has gone quiet', async () => {
+  test('updates the marker after writes stop', async () => {
     const directory = await newDirectory();
     const { store } = await openIn(directory);
     await write(store, batch({ entries: entries(1, 3) }));
@@ -335,7 +335,7 @@ describe('what is not damage is accepted', () => {
   });
 });
 
-/** The indexes under which a copy of the database holds an entry. */
+/** Lists the indexes of all record keys, using a copy of the database. */
 async function entryKeys(directory: string): Promise<readonly number[]> {
   const copy = await crashImage(directory);
   const found: number[] = [];
@@ -347,7 +347,7 @@ async function entryKeys(directory: string): Promise<readonly number[]> {
   return found;
 }
 
-test('a compacted log gives its space back, and keeps what follows', async () => {
+test('compaction reclaims disk space and keeps later entries', async () => {
   const directory = await newDirectory();
   const layout = { ...defaultLayout, writeBufferBytes: 1_000_000, giveBackBytesMin: 4_000_000 };
   const { store } = await openIn(directory, { layout });
@@ -363,13 +363,13 @@ test('a compacted log gives its space back, and keeps what follows', async () =>
 });
 
 describe('a directory belongs to one node and one process', () => {
-  test('no log and nothing to format with', async () => {
+  test('rejects an empty directory without the format option', async () => {
     const directory = await newDirectory();
     const options = { directory, clusterId: 'c1', node: NodeId(1), onFatal: () => undefined };
     await expect(openLevelLog(options)).rejects.toMatchObject({ code: 'not-initialized' });
   });
 
-  test('another cluster, another node, an open log', async () => {
+  test('rejects a log that is already open or belongs to another cluster or node', async () => {
     const directory = await newDirectory();
     const { store, identity } = await openIn(directory);
     expect(identity).toEqual({ clusterId: 'c1', node: 1, incarnation: 77 });
@@ -396,8 +396,8 @@ test('an entry at the size limit is written, one byte more is fatal', async () =
 
 const hasPrlimit = spawnSync('prlimit', ['--version']).status === 0;
 
-test('a failed write is fatal once; nothing is acknowledged after it; what was is there after a restart', async (context) => {
-  if (!hasPrlimit) context.skip('there is no prlimit command to make a write fail with');
+test('a failed write calls onFatal once, stops acknowledgements and loses no acknowledged entry', async (context) => {
+  if (!hasPrlimit) context.skip('prlimit is not installed');
   const directory = await newDirectory();
   const script = join(import.meta.dirname, 'write-until-full.fixture.ts');
   const child = spawnSync('prlimit', ['--fsize=300000', process.execPath, script, directory], {
@@ -409,7 +409,7 @@ test('a failed write is fatal once; nothing is acknowledged after it; what was i
   const acknowledged = events.filter((event) => event.startsWith('acknowledged')).length;
   expect(acknowledged).toBeGreaterThan(100);
   expect(events.slice(acknowledged)).toEqual([
-    expect.stringMatching(/^fatal log store failed and is closed for good: .*(File too large|EFBIG)/i),
+    expect.stringMatching(/^fatal log store failed and is permanently closed: .*(File too large|EFBIG)/i),
     'closing',
   ]);
   const { stored } = await openIn(directory);
@@ -422,14 +422,14 @@ test.each([
     (store: LogStore) => void write(store, batch({ entries: entries(4, 4) })),
     /entry 4 appended where the log expects 3/,
   ],
-  ['a falling term', (store: LogStore) => void write(store, batch({ entries: entries(3, 3, 0) })), /term 0, below/],
+  ['a decreasing term', (store: LogStore) => void write(store, batch({ entries: entries(3, 3, 0) })), /term 0, below/],
   [
-    'a cut before the log',
+    'a truncation before the first index',
     (store: LogStore) => void write(store, batch({ truncateFrom: entry(1, 1).index })),
-    /can't be cut at 1/,
+    /can't be truncated at 1/,
   ],
   [
-    'a compaction of another history',
+    'a compaction with the wrong term',
     (store: LogStore) => void compact(store, snapshotAt(2, 9)),
     /names term 9, not 1/,
   ],
@@ -441,7 +441,7 @@ test.each([
   [
     'an entry that changed on the disk',
     (store: LogStore) => void read(store, { from: 2, until: 3 }),
-    /entry 1 is damaged: fails its checksum/,
+    /entry 1 is corrupt: checksum mismatch/,
   ],
 ])('%s is fatal and changes nothing', async (_name, act, message) => {
   const directory = await newDirectory();
@@ -458,7 +458,7 @@ test.each([
   await store.close();
 });
 
-/** Changes entry 2 in LevelDB's table, under an open log. LevelDB itself hands a changed value over without a word. */
+/** Corrupts entry 2 in a table file while the log is open. LevelDB returns the corrupt value without an error. */
 async function corruptBehind(directory: string): Promise<void> {
   for (const name of await readdir(directory)) {
     if (!name.endsWith('.ldb')) continue;

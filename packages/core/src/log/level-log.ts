@@ -35,39 +35,43 @@ import { scanLevelDb } from './scan-leveldb.ts';
 import { syncDirectory } from './sync-directory.ts';
 
 export interface LevelLogOptions {
-  /** Made if it is not there; one log and nothing else lies in it. */
+  /** Directory used only by this log. It is created if missing. */
   readonly directory: string;
-  /** Whose log it must be. */
+  /** ID of the cluster that the log must belong to. */
   readonly clusterId: string;
   readonly node: NodeId;
-  /** What to begin with in a directory that holds no log yet. Without it such a directory is refused with `not-initialized`. */
+  /**
+   * Initial state for a directory that has no log yet. If omitted, opening such a directory throws `not-initialized`.
+   */
   readonly format?: { readonly incarnation: number; readonly membership: Membership };
   /** Called once, at the first failed write or read. The process must exit (code 74) without acknowledging anything more. */
   readonly onFatal: (error: Error) => void;
-  /** Monotonic milliseconds. */
+  /** Monotonic clock, in milliseconds. */
   readonly now?: () => number;
-  /** Default `defaultLayout`; another one is for benchmarks. Records of each size are read with every layout. */
+  /** Overrides `defaultLogLayout`, for benchmarks. Any layout can read records of any size. */
   readonly layout?: LogLayout;
-  /** Told of each synced write, and how long it took. */
+  /** Called after each synced write with its duration in milliseconds. */
   readonly onSync?: (ms: number) => void;
 }
 
-/** What LevelDB is asked to do with the log. Its Bloom filter (10 bits a key) is not for us to choose. */
+/** Storage tuning options for the log. LevelDB's Bloom filter (10 bits per key) is not configurable. */
 export interface LogLayout {
-  /** How many entries of one write may share a record; 1 for a record each. */
+  /** Maximum entries of one write that are stored in one record. */
   readonly recordEntriesMax: number;
-  /** The next open refuses what is compressed: a bit that flips there would not be found. */
+  /**
+   * Enables LevelDB compression. The integrity scan does not support compressed blocks, so the next open rejects them.
+   */
   readonly compression: boolean;
   readonly writeBufferBytes: number;
   readonly blockCacheBytes: number;
   readonly blockBytes: number;
-  /** Space of deleted records on the disk before it is given back. */
+  /** Minimum size of deleted records on disk before their space is reclaimed. */
   readonly giveBackBytesMin: number;
 }
 
 export const defaultLayout: LogLayout = {
   recordEntriesMax,
-  // Entries are ciphertext.
+  // Entries are encrypted and do not compress.
   compression: false,
   writeBufferBytes,
   blockCacheBytes,
@@ -82,10 +86,14 @@ export interface OpenedLog {
 }
 
 /**
- * Opens the log in a directory, strictly: LevelDB's own files are scanned before LevelDB, which skips what it can't read, sees
- * them; then every entry is checked, and the end of the log against the marker file. Refuses with `damaged` a log that is not what
- * was written (the message says what, where, and what to do), and with `failed-precondition` one that belongs to another node or
- * cluster, or that another process has open.
+ * Opens and validates the Raft log in a directory.
+ *
+ * The files are scanned first, because LevelDB silently skips unreadable data. Then every entry is verified, and the
+ * last index is checked against the marker file.
+ *
+ * @throws {LockstepError} If the log is corrupt; the message gives the location and the remedy.
+ * @throws {LockstepError} `failed-precondition` if the log belongs to another node or cluster, or is open in another
+ * process.
  */
 export async function openLevelLog(options: LevelLogOptions): Promise<OpenedLog> {
   const { directory } = options;
@@ -105,7 +113,8 @@ async function openChecked(options: LevelLogOptions): Promise<OpenedLog> {
     layout = defaultLayout,
     onSync = () => undefined,
   } = options;
-  // Unsynced writes at the end of LevelDB's older log may be lost in a crash; the entries' chain and the marker notice any that matter.
+  // A crash may lose unsynced writes at the end of an older write-ahead log. The checksum chain and the marker detect
+  // any loss that matters.
   await scanLevelDb(directory, { gapBetweenLogs: 'accept', tables: 'check' });
   const database = await openDatabase(directory, layout);
   let marker: Marker | undefined;
@@ -114,7 +123,7 @@ async function openChecked(options: LevelLogOptions): Promise<OpenedLog> {
     const head = (await readHead(database)) ?? (await format(database, { options, marker }));
     requireIdentity(head.meta.identity, options);
     const recovered = await recoverLog(database, { ...head, mark: marker?.mark ?? untouched });
-    // Before anything is written that a program of the earlier format would take for damage.
+    // Upgrade the format number before writing records that an older build would report as corrupt.
     if (head.format !== logFormat) await database.put(metaKey, encodeMeta(head.meta), { sync: true });
     marker ??= await firstMarker(directory, recovered.stored);
     const recordSize = { entriesMax: layout.recordEntriesMax, bytesMax: recordBytesMax };
@@ -129,7 +138,10 @@ async function openChecked(options: LevelLogOptions): Promise<OpenedLog> {
   }
 }
 
-/** A node that lost a part of its log may have voted, or acknowledged an entry, without knowing it: only the others can tell what was lost. */
+/**
+ * Adds recovery instructions to a corruption error, and returns other errors unchanged. A node with a corrupt log must
+ * rejoin, because it may have lost a vote or an acknowledged entry.
+ */
 export function withAdvice(error: unknown, directory: string): unknown {
   const isLevelDbs = !(error instanceof LockstepError) && isCorruption(error);
   const found = isLevelDbs ? damaged(`log in ${directory}`, innermostMessage(error), error) : error;
@@ -165,7 +177,7 @@ export async function openDatabase(directory: string, layout: LogLayout = defaul
   return database;
 }
 
-/** Undefined in a directory that holds no log. */
+/** Reads the log's metadata and hard state. Returns undefined if the database is empty. */
 export async function readHead(database: LogDatabase): Promise<LogHead | undefined> {
   const [meta, hardState] = await database.getMany([metaKey, hardStateKey]);
   if (meta !== undefined && hardState !== undefined) {
@@ -182,7 +194,7 @@ async function format(
 ): Promise<LogHead> {
   const { directory, clusterId, node, format: fresh } = place.options;
   if (place.marker !== undefined)
-    throw damaged(`log in ${directory}`, 'it is empty, but a marker file says that it was not');
+    throw damaged(`log in ${directory}`, 'it is empty, but a marker file exists');
   if (fresh === undefined) throw new LockstepError('not-initialized', `directory ${directory} holds no log`);
   const { incarnation, membership } = fresh;
   const snapshot = { id: '', index: LogIndex(0), term: Term(0), membership };
@@ -196,7 +208,10 @@ async function format(
   return { meta, hardState, format: logFormat };
 }
 
-/** The marker is made last, so a log that was ever written to has one. */
+/**
+ * Creates the marker file as the last step of formatting. Throws if the log has already been written to, since its
+ * marker must then have been lost.
+ */
 function firstMarker(directory: string, stored: StoredLog): Promise<Marker> {
   if (stored.lastIndex > 0 || stored.hardState.term > 0)
     throw damaged(`log in ${directory}`, 'its marker file is missing');

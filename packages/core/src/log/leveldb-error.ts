@@ -1,10 +1,13 @@
-/** LevelDB's word for files that contradict each other or themselves. A full disk, or another process, is not that. */
+/**
+ * Returns true if the error or any of its causes has LevelDB's corruption code. A full disk or a held lock does not
+ * count.
+ */
 export function isCorruption(error: unknown): boolean {
   if (!(error instanceof Error)) return false;
   return ('code' in error && error.code === 'LEVEL_CORRUPTION') || isCorruption(error.cause);
 }
 
-/** LevelDB's own words, lowest in the chain of causes. */
+/** Returns the message of the innermost cause, which is LevelDB's own error text. */
 export function innermostMessage(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   return error.cause === undefined ? error.message : innermostMessage(error.cause);

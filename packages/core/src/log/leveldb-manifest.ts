@@ -1,11 +1,11 @@
 import { LockstepError } from '@lockstep/contract/errors';
 
-/** LevelDB's tables in force, by number, with their sizes in bytes. */
+/** Maps the file number of each live LevelDB table to its size in bytes. */
 export type LiveTables = ReadonlyMap<number, number>;
 
 /*
- * A manifest is a log of edits (db/version_edit.cc), each a list of tagged fields. What matters here is which tables they add and
- * take away; the rest is only read over.
+ * A manifest is a log of version edits (db/version_edit.cc), each a list of tagged fields. Only added and deleted
+ * tables are parsed; other fields are skipped.
  */
 const comparator = 1;
 const logNumber = 2;
@@ -16,7 +16,7 @@ const deletedTable = 6;
 const newTable = 7;
 const previousLogNumber = 9;
 
-/** Which tables are in force after the edits of the manifest `file`. Refuses with `damaged` an edit that can't be read. */
+/** Replays a manifest's edits and returns the live tables. Throws if an edit is malformed. */
 export function liveTables(file: string, edits: readonly Uint8Array[]): LiveTables {
   const live = new Map<number, number>();
   for (const edit of edits) applyEdit(live, new FieldReader(file, edit));
@@ -58,7 +58,7 @@ function applyEdit(live: Map<number, number>, fields: FieldReader): void {
   }
 }
 
-/** Reads LevelDB's variable-length numbers and texts. */
+/** Reads LevelDB's varints and length-prefixed strings. */
 export class FieldReader {
   readonly #file: string;
   readonly #bytes: Uint8Array;
@@ -78,7 +78,7 @@ export class FieldReader {
     return this.#at;
   }
 
-  /** Seven bits a byte, the lowest first. */
+  /** Reads a varint: seven bits per byte, least significant first. */
   varint(): number {
     let value = 0;
     for (let scale = 1; scale < 2 ** 70; scale *= 128) {
@@ -87,20 +87,20 @@ export class FieldReader {
       value += (byte & 127) * scale;
       if (byte < 128) return value;
     }
-    throw this.refusal('has a number that does not end');
+    throw this.refusal('has an unterminated varint');
   }
 
-  /** A text or key, with its length before it. */
+  /** Skips a length-prefixed string. */
   skipBytes(): void {
     this.skip(this.varint());
   }
 
   skip(length: number): void {
     this.#at += length;
-    if (this.#at > this.#bytes.length) throw this.refusal('has a field that does not end');
+    if (this.#at > this.#bytes.length) throw this.refusal('has a truncated field');
   }
 
   refusal(how: string): LockstepError {
-    return new LockstepError('damaged', `${this.#file} is damaged: it ${how}`);
+    return new LockstepError('damaged', `${this.#file} is corrupt: it ${how}`);
   }
 }

@@ -1,56 +1,84 @@
 const KiB = 1024;
 const MiB = 1024 * KiB;
 
-/** Bytes of the newest entries handed over at open: most followers are served from memory, and a restart reads no more than this. */
+/**
+ * Maximum bytes of recent entries kept in memory when the log opens. Enough to serve most followers without disk reads.
+ */
 export const tailBytesMax: number = 8 * MiB;
 
-/** Calls that may wait in a store. The driver keeps one write and a few reads under way; more than this is a driver that forgot to wait. */
+/**
+ * Maximum queued calls in a log store. The driver has one write and a few reads in flight, so exceeding this is a bug.
+ */
 export const waitingCallsMax = 1024;
 
-/** One entry: what a peer frame can carry, with room for its head. */
+/** Maximum size of one entry. It must fit in a peer frame together with its header. */
 export const entryBytesMax: number = 4 * MiB;
 
-/** Entries in one record, and bytes of them: enough that LevelDB's cost for each vanishes, few enough that a read or a cut of one in its middle is a millisecond. */
+/**
+ * Maximum entries and bytes per record: enough to amortize LevelDB's per-key cost, while reading or truncating a record
+ * takes about 1 ms.
+ */
 export const recordEntriesMax = 4096;
 export const recordBytesMax: number = MiB;
 
-/** LevelDB holds up to two such buffers in memory; larger means fewer table files written from a log that is compacted soon anyway. */
+/**
+ * Size of LevelDB's write buffer, of which up to two are in memory. A large buffer writes fewer tables for entries that
+ * are soon compacted.
+ */
 export const writeBufferBytes: number = 32 * MiB;
 
-/** LevelDB's block cache: reads past the in-memory tail are rare and sequential, so a small one will do. */
+/** Size of LevelDB's block cache. It is small because reads outside the in-memory tail are rare and sequential. */
 export const blockCacheBytes: number = 4 * MiB;
 
-/** LevelDB's table blocks, its own default: what is read at once, and the log is read in order or not at all. */
+/**
+ * Size of a LevelDB table block, the unit of reading. LevelDB's default suffices because the log is read sequentially.
+ */
 export const blockBytes = 4096;
 
-/** Records deleted in one batch after a compaction: about 2 ms of LevelDB's thread, so that no write waits long behind it. */
+/**
+ * Maximum records deleted per batch after a compaction. A batch takes about 2 ms, so writes are not delayed for long.
+ */
 export const deletesPerBatchMax = 512;
 
-/** Space of deleted records that LevelDB may keep before it is told to give it back: four times what a log holds between two compactions. */
+/**
+ * Size of deleted records at which their disk space is reclaimed: four times the log's growth between two compactions.
+ */
 export const giveBackBytesMin: number = 256 * MiB;
 
-/** Records read in one call of LevelDB's iterator, so that a fetch neither crosses threads for each of them nor reads far too much. */
+/** Records read per LevelDB iterator call. Balances the cost of thread switches against reading too far ahead. */
 export const readChunkRecords = 64;
 export const readChunkBytes: number = MiB;
 
-/** How stale the marker file may be while no vote asks for it: a lost tail shorter than this looks like an unsynced one. */
+/**
+ * Interval between marker file updates; votes are saved immediately. The loss of entries newer than the last update
+ * cannot be detected.
+ */
 export const markerIntervalMs = 100;
 
-/** LevelDB's own log file: scanned in memory, so a file larger than this (writeBufferBytes plus one batch, several times over) is refused. */
+/**
+ * Maximum size of a LevelDB write-ahead log, which is scanned in memory. Several times `writeBufferBytes` plus one
+ * batch.
+ */
 export const scannedFileBytesMax: number = 256 * MiB;
 
-/** One of LevelDB's tables, read at once to be checked: a write buffer makes one of its own size, and no table is made larger later. */
+/**
+ * Maximum size of a LevelDB table, which is verified in memory. Valid tables are at most about the size of the write
+ * buffer.
+ */
 export const scannedTableBytesMax: number = 256 * MiB;
 
-/** Ids in one list of a stored membership: far above any cluster that makes sense, small enough to refuse garbage early. */
+/**
+ * Maximum node IDs per list in a stored membership. Far above any practical cluster, but low enough to reject corrupt
+ * data early.
+ */
 export const storedMembersMax = 256;
 
-/** Bytes of a stored snapshot's name. */
+/** Maximum length of a stored snapshot ID. */
 export const snapshotIdBytesMax = 256;
 
-/** Bytes of a cluster's id. */
+/** Maximum length of a cluster ID. */
 export const clusterIdBytesMax = 64;
 
-/** Records and bytes taken from LevelDB in one step while the whole log is checked at open. */
+/** Records and bytes read per iterator call while the log is validated on open. */
 export const recoveryReadRecords = 1024;
 export const recoveryReadBytes: number = MiB;

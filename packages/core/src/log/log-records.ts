@@ -6,15 +6,18 @@ import type { HardState, Membership, Roster, SnapshotMeta } from '../raft/types.
 import { clusterIdBytesMax, snapshotIdBytesMax, storedMembersMax } from './limits.ts';
 
 /*
- * The log database. Integers are little-endian in values, u53 = 8 bytes that hold a safe integer; each value begins with
- * the CRC-32 of its key and of all that follows, so that a value is neither changed nor moved unnoticed.
+ * Log database format. Integers in values are little-endian, and u53 is a safe integer in 8 bytes. Each value starts
+ * with a CRC-32 of the key and the rest of the value, which detects both modified and misplaced values.
  *
  *   'h'              crc:u32 term:u53 vote:u53 commit:u53
  *   'm'              crc:u32 format:u8 meta                     (as JSON, small and written rarely; rosters in base64)
  *   'l' index:u64be  one or more entries from that index on (entry-records.ts)
  */
 
-/** Format 1 had a record for each entry; since 2 one may hold several. What format 1 wrote is read, and goes on as format 2. */
+/**
+ * Current log format. Format 1 stored one entry per record, and format 2 allows several. Format 1 logs are upgraded on
+ * open.
+ */
 export const logFormat = 2;
 export const logFormatMin = 1;
 
@@ -23,25 +26,28 @@ export const metaKey: Uint8Array = Buffer.from('m');
 const entryKeyBytes = 9;
 const hardStateBytes = 28;
 
-/** Whose log this is. */
+/** Identifies the cluster, node and disk that a log belongs to. */
 export interface LogIdentity {
   readonly clusterId: string;
   readonly node: NodeId;
-  /** Drawn when the disk was formatted: another value under the same node id is a lost disk, and must not vote. */
+  /**
+   * Random number generated when the disk is formatted. A node whose incarnation changes has lost its disk and must not
+   * vote.
+   */
   readonly incarnation: number;
 }
 
-/** What the `m` key holds. The log begins at `snapshot.index + 1`. */
+/** Log metadata, stored under the key `m`. The log starts at `snapshot.index + 1`. */
 export interface LogMeta {
   readonly identity: LogIdentity;
   readonly snapshot: SnapshotMeta;
-  /** What the first record of the log names as its predecessor: 0 where the log began anew after a snapshot. */
+  /** Previous-record checksum expected in the first record; 0 after the log was reset to a snapshot. */
   readonly chain: number;
   readonly membership: Membership;
   readonly appliedMembershipIndex: LogIndex;
 }
 
-/** Writes an entry's key into a buffer that the caller keeps; LevelDB copies it at once. */
+/** Encodes entry keys into a reusable buffer. Reuse is safe because LevelDB copies keys immediately. */
 export class EntryKey {
   readonly bytes: Buffer = Buffer.alloc(entryKeyBytes, 'l');
 
@@ -90,12 +96,12 @@ export function encodeMeta(meta: LogMeta): Uint8Array {
   const value = Buffer.alloc(5 + json.length);
   value.writeUInt8(logFormat, 4);
   value.set(json, 5);
-  // What could not be read back must not be written.
+  // Verify that the value can be decoded before it is written.
   decodeMeta(sealed(metaKey, value));
   return value;
 }
 
-/** The format that a log's meta record was written in. */
+/** Returns the format version of an encoded metadata record. */
 export function formatOf(value: Uint8Array): number | undefined {
   return value[4];
 }
@@ -106,7 +112,7 @@ export function decodeMeta(value: Uint8Array): LogMeta {
   if (format === undefined || format < logFormatMin || format > logFormat) {
     throw new LockstepError(
       'failed-precondition',
-      `log has format ${format}, this program knows ${logFormatMin} to ${logFormat}`,
+      `log has format ${format}; this build supports ${logFormatMin} to ${logFormat}`,
     );
   }
   const fields = fieldsOf(JSON.parse(bytes.toString('utf8', 5)), 'log meta');
@@ -124,9 +130,9 @@ export function decodeMeta(value: Uint8Array): LogMeta {
   };
 }
 
-/** The error that stops a node from starting on a log that lost something: it must not vote. */
+/** Creates the error that prevents a node from starting, and thus voting, with a corrupt log. */
 export function damaged(what: string, how: string, cause?: unknown): LockstepError {
-  return new LockstepError('damaged', `${what} is damaged: ${how}`, { cause });
+  return new LockstepError('damaged', `${what} is corrupt: ${how}`, { cause });
 }
 
 function snapshotOf(value: unknown): SnapshotMeta {
@@ -144,7 +150,7 @@ function membershipOf(value: unknown): Membership {
   const nodes = (name: string): readonly NodeId[] => {
     const list = fields[name];
     if (!Array.isArray(list) || list.length > storedMembersMax)
-      throw damaged('log meta', `${name} is not a short list`);
+      throw damaged('log meta', `${name} is not an array or is too long`);
     return list.map((node: unknown) => NodeId(numberOf(node, name)));
   };
   if (typeof fields['autoLeave'] !== 'boolean') throw damaged('log meta', 'autoLeave is missing');
@@ -165,7 +171,7 @@ function storedMembership({ roster, ...membership }: Membership): object {
 }
 
 function rosterOf(value: unknown): Roster {
-  if (typeof value !== 'string') throw damaged('log meta', 'roster is not a text');
+  if (typeof value !== 'string') throw damaged('log meta', 'roster is not a string');
   return decodeRoster(Buffer.from(value, 'base64'));
 }
 
@@ -183,7 +189,7 @@ function numberOf(value: unknown, what: string): number {
 
 function textOf(value: unknown, what: string, bytesMax: number): string {
   if (typeof value !== 'string' || Buffer.byteLength(value) > bytesMax) {
-    throw damaged('log meta', `${what} is not a text of at most ${bytesMax} bytes`);
+    throw damaged('log meta', `${what} is not a string of at most ${bytesMax} bytes`);
   }
   return value;
 }
@@ -196,7 +202,7 @@ function sealed(key: Uint8Array, value: Buffer): Uint8Array {
 function opened(key: Uint8Array, value: Uint8Array, what: string): Buffer {
   const bytes = asBuffer(value);
   if (bytes.length < 4 || crc32(bytes.subarray(4), crc32(key)) !== bytes.readUInt32LE(0)) {
-    throw damaged(what, 'fails its checksum');
+    throw damaged(what, 'checksum mismatch');
   }
   return bytes;
 }

@@ -9,21 +9,22 @@ import type { Mark } from './marker.ts';
 
 export type LogDatabase = Level<Uint8Array, Uint8Array>;
 
-/** What the store must know to go on writing where the log ends. */
+/** The state that the store needs to resume writing at the end of the log. */
 export interface RecoveredLog {
   readonly stored: StoredLog;
-  /** The checksum of the last record and the term of the last entry, or of what the log begins after. */
+  /** Checksum of the last record and term of the last entry. For an empty log, both come from the metadata. */
   readonly lastChecksum: number;
   readonly lastTerm: Term;
-  /** Where the log's records begin, in order; the first may begin before the log. */
+  /** First index of each record, ascending. The first record may include compacted entries. */
   readonly starts: readonly number[];
-  /** Compacted records that were not deleted yet when the process ended. */
+  /** Start indexes of compacted records that were not yet deleted when the process exited. */
   readonly leftovers: readonly number[];
 }
 
 /**
- * Reads the whole log and refuses it unless indexes are contiguous, terms never fall, every checksum and the chain hold,
- * and it reaches as far as `mark` and the commit index say. Never truncates: what is missing may have been acknowledged.
+ * Reads and validates the whole log. Throws unless indexes are contiguous, terms never decrease, the checksum chain is
+ * valid, and the log reaches both the marker's index and the commit index. Never truncates, because missing entries may
+ * have been acknowledged.
  */
 export async function recoverLog(
   database: LogDatabase,
@@ -56,7 +57,9 @@ export async function recoverLog(
   };
 }
 
-/** All entries after `through`, in order, of a log that was checked. What is taken holds until the next one. */
+/**
+ * Calls `visit` in order for each entry after `through` in a validated log. An entry is valid only until the next call.
+ */
 export async function readEntries(
   database: LogDatabase,
   through: LogIndex,
@@ -67,7 +70,7 @@ export async function readEntries(
   });
 }
 
-/** One pass over the log, from front to back. */
+/** Validates log records in order, and collects their terms and the most recent entries. */
 class LogScan {
   readonly termRuns: { firstIndex: LogIndex; term: Term }[] = [];
   readonly starts: number[] = [];
@@ -162,10 +165,13 @@ async function eachRecord(
   }
 }
 
-/** Behind every entry's key: the next letter. */
+/** Exclusive upper bound of the entry keys, which all start with `l`. */
 const afterEntries: Uint8Array = Buffer.from('m');
 
-/** Where the record begins that holds the entry after `through`: a compaction may have ended in its middle. */
+/**
+ * Returns the start index of the record that contains entry `through + 1`. A compaction may end in the middle of a
+ * record.
+ */
 async function firstStart(database: LogDatabase, through: number): Promise<number> {
   const next = through + 1;
   const [found] = await database

@@ -2,9 +2,7 @@ import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import type { Entry, HardState, Membership, PersistBatch, SnapshotMeta } from '../raft/types.ts';
 import type { LogStore, StoredLog } from './log-store.ts';
 
-/*
- * What the tests of this folder build logs with.
- */
+/* Fixtures for the log store tests. */
 
 export const threeVoters: Membership = {
   voters: [NodeId(1), NodeId(2), NodeId(3)],
@@ -14,7 +12,7 @@ export const threeVoters: Membership = {
   autoLeave: false,
 };
 
-/** Node 4 learns, and 5 was removed. */
+/** Three voters, with node 4 as a learner and node 5 removed. */
 export const withLearner: Membership = {
   ...threeVoters,
   learners: [NodeId(4)],
@@ -45,7 +43,7 @@ export function entry(index: number, term: number, bytes = 20): Entry {
   };
 }
 
-/** Entries of one term. */
+/** Creates the entries from index `from` to `through`, inclusive, in one term. */
 export function entries(from: number, through: number, term = 1): readonly Entry[] {
   return Array.from({ length: through - from + 1 }, (_, offset) => entry(from + offset, term));
 }
@@ -90,7 +88,7 @@ export function read(
   return new Promise((resolve) => store.read({ from: LogIndex(from), until: LogIndex(until), bytesMax }, resolve));
 }
 
-/** A stored log as `index:term` pairs, shortest to compare. */
+/** Summarizes a stored log as `index:term` pairs for concise assertions. */
 export function shape(stored: StoredLog): { first: number; last: number; runs: string; tail: string } {
   return {
     first: stored.firstIndex,

@@ -22,10 +22,10 @@ import {
 import type { LogStore, StoredLog } from './log-store.ts';
 import { emptyMemoryLogImage, MemoryLog, type MemoryLogImage } from './memory-log.fixture.ts';
 
-/** A disk with one log at a time open on it. */
+/** A test disk that holds one log. */
 interface Disk {
   readonly open: () => Promise<{ stored: StoredLog; store: LogStore }>;
-  /** The disk as a crash leaves it now, without closing the log. */
+  /** Returns a copy of the disk as a crash would leave it, without closing the log. */
   readonly crash: () => Promise<Disk>;
 }
 
@@ -77,7 +77,7 @@ describe.each([
     expect(stored.membership).toEqual(threeVoters);
   });
 
-  test('what was acknowledged is there after a crash', async () => {
+  test('acknowledged writes survive a crash', async () => {
     const disk = await newDisk();
     const { store } = await disk.open();
     await write(store, batch({ entries: entries(1, 3), hardState: hardState(1, 2, 0) }));
@@ -88,7 +88,7 @@ describe.each([
     expect(stored.tail[4]).toEqual(entry(5, 2));
   });
 
-  test('entries of each type and of no bytes come back as they were', async () => {
+  test('round-trips empty entries and entries of every type', async () => {
     const disk = await newDisk();
     const { store } = await disk.open();
     const types = ['noop', 'transactions', 'membership', 'control'] as const;
@@ -98,7 +98,7 @@ describe.each([
     expect((await (await disk.crash()).open()).stored.tail).toEqual(written);
   });
 
-  test('a truncation leaves nothing of the old suffix, not even behind a shorter new one', async () => {
+  test('truncation removes the whole old suffix, even if the new one is shorter', async () => {
     const disk = await newDisk();
     const { store } = await disk.open();
     await write(store, batch({ entries: entries(1, 9), hardState: hardState(1, 0, 2) }));
@@ -110,7 +110,7 @@ describe.each([
     expect(await read(reopened, { from: 6, until: 8 })).toEqual([entry(6, 3)]);
   });
 
-  test('batches written together count in order: the second may cut what the first appended', async () => {
+  test('applies the batches of one write in order', async () => {
     const disk = await newDisk();
     const { store } = await disk.open();
     const first = batch({ entries: entries(1, 6), hardState: hardState(1, 1, 0) });
@@ -121,7 +121,7 @@ describe.each([
     expect(stored.hardState).toEqual(hardState(2, 0, 0));
   });
 
-  test('a log cut to nothing and written anew is the new one', async () => {
+  test('replaces the whole log on truncation at the first index', async () => {
     const disk = await newDisk();
     const { store } = await disk.open();
     await write(store, batch({ entries: entries(1, 3) }));
@@ -129,7 +129,7 @@ describe.each([
     expect(shape((await (await disk.crash()).open()).stored)).toMatchObject({ first: 1, last: 2, runs: '1:2' });
   });
 
-  test('a read is cut at its bytes but never empty, and ends with the log', async () => {
+  test('a read stops at the byte limit or the end of the log, but always includes its first entry', async () => {
     const { store } = await (await newDisk()).open();
     await write(store, batch({ entries: entries(1, 5) }));
     const indexes = async (bytesMax: number, until = 9): Promise<unknown> => {
@@ -144,7 +144,7 @@ describe.each([
     expect(await read(store, { from: 6, until: 9 })).toEqual([]);
   });
 
-  test('compaction forgets the front: reads there say so, the rest stays, also after a crash', async () => {
+  test('compaction durably discards the prefix and keeps later entries', async () => {
     const disk = await newDisk();
     const { store } = await disk.open();
     await write(
@@ -163,7 +163,7 @@ describe.each([
     expect(shape((await (await crashed.crash()).open()).stored)).toMatchObject({ first: 1303, last: 1302 });
   });
 
-  test('compaction to an index already forgotten changes nothing', async () => {
+  test('compaction to an already compacted index changes nothing', async () => {
     const disk = await newDisk();
     const { store } = await disk.open();
     await write(store, batch({ entries: entries(1, 5), hardState: hardState(1, 0, 5) }));
@@ -172,7 +172,7 @@ describe.each([
     expect((await (await disk.crash()).open()).stored.snapshot.index).toBe(4);
   });
 
-  test('a snapshot replaces the whole log, and what follows it is appended to it', async () => {
+  test('a snapshot replaces the whole log, and later entries follow it', async () => {
     const disk = await newDisk();
     const { store } = await disk.open();
     const joint = { ...threeVoters, votersOutgoing: [NodeId(9)], autoLeave: true };
@@ -186,7 +186,7 @@ describe.each([
     expect(stored.appliedMembershipIndex).toBe(6);
   });
 
-  test('a saved membership stays through compaction before it and gives way to a later snapshot', async () => {
+  test('a saved membership survives compaction to an earlier index', async () => {
     const disk = await newDisk();
     const { store } = await disk.open();
     const four = withLearner;
@@ -199,7 +199,7 @@ describe.each([
     expect((await (await disk.crash()).open()).stored.appliedMembershipIndex).toBe(7);
   });
 
-  test('calls are answered in order, none before it has returned', async () => {
+  test('invokes callbacks asynchronously and in order', async () => {
     const { store } = await (await newDisk()).open();
     const answers: string[] = [];
     const done = (name: string) => () => void answers.push(name);
@@ -217,7 +217,7 @@ describe.each([
     expect(answers).toEqual(['write', 'read 3', 'compact', 'compacted', 'membership']);
   });
 
-  test('one call more than may wait is a broken invariant', async () => {
+  test('throws when the call queue overflows', async () => {
     const { store } = await (await newDisk()).open();
     let answers = 0;
     const ask = (): void =>

@@ -1,38 +1,47 @@
 import type { LogIndex, Term } from '@lockstep/contract/ids';
 import type { Entry, HardState, Membership, PersistBatch, SnapshotMeta } from '../raft/types.ts';
 
-/** What a node finds in its log store when it starts. */
+/** The contents of a log store at startup. */
 export interface StoredLog {
   readonly hardState: HardState;
-  /** The state that the log begins after; index 0 for a log from the very first entry. */
+  /** The snapshot that precedes the first entry. Its index is 0 if the log starts at entry 1. */
   readonly snapshot: SnapshotMeta;
-  /** The membership at `snapshot`, then changed by the membership entries applied since: what was in force at `appliedMembershipIndex`. */
+  /** The membership as of `appliedMembershipIndex`: that of the snapshot plus the changes applied since. */
   readonly membership: Membership;
   readonly appliedMembershipIndex: LogIndex;
   readonly firstIndex: LogIndex;
   readonly lastIndex: LogIndex;
-  /** Runs of equal terms over firstIndex..lastIndex: the first index of each run with its term. */
+  /** Run-length encoded terms of all entries: the first index and the term of each run. */
   readonly termRuns: readonly { readonly firstIndex: LogIndex; readonly term: Term }[];
-  /** The newest entries, up to a bound in bytes, so that most reads need no disk. */
+  /** The most recent entries, up to a byte limit, so that most reads avoid the disk. */
   readonly tail: readonly Entry[];
 }
 
 /**
- * The durable log of one node. Calls are answered in the order they were made, through callbacks, so that the simulator can
- * answer them from its own queue. Any failed write is fatal: the store calls `onFatal` once, answers nothing more, and refuses
- * every later call. A store never writes again after a failure.
+ * A node's durable Raft log. Calls complete in order, through callbacks, so that the simulator can schedule them.
+ *
+ * A failed write is fatal: the store calls `onFatal` once, invokes no further callbacks and never writes again.
  */
 export interface LogStore {
-  /** Writes batches in order as one atomic write; `done` runs when they are durable (or merely written, if none has `mustSync`). At most one write is under way: the driver merges what waits. */
+  /**
+   * Writes the batches atomically and in order. Calls `done` when they are durable, or merely written if none has
+   * `mustSync`. The driver keeps at most one write in flight and merges waiting batches.
+   */
   readonly write: (batches: readonly PersistBatch[], done: () => void) => void;
-  /** Entries from..until (exclusive), cut at `bytesMax` but never fewer than one; `compacted` when `from` is before the log. */
+  /**
+   * Reads the entries in [from, until), limited to `bytesMax` but always including the first. Yields `compacted` if
+   * `from` precedes the log's first index.
+   */
   readonly read: (
     range: { readonly from: LogIndex; readonly until: LogIndex; readonly bytesMax: number },
     done: (entries: readonly Entry[] | 'compacted') => void,
   ) => void;
-  /** Forgets everything up to and including `snapshot.index`. The new first index is durable before anything is deleted. */
+  /** Discards all entries through `snapshot.index`. The new first index is made durable before anything is deleted. */
   readonly compact: (snapshot: SnapshotMeta, done: () => void) => void;
-  /** Records the membership in force after applying the entry at `index` (control entries take effect in the log database, sealed or not). */
+  /**
+   * Saves the membership that results from applying the entry at `index`. It is stored with the log so that changes
+   * also take effect on sealed nodes.
+   */
   readonly saveMembership: (membership: Membership, index: LogIndex, done: () => void) => void;
   readonly stats: () => LogStoreStats;
   readonly close: () => Promise<void>;

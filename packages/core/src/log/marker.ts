@@ -6,7 +6,7 @@ import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import { damaged } from './log-records.ts';
 import { syncDirectory } from './sync-directory.ts';
 
-/** A floor under what the log must still hold after any crash: at least this term and vote, and entries at least up to `lastIndex`. */
+/** A lower bound on the term, vote and last index that the log must contain after any crash. */
 export interface Mark {
   readonly term: Term;
   readonly vote: NodeId;
@@ -14,18 +14,19 @@ export interface Mark {
 }
 
 /*
- * The marker file lies beside LevelDB and not in it, so that a lost tail of LevelDB's log, which looks like writes that never
- * were, is told from one. Two slots, written in turn with O_DSYNC: a torn write leaves the other.
+ * The marker file is stored outside LevelDB so that a lost tail of LevelDB's log can be distinguished from writes that
+ * never happened. Its two slots, at offsets 0 and 4096, are written alternately with O_DSYNC, so a torn write leaves
+ * one intact.
  *
- *   slot := magic:u32 crc32:u32 sequence:u64 term:u64 vote:u64 lastIndex:u64       at 0 and at 4096
+ * Slot layout: magic:u32 crc32:u32 sequence:u64 term:u64 vote:u64 lastIndex:u64
  */
-/** Its name in the log's directory. */
+/** Name of the marker file in the log directory. */
 export const markerName = 'MARKER';
 const slotBytes = 40;
 const slotOffsets = [0, 4096] as const;
 const magic = 0x4c_4b_4d_31;
 
-/** The open marker file of one log. Its owner has one write under way at most. */
+/** An open marker file. The caller must not write to it concurrently. */
 export class Marker {
   readonly #file: FileHandle;
   #sequence: number;
@@ -37,7 +38,7 @@ export class Marker {
     this.#mark = newest.mark;
   }
 
-  /** `undefined` when there is no marker file. Refuses one of which no slot can be read. */
+  /** Opens the marker file, or returns undefined if it does not exist. Throws if both slots are corrupt. */
   static async open(directory: string): Promise<Marker | undefined> {
     const file = await openIfThere(join(directory, markerName));
     if (file === undefined) return undefined;
@@ -52,9 +53,9 @@ export class Marker {
     return new Marker(file, newest);
   }
 
-  /** Makes the file, durable together with its name before the promise resolves. */
+  /** Creates the marker file and syncs both the file and its directory. */
   static async create(directory: string, mark: Mark): Promise<Marker> {
-    // Under its name only when it is whole: a crash leaves either no marker or a readable one.
+    // Write a temporary file and rename it, so that a crash leaves either no marker or a valid one.
     const unfinished = join(directory, `${markerName}.new`);
     const flags = constants.O_RDWR | constants.O_CREAT | constants.O_TRUNC | constants.O_DSYNC;
     const file = await open(unfinished, flags, 0o600);
@@ -70,7 +71,7 @@ export class Marker {
     return this.#mark;
   }
 
-  /** Resolves when the mark is durable. */
+  /** Writes the state to the older slot and resolves when it is durable. */
   async write(mark: Mark): Promise<void> {
     const sequence = this.#sequence + 1;
     const slot = encodeSlot(sequence, mark);

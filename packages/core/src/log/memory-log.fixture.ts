@@ -4,7 +4,7 @@ import type { Entry, HardState, Membership, PersistBatch, SnapshotMeta } from '.
 import { tailBytesMax, waitingCallsMax } from './limits.ts';
 import type { LogStore, LogStoreStats, StoredLog } from './log-store.ts';
 
-/** What one disk holds. The entries begin at `snapshot.index + 1`. */
+/** The contents of a simulated disk. The entries start at `snapshot.index + 1`. */
 export interface MemoryLogImage {
   readonly hardState: HardState;
   readonly snapshot: SnapshotMeta;
@@ -13,7 +13,7 @@ export interface MemoryLogImage {
   readonly entries: readonly Entry[];
 }
 
-/** A formatted disk without an entry. */
+/** Returns the image of a newly formatted disk with no entries. */
 export function emptyMemoryLogImage(membership: Membership): MemoryLogImage {
   return {
     hardState: { term: Term(0), vote: NodeId(0), commit: LogIndex(0) },
@@ -24,14 +24,14 @@ export function emptyMemoryLogImage(membership: Membership): MemoryLogImage {
   };
 }
 
-/** `sync` is an fsync, `write` only reaches the operating system, `read` touches no durable state. */
+/** Kind of simulated I/O: `sync` includes an fsync, `write` reaches only the page cache, and `read` changes nothing. */
 export type MemoryLogWork = 'write' | 'sync' | 'read';
 
 export interface MemoryLogOptions {
-  /** Runs `work` later, at most once; never before the call returns. A scheduler that drops it is a disk that hangs or a crash. */
+  /** Runs `work` asynchronously, at most once. Never running it simulates a hung disk or a crash. */
   readonly schedule: (work: () => void, kind: MemoryLogWork) => void;
   readonly onFatal?: (error: Error) => void;
-  /** Monotonic milliseconds, for `stats`. */
+  /** Monotonic clock in milliseconds, used by `stats`. */
   readonly now?: () => number;
 }
 
@@ -48,22 +48,22 @@ interface Call {
 }
 
 /**
- * A log store on a simulated disk: answers come when the scheduler runs the work it was given, in the order of the calls.
- * What a crash leaves is `durableImage()`: every synced write, and as much of the unsynced tail as the caller chooses.
+ * A log store on a simulated disk. Calls complete in order when the scheduler runs them. `durableImage()` returns the
+ * state after a crash: all synced writes plus a chosen prefix of the unsynced ones.
  */
 export class MemoryLog implements LogStore {
   readonly #options: MemoryLogOptions;
   readonly #initial: MemoryLogImage;
-  /** What reads see. */
+  /** Contents visible to reads, including unsynced changes. */
   readonly #visible: Contents;
-  /** What certainly survives a crash. */
+  /** Contents guaranteed to survive a crash. */
   readonly #durable: Contents;
-  /** Begun and not yet synced, oldest first: each may or may not survive, but none without all before it. */
+  /** Unsynced changes, oldest first. Any prefix of them may survive a crash. */
   #unsynced: Change[] = [];
   readonly #calls: Call[] = [];
   #isBusy = false;
   #isPoisoned = false;
-  /** How many of the unsynced changes can survive: up to a write that failed. What comes after it is never found again. */
+  /** Maximum number of unsynced changes that can survive a crash. Changes after a failed write are always lost. */
   #survivingMax = Number.POSITIVE_INFINITY;
   #failure: Error | undefined;
   #writes = 0;
@@ -77,7 +77,7 @@ export class MemoryLog implements LogStore {
     this.#durable = new Contents(image);
   }
 
-  /** What this store held when it was made. */
+  /** Returns the contents that the store was created with. */
   stored(): StoredLog {
     return storedLogOf(this.#initial);
   }
@@ -109,23 +109,23 @@ export class MemoryLog implements LogStore {
     return { lastSyncMs: this.#lastSyncMs, oldestPendingMs, writes: this.#writes, syncs: this.#syncs };
   }
 
-  /** Answers nothing more. What was not yet synced stays unsynced. */
+  /** Stops all callbacks, without syncing pending changes. */
   close(): Promise<void> {
     this.#isPoisoned = true;
     return Promise.resolve();
   }
 
-  /** The next write that the scheduler runs fails: `onFatal`, and no answer ever after. `undefined`: it does not, after all. */
+  /** Makes the next write fail, which calls `onFatal` and stops all callbacks. Pass undefined to cancel. */
   failNextWrite(error: Error | undefined): void {
     this.#failure = error;
   }
 
-  /** Changes that were begun and not synced. */
+  /** Returns the number of changes that have started but are not yet synced. */
   unsyncedCount(): number {
     return this.#unsynced.length;
   }
 
-  /** The disk after a crash at this moment, with the oldest `unsyncedKept` of the unsynced changes surviving it. */
+  /** Returns the disk contents after a crash in which the oldest `unsyncedKept` unsynced changes survive. */
   durableImage(unsyncedKept = 0): MemoryLogImage {
     const contents = new Contents(this.#durable.image());
     const kept = Math.min(unsyncedKept, this.#survivingMax);
@@ -194,7 +194,7 @@ interface ReadRange {
   readonly bytesMax: number;
 }
 
-/** One copy of a disk's contents, changed in place. */
+/** A mutable copy of a disk's contents. */
 class Contents {
   #hardState: HardState;
   #snapshot: SnapshotMeta;
@@ -257,7 +257,7 @@ class Contents {
   }
 
   #truncate(from: LogIndex): void {
-    assert(from > this.#snapshot.index, `the log can't be cut at ${from}: it begins after ${this.#snapshot.index}`);
+    assert(from > this.#snapshot.index, `the log can't be truncated at ${from}: it begins after ${this.#snapshot.index}`);
     this.#entries.length = Math.min(this.#entries.length, from - this.#snapshot.index - 1);
   }
 
@@ -283,7 +283,7 @@ class Contents {
   }
 }
 
-/** The longest prefix within `bytesMax` of entry bytes, but never empty if there is an entry. */
+/** Returns the longest prefix whose data fits in `bytesMax`, but always includes the first entry. */
 function cutAtBytes(entries: readonly Entry[], bytesMax: number): readonly Entry[] {
   let bytes = 0;
   for (const [position, entry] of entries.entries()) {

@@ -27,8 +27,8 @@ function disk(options: Partial<MemoryLogOptions> = {}): Disk {
 const indexes = (log: MemoryLog, unsyncedKept?: number): readonly number[] =>
   log.durableImage(unsyncedKept).entries.map((one) => one.index);
 
-describe('the memory log’s disk', () => {
-  test('nothing is durable before the scheduler has run its fsync, and everything written before is after', () => {
+describe('MemoryLog', () => {
+  test('writes become durable only when the scheduler runs an fsync', () => {
     const { log, work, next } = disk();
     const answers: string[] = [];
     log.write([batch({ hardState: hardState(1, 0, 0), mustSync: false })], () => answers.push('unsynced'));
@@ -42,7 +42,7 @@ describe('the memory log’s disk', () => {
     expect(log.unsyncedCount()).toBe(0);
   });
 
-  test('a crash keeps as many unsynced changes as the caller says, oldest first, each whole', () => {
+  test('a crash keeps the requested number of unsynced changes, oldest first', () => {
     const { log, next } = disk();
     log.write([batch({ entries: entries(1, 4) })], () => undefined);
     next();
@@ -59,7 +59,7 @@ describe('the memory log’s disk', () => {
     expect(indexes(log)).toEqual([1, 2, 3]);
   });
 
-  test('an image is a copy: what is written later does not change it', () => {
+  test('later writes do not change an image', () => {
     const { log, next } = disk();
     log.write([batch({ entries: entries(1, 2) })], () => undefined);
     next();
@@ -70,7 +70,7 @@ describe('the memory log’s disk', () => {
     expect(new MemoryLog(image, { schedule: () => undefined }).stored().lastIndex).toBe(2);
   });
 
-  test('a failed write is fatal once, and nothing is answered or written after it', () => {
+  test('a failed write calls onFatal once and stops all writes and callbacks', () => {
     const fatal: string[] = [];
     const { log, work, next } = disk({ onFatal: (error) => fatal.push(error.message) });
     const answered = (): void => expect.unreachable('answered');
@@ -85,7 +85,7 @@ describe('the memory log’s disk', () => {
     expect(indexes(log, 1)).toEqual([1]);
   });
 
-  test('a closed log answers nothing more', async () => {
+  test('invokes no callbacks after close', async () => {
     const { log, next } = disk();
     log.write([batch({ entries: entries(1, 1) })], () => expect.unreachable('answered'));
     await log.close();
@@ -93,7 +93,7 @@ describe('the memory log’s disk', () => {
     expect(indexes(log)).toEqual([]);
   });
 
-  test('its stats are by the clock it is given', () => {
+  test('uses the injected clock for its statistics', () => {
     let nowMs = 100;
     const { log, next } = disk({ now: () => nowMs });
     log.write([batch({ entries: entries(1, 1) })], () => undefined);
@@ -104,7 +104,7 @@ describe('the memory log’s disk', () => {
   });
 });
 
-describe('a wrong program is stopped', () => {
+describe('MemoryLog throws on', () => {
   test.each([
     [
       'a gap',
@@ -112,19 +112,19 @@ describe('a wrong program is stopped', () => {
       /entry 4 appended where the log expects 3/,
     ],
     [
-      'an overwrite without a cut',
+      'an overwrite without truncation',
       [batch({ entries: entries(1, 2) }), batch({ entries: entries(2, 2) })],
       /entry 2 appended/,
     ],
     [
-      'a falling term',
+      'a decreasing term',
       [batch({ entries: entries(1, 2, 3) }), batch({ entries: entries(3, 3, 2) })],
       /has term 2, below/,
     ],
     [
-      'a cut before the log',
+      'a truncation before the first index',
       [batch({ snapshot: snapshotAt(5, 1) }), batch({ truncateFrom: entry(5, 1).index })],
-      /can't be cut at 5/,
+      /can't be truncated at 5/,
     ],
   ])('%s', (_name, batches, message) => {
     const { log } = disk();

@@ -9,23 +9,23 @@ import { RecordStarts } from './record-starts.ts';
 
 export type WriteBatch = ReturnType<LogDatabase['batch']>;
 
-/** How many entries one record may hold. */
+/** Maximum number of entries and bytes in one record. */
 export interface RecordSize {
   readonly entriesMax: number;
   readonly bytesMax: number;
 }
 
-/** What the log begins after. */
+/** The position immediately before the log's first entry. */
 interface Begin {
   readonly index: LogIndex;
   readonly term: Term;
-  /** What the first record names as its predecessor. */
+  /** Previous-record checksum expected in the first record. */
   readonly chain: number;
 }
 
 /**
- * The entries in the database: what a write appends becomes as few records as their size allows. A record may begin before the
- * log, after a compaction in its middle. What is read here is read after the last write has ended.
+ * Stores log entries in LevelDB, packing each write into as few records as the size limits allow. After a compaction,
+ * the first record may include compacted entries. Callers must not read while a write is in flight.
  */
 export class RecordLog {
   readonly #database: LogDatabase;
@@ -36,9 +36,9 @@ export class RecordLog {
   #begin: Begin;
   #lastIndex: number;
   #lastTerm: Term;
-  /** Of the last record. */
+  /** Checksum of the last record. */
   #lastChecksum: number;
-  /** Appended and not yet put. */
+  /** Entries that were appended but not yet added to a write batch. */
   #fresh: Entry[] = [];
 
   constructor(of: {
@@ -74,7 +74,7 @@ export class RecordLog {
   }
 
   truncate(operations: WriteBatch, from: LogIndex): void {
-    assert(from > this.#begin.index, `the log can't be cut at ${from}: it begins after ${this.#begin.index}`);
+    assert(from > this.#begin.index, `the log can't be truncated at ${from}: it begins after ${this.#begin.index}`);
     if (from > this.#lastIndex) return;
     const left = this.#fresh.filter((entry) => entry.index < from);
     const last = left.at(-1);
@@ -84,11 +84,15 @@ export class RecordLog {
     this.#lastIndex = from - 1;
   }
 
-  /** Forgets all entries; the log begins after the snapshot. Returns the records to be deleted in time: all before it. */
+  /**
+   * Discards all entries and restarts the log after the snapshot. Returns the start indexes of the earlier records,
+   * which the caller deletes later.
+   */
   beginAfter(operations: WriteBatch, { index, term }: SnapshotMeta): readonly number[] {
     const { index: begin } = this.#begin;
     assert(index >= begin, `snapshot ${index} is before the log, which begins after ${begin}`);
-    // What lies behind the snapshot could be taken for its continuation after a crash; what lies before it can wait.
+    // Delete records after the snapshot now, or crash recovery could treat them as part of the new log. Earlier records
+    // can be deleted later.
     const behind = index < this.#storedLast() ? this.#starts.holding(index + 1) : undefined;
     if (behind !== undefined) for (const start of this.#starts.cutFrom(behind)) operations.del(this.#key.of(start));
     this.#fresh = [];
@@ -98,7 +102,7 @@ export class RecordLog {
     return this.#starts.dropBefore(Number.POSITIVE_INFINITY);
   }
 
-  /** Puts what was appended. */
+  /** Adds the appended entries to the write batch. */
   flush(operations: WriteBatch): void {
     const fresh = this.#fresh;
     this.#fresh = [];
@@ -109,7 +113,10 @@ export class RecordLog {
     }
   }
 
-  /** The log begins after the entry at `index` from now on. `chain` is to be stored, and `dropped` are records to be deleted in time. */
+  /**
+   * Discards the entries through `index`. The caller must persist the returned `chain` and later delete the `dropped`
+   * records.
+   */
   compact(index: LogIndex, term: Term): { readonly chain: number; readonly dropped: readonly number[] } {
     const found = this.#termAt(index);
     assert(found === term, `compaction to ${index} names term ${term}, not ${found}`);
@@ -151,7 +158,10 @@ export class RecordLog {
     }
   }
 
-  /** Cuts what is stored: whole records, and the one that holds `from` in its middle is put anew without its end. */
+  /**
+   * Deletes the stored entries at or after `from`. A record that spans `from` is rewritten with only its earlier
+   * entries.
+   */
   #cut(operations: WriteBatch, from: LogIndex): void {
     const start = this.#starts.holding(from) ?? from;
     const cut = start < from ? this.#record(start) : undefined;
@@ -171,7 +181,7 @@ export class RecordLog {
   #put(operations: WriteBatch, entries: readonly Entry[], chain: number): void {
     const start = entries[0]?.index ?? 0;
     const { value, checksum } = this.#encoding.encode(entries, chain);
-    // LevelDB copies key and value here and now, so that both buffers serve again.
+    // LevelDB copies the key and value synchronously, so both buffers can be reused.
     operations.put(this.#key.of(start), value);
     this.#starts.push(start);
     this.#lastChecksum = checksum;
@@ -193,7 +203,7 @@ export class RecordLog {
     return entries.slice(from, until);
   }
 
-  /** The last index that LevelDB can show. */
+  /** Returns the last index, excluding unflushed entries. */
   #storedLast(): number {
     return this.#lastIndex - this.#fresh.length;
   }

@@ -1,4 +1,4 @@
-/** Where the log's records begin: the index of the first entry of each, in ascending order. One number for each record. */
+/** A sorted list of the first entry index of each log record. */
 export class RecordStarts {
   readonly #starts: number[];
 
@@ -10,22 +10,22 @@ export class RecordStarts {
     this.#starts.push(start);
   }
 
-  /** The start of the record that holds `index`, or would if it were that long; undefined when all begin after it. */
+  /** Returns the greatest start index at or before `index`, or undefined if there is none. */
   holding(index: number): number | undefined {
     return this.#starts[this.#positionHolding(index)];
   }
 
-  /** Forgets, and returns, the records that begin at `index` or after it. */
+  /** Removes and returns the start indexes at or after `index`. */
   cutFrom(index: number): readonly number[] {
     return this.#starts.splice(this.#positionHolding(index - 1) + 1);
   }
 
-  /** Forgets, and returns, the records that begin before `index`. */
+  /** Removes and returns the start indexes before `index`. */
   dropBefore(index: number): readonly number[] {
     return this.#starts.splice(0, this.#positionHolding(index - 1) + 1);
   }
 
-  /** By halving; -1 when all begin after `index`. */
+  /** Finds the last record that starts at or before `index` by binary search. Returns -1 if there is none. */
   #positionHolding(index: number): number {
     let low = 0;
     let high = this.#starts.length;

@@ -47,7 +47,7 @@ async function openIn(directory: string, layout: LogLayout = defaultLayout): Pro
   return opened;
 }
 
-/** Opened anew as after a crash, in a copy. */
+/** Opens a copy of the directory to simulate a restart after a crash. */
 async function crashed(directory: string): Promise<OpenedLog> {
   const copy = await newDirectory();
   await cp(directory, copy, { recursive: true });
@@ -58,7 +58,7 @@ function rawDatabase(directory: string): Level<Buffer, Buffer> {
   return new Level<Buffer, Buffer>(directory, { keyEncoding: 'buffer', valueEncoding: 'buffer', compression: false });
 }
 
-/** The indexes under which the database of a closed log holds a record, and how long each is. */
+/** Lists the start index and size of each record in a closed log. */
 async function records(directory: string): Promise<readonly (readonly [start: number, bytes: number])[]> {
   const database = rawDatabase(directory);
   const found = await database.iterator({ gte: Buffer.from('l'), lt: Buffer.from('m') }).all();
@@ -66,7 +66,7 @@ async function records(directory: string): Promise<readonly (readonly [start: nu
   return found.map(([key, value]) => [Number(key.readBigUInt64BE(1)), value.length]);
 }
 
-/** Entries 1 to 4, 5 to 8 and 9 to 12, each four one record; 9 to 12 in term 2. */
+/** Creates a log with three records: entries 1–4 and 5–8 in term 1, and entries 9–12 in term 2. */
 async function threeRecords(): Promise<{ readonly directory: string; readonly store: LogStore }> {
   const directory = await newDirectory();
   const { store } = await openIn(directory);
@@ -76,8 +76,8 @@ async function threeRecords(): Promise<{ readonly directory: string; readonly st
   return { directory, store };
 }
 
-describe('what one write appends', () => {
-  test('is one record, over all of its batches', async () => {
+describe('a write', () => {
+  test('stores the entries of all its batches in one record', async () => {
     const directory = await newDirectory();
     const { store } = await openIn(directory);
     await write(store, batch({ entries: entries(1, 3) }), batch({ entries: entries(4, 5, 2) }));
@@ -88,7 +88,7 @@ describe('what one write appends', () => {
     expect((await openIn(directory)).stored.tail).toEqual([...entries(1, 3), ...entries(4, 6, 2)]);
   });
 
-  test('is a record each where the layout says so', async () => {
+  test('stores one record per entry if the layout requires it', async () => {
     const directory = await newDirectory();
     const { store } = await openIn(directory, { ...defaultLayout, recordEntriesMax: 1 });
     await write(store, batch({ entries: entries(1, 3) }));
@@ -97,7 +97,7 @@ describe('what one write appends', () => {
     expect((await openIn(directory)).stored.lastIndex).toBe(3);
   });
 
-  test('is several records past the bounds of one', async () => {
+  test('splits records at the size limits', async () => {
     const directory = await newDirectory();
     const { store } = await openIn(directory);
     const half = recordBytesMax / 2;
@@ -124,7 +124,7 @@ describe('what one write appends', () => {
 
 describe('a record of several entries', () => {
   test.each([9, 8, 7, 6, 5, 4, 3, 2, 1])(
-    'is cut at %i, and the log goes on from there, also after a crash',
+    'can be truncated at %i and appended to, also after a crash',
     async (from) => {
       const { directory, store } = await threeRecords();
       await write(store, batch({ truncateFrom: entry(from, 3).index, entries: entries(from, from + 1, 3) }));
@@ -144,7 +144,7 @@ describe('a record of several entries', () => {
   );
 
   test.each([1, 3, 4, 5, 8, 11, 12])(
-    'stays whole when the log is compacted to %i, until all of it is',
+    'is kept until all its entries are compacted (compaction to %i)',
     async (index) => {
       const { directory, store } = await threeRecords();
       await compact(store, snapshotAt(index, index > 8 ? 2 : 1));
@@ -164,7 +164,7 @@ describe('a record of several entries', () => {
     },
   );
 
-  test.each([6, 7, 8, 9, 10])('that a compaction has cut in its front is cut at %i in its end', async (from) => {
+  test.each([6, 7, 8, 9, 10])('can be truncated at %i after partial compaction', async (from) => {
     const { directory, store } = await threeRecords();
     await compact(store, snapshotAt(5, 1));
     await write(store, batch({ truncateFrom: entry(from, 3).index, entries: entries(from, from, 3) }));
@@ -177,7 +177,7 @@ describe('a record of several entries', () => {
     expect(stored.firstIndex).toBe(6);
   });
 
-  test.each([6, 8, 12, 20])('is forgotten when the log begins anew after a snapshot at %i', async (index) => {
+  test.each([6, 8, 12, 20])('is discarded when the log is reset to a snapshot at %i', async (index) => {
     const { directory, store } = await threeRecords();
     await write(store, batch({ snapshot: snapshotAt(index, 3), hardState: hardState(3, 0, index) }));
     const first = await crashed(directory);
@@ -186,7 +186,7 @@ describe('a record of several entries', () => {
     expect((await crashed(directory)).stored.tail).toEqual(entries(index + 1, index + 2, 3));
   });
 
-  test('is read from any place in it, within the bytes asked for', async () => {
+  test('can be read from any index, within the byte limit', async () => {
     const { store } = await threeRecords();
     const all = [...entries(1, 8), ...entries(9, 12, 2)];
     for (let from = 1; from <= 12; from++)
@@ -196,8 +196,8 @@ describe('a record of several entries', () => {
   });
 });
 
-describe('the format', () => {
-  /** A log as a program of format 1 wrote it, in hex: entries 1 (compacted) to 4, the last in term 2 and of type `control`. */
+describe('log format versions', () => {
+  /** A format 1 log in hex. It has entries 1 (compacted) to 4, and entry 4 is a `control` entry in term 2. */
   const formatOne: readonly (readonly [key: string, value: string])[] = [
     ['68', 'f1837399020000000000000000000000000000000300000000000000'],
     ['6c0000000000000002', '69ba19164cfd5de501010000000000000002020202'],
@@ -227,7 +227,7 @@ describe('the format', () => {
     return meta?.[4];
   }
 
-  test('with a record for each entry is read, and goes on as the present one', async () => {
+  test('reads a format 1 log and upgrades it', async () => {
     const directory = await formatOneLog();
     const { stored, store } = await openIn(directory);
     const old = [2, 3].map((index) => entry(index, 1, 4)).concat({ ...entry(4, 2, 4), type: 'control' });
@@ -244,7 +244,7 @@ describe('the format', () => {
     expect(again.stored.tail).toEqual([...old.slice(1, 2), ...entries(4, 6, 3)]);
   });
 
-  test('of a later program is refused, and nothing is changed', async () => {
+  test('rejects a newer format without changing the log', async () => {
     const directory = await formatOneLog();
     const database = rawDatabase(directory);
     const meta = Buffer.from(formatOne.at(-1)?.[1] ?? '', 'hex');
@@ -254,13 +254,13 @@ describe('the format', () => {
     await database.close();
     await expect(openIn(directory)).rejects.toMatchObject({
       code: 'failed-precondition',
-      message: 'log has format 3, this program knows 1 to 2',
+      message: 'log has format 3; this build supports 1 to 2',
     });
     expect(await formatByte(directory)).toBe(3);
   });
 });
 
-/** One step on both stores. Where it does not fit the log as it is, it is left out. */
+/** An operation applied to both stores. It is skipped if it is invalid for the current log. */
 type Step =
   | { readonly kind: 'append'; readonly count: number; readonly newTerm: boolean }
   | { readonly kind: 'cut'; readonly back: number; readonly count: number }
@@ -302,7 +302,7 @@ const steps = fc.array(
   { minLength: 5, maxLength: 25 },
 );
 
-/** Both stores side by side. */
+/** Runs the same operations on a LevelDB log and an in-memory log, and compares the results. */
 class Pair {
   readonly #memory = new MemoryLog(emptyMemoryLogImage(threeVoters), { schedule: (work) => void setImmediate(work) });
   #directory: string;
@@ -329,7 +329,7 @@ class Pair {
         return this.#write(batch({ entries: entries(lastIndex + 1, lastIndex + step.count, this.#term) }));
       case 'cut': {
         const from = Math.max(snapshot.index + 1, lastIndex + 1 - step.back);
-        // Every other time in one write with an append before it.
+        // Every second truncation shares a write with a preceding append.
         this.#isTogether = !this.#isTogether;
         const before = this.#isTogether ? [batch({ entries: entries(lastIndex + 1, lastIndex + 2, this.#term) })] : [];
         this.#term++;
@@ -380,7 +380,7 @@ class Pair {
   }
 }
 
-test('whatever is done to it, the log in LevelDB holds what the one in memory holds', { timeout: 60_000 }, async () => {
+test('the LevelDB log matches the in-memory log after any sequence of operations', { timeout: 60_000 }, async () => {
   await fc.assert(
     fc.asyncProperty(steps, fc.constantFrom(1, 3, recordEntriesMax), async (plan, entriesMax) => {
       const directory = await newDirectory();

@@ -6,33 +6,36 @@ import { liveTables } from './leveldb-manifest.ts';
 import { scannedFileBytesMax } from './limits.ts';
 import { scanTable } from './scan-table.ts';
 
-/** One of LevelDB's own log files, read from its first to its last whole record. */
+/** The result of scanning one LevelDB write-ahead log file. */
 export interface ScannedFile {
   readonly file: string;
   readonly records: number;
-  /** Where an unfinished write begins, if the file ends in one. LevelDB drops it; nothing after it was ever begun. */
+  /** Offset of an incomplete write at the end of the file, if any. LevelDB discards it. */
   readonly tornTailAt: number | undefined;
 }
 
 export interface LevelDbScan {
-  /** Oldest first. */
+  /** The write-ahead log files, oldest first. */
   readonly files: readonly ScannedFile[];
 }
 
 export interface ScanRules {
   /**
-   * `refuse` also when two log files do not follow each other without a gap. That happens without any fault of the disk when
-   * unsynced writes at the end of the first are lost: refuse, unless such a loss is noticed otherwise.
+   * How to treat a gap in sequence numbers between two log files. Losing unsynced writes in a crash causes such a gap
+   * even on a healthy disk. Use `accept` only if the loss is detected in another way.
    */
   readonly gapBetweenLogs: 'refuse' | 'accept';
-  /** `check` reads every table that is in force, in full. */
+  /** Whether to read and verify every live table. */
   readonly tables: 'check' | 'skip';
 }
 
 /**
- * Reads the files of a LevelDB database that is not open: its write-ahead logs, its manifest and, if asked, its tables. Tells a
- * torn tail, which is what a crash leaves, from damage, which LevelDB itself would skip in silence, hand over as it is, or abort
- * the process for: then it refuses with `damaged` and names the file. A directory without a database is an empty scan.
+ * Verifies the write-ahead logs, the manifest and optionally the tables of a closed LevelDB database. LevelDB itself
+ * may skip corrupt data, return it or abort the process.
+ *
+ * A torn tail left by a crash is accepted. A directory without a database gives an empty result.
+ *
+ * @throws {LockstepError} If a file is corrupt; the message names the file.
  */
 export async function scanLevelDb(directory: string, rules: ScanRules): Promise<LevelDbScan> {
   const names = await namesIn(directory);
@@ -47,7 +50,7 @@ export async function scanLevelDb(directory: string, rules: ScanRules): Promise<
       firstSequence !== undefined &&
       firstSequence !== expected
     ) {
-      throw refusal(scanned.file, 0, `it begins with write ${firstSequence}, but ${expected} should follow`);
+      throw refusal(scanned.file, 0, `first sequence number is ${firstSequence}, expected ${expected}`);
     }
     expected = nextSequence ?? expected;
     files.push({ file: scanned.file, records: scanned.records, tornTailAt: scanned.tornTailAt });
@@ -69,12 +72,15 @@ async function scanTables(
   }
 }
 
-/** What LevelDB's file CURRENT names. It is only ever replaced as a whole, by one that names a manifest that is on the disk. */
+/**
+ * Returns the manifest name in LevelDB's CURRENT file. The file is replaced atomically, so it must always name an
+ * existing manifest.
+ */
 async function currentManifest(directory: string, names: readonly string[]): Promise<string | undefined> {
   const file = join(directory, 'CURRENT');
   try {
     const name = /^(MANIFEST-\d+)\n$/.exec(await readFile(file, 'utf8'))?.[1];
-    if (name === undefined) throw new LockstepError('damaged', `${file} is damaged: it names no manifest`);
+    if (name === undefined) throw new LockstepError('damaged', `${file} is corrupt: it names no manifest`);
     if (!names.includes(name))
       throw new LockstepError('damaged', `${join(directory, name)} is gone, which ${file} names`);
     return name;
@@ -101,7 +107,7 @@ type FileKind = 'batches' | 'manifest';
 interface Scan extends ScannedFile {
   readonly firstSequence: number | undefined;
   readonly nextSequence: number | undefined;
-  /** A manifest's records. */
+  /** The version edits, if the file is a manifest. */
   readonly edits: readonly Uint8Array[];
 }
 
@@ -117,7 +123,7 @@ function scanBytes(file: string, bytes: Buffer, kind: FileKind): Scan {
   let records = 0;
   let firstSequence: number | undefined;
   let nextSequence: number | undefined;
-  /** The record that a fragment began and none has ended yet. */
+  /** The record being assembled, whose last fragment has not been read yet. */
   let open: OpenRecord | undefined;
   const edits: Uint8Array[] = [];
   const result = (tornTailAt: number | undefined): Scan => {
@@ -144,7 +150,7 @@ function scanBytes(file: string, bytes: Buffer, kind: FileKind): Scan {
       } else {
         const batch = batchOf(file, open);
         if (nextSequence !== undefined && batch.sequence !== nextSequence) {
-          throw refusal(file, open.at, `write ${batch.sequence} follows where ${nextSequence} should`);
+          throw refusal(file, open.at, `found sequence number ${batch.sequence}, expected ${nextSequence}`);
         }
         firstSequence ??= batch.sequence;
         nextSequence = batch.sequence + batch.operations;
@@ -158,14 +164,14 @@ function scanBytes(file: string, bytes: Buffer, kind: FileKind): Scan {
 
 interface OpenRecord {
   readonly at: number;
-  /** Its payload, as far as it has come. */
+  /** The payload fragments read so far. */
   readonly fragments: Uint8Array[];
 }
 
 function batchOf(file: string, record: OpenRecord): { readonly sequence: number; readonly operations: number } {
-  // A block may end within a record's head, even before its first byte; the next block has the rest.
+  // The batch header may be split across two blocks, and the first fragment may be empty.
   const head = Buffer.concat(record.fragments.slice(0, 2));
-  if (head.length < batchHeadBytes) throw refusal(file, record.at, 'the record there is too short for a write');
+  if (head.length < batchHeadBytes) throw refusal(file, record.at, 'record is too short for a write batch');
   return { sequence: Number(head.readBigUInt64LE(0)), operations: head.readUInt32LE(8) };
 }
 
@@ -187,8 +193,9 @@ function fragmentAt(bytes: Buffer, at: number): Fragment | undefined {
 }
 
 /**
- * A bad fragment is the end of a torn write, unless another write begins after it: LevelDB begins none before the one before
- * it is handed to the file. Middle and last fragments prove nothing: a large write's pages reach the disk in any order.
+ * Throws if another write starts after a bad fragment. LevelDB writes sequentially, so that indicates corruption rather
+ * than a torn write. Middle and last fragments are ignored, because the pages of a large write can reach the disk in
+ * any order.
  */
 function refuseIfLaterWrite(
   file: string,
@@ -204,7 +211,7 @@ function refuseIfLaterWrite(
   }
 }
 
-/** A cheap look before the checksum: a file is searched bytewise, and most places can't begin a write. */
+/** Cheaply rules out offsets that cannot start a write, to avoid computing a checksum at every byte. */
 function couldBegin(
   bytes: Buffer,
   at: number,
@@ -213,13 +220,13 @@ function couldBegin(
   if (bad.kind === 'manifest') return true;
   const payload = at + headBytes;
   if (payload + batchHeadBytes > bytes.length) return false;
-  // Sequences are below 2^56 and this file's only go up.
+  // Sequence numbers are below 2^56 and increase within a file.
   if (bytes[payload + 7] !== 0) return false;
   return Number(bytes.readBigUInt64LE(payload)) >= (bad.above ?? 0);
 }
 
 function refusal(file: string, offset: number, how: string): LockstepError {
-  return new LockstepError('damaged', `${file} is damaged at offset ${offset}: ${how}`);
+  return new LockstepError('damaged', `${file} is corrupt at offset ${offset}: ${how}`);
 }
 
 async function namesIn(directory: string): Promise<readonly string[]> {

@@ -16,7 +16,7 @@ const handlesBytes = 40;
 const magicLow = 0x8b80_fb57;
 const magicHigh = 0xdb47_7524;
 const uncompressed = 0;
-/** A filter's contents have no entries. */
+/** Key prefix of filter blocks, which contain no key-value entries. */
 const filterPrefix = 'filter.';
 
 interface Handle {
@@ -25,14 +25,14 @@ interface Handle {
 }
 
 /**
- * Reads one of LevelDB's tables in full and refuses with `damaged` one in which any block fails its checksum, or that is not
- * `size` bytes long. LevelDB itself neither checks a block that it reads nor survives every bad one: it may abort the process.
+ * Reads a LevelDB table file and throws if it is not `size` bytes long or a block's checksum is wrong. LevelDB does not
+ * verify the blocks that it reads, and a corrupt one can abort the process.
  */
 export async function scanTable(file: string, size: number): Promise<void> {
   checkTable(file, await readTable(file), size);
 }
 
-/** The same for the bytes of `file`. */
+/** Verifies the size, footer and block checksums of a table that is already in memory. */
 export function checkTable(file: string, bytes: Buffer, size: number): void {
   if (bytes.length !== size) throw refusal(file, `it has ${bytes.length} bytes, not the ${size} that were written`);
   if (size > scannedTableBytesMax)
@@ -40,7 +40,7 @@ export function checkTable(file: string, bytes: Buffer, size: number): void {
   if (size < footerBytes) throw refusal(file, 'it is too short');
   const footer = bytes.subarray(size - footerBytes);
   if (footer.readUInt32LE(handlesBytes) !== magicLow || footer.readUInt32LE(handlesBytes + 4) !== magicHigh) {
-    throw refusal(file, 'its end is none of a table');
+    throw refusal(file, 'its footer has an invalid magic number');
   }
   const handles = new FieldReader(file, footer.subarray(0, handlesBytes));
   const metaIndex = readHandle(handles);
@@ -66,21 +66,21 @@ function readHandle(fields: FieldReader): Handle {
   return { offset: fields.varint(), size: fields.varint() };
 }
 
-/** The contents of a block whose checksum holds. */
+/** Verifies a block's checksum and returns its contents. */
 function blockAt(file: string, bytes: Buffer, { offset, size }: Handle): Buffer {
   const end = offset + size + 1;
-  if (end + 4 > bytes.length) throw refusal(file, `a block of ${size} bytes at ${offset} is not within it`);
+  if (end + 4 > bytes.length) throw refusal(file, `block of ${size} bytes at offset ${offset} is out of bounds`);
   if (crc32c(bytes, offset, end) !== unmasked(bytes.readUInt32LE(end))) {
-    throw new LockstepError('damaged', `${file} is damaged at offset ${offset}: the block there fails its checksum`);
+    throw new LockstepError('damaged', `${file} is corrupt at offset ${offset}: block checksum mismatch`);
   }
   if (bytes[offset + size] !== uncompressed)
-    throw refusal(file, `the block at ${offset} is compressed, as none of ours is`);
+    throw refusal(file, `block at offset ${offset} is unexpectedly compressed`);
   return bytes.subarray(offset, offset + size);
 }
 
 function* indexEntries(file: string, contents: Buffer): Generator<{ readonly key: string; readonly handle: Handle }> {
   const restarts = contents.length < 4 ? -1 : contents.length - 4 * (contents.readUInt32LE(contents.length - 4) + 1);
-  if (restarts < 0) throw refusal(file, 'an index in it has no end');
+  if (restarts < 0) throw refusal(file, 'an index block is truncated');
   const fields = new FieldReader(file, contents.subarray(0, restarts));
   while (!fields.isAtEnd) {
     fields.varint();
@@ -96,5 +96,5 @@ function* indexEntries(file: string, contents: Buffer): Generator<{ readonly key
 }
 
 function refusal(file: string, how: string): LockstepError {
-  return new LockstepError('damaged', `${file} is damaged: ${how}`);
+  return new LockstepError('damaged', `${file} is corrupt: ${how}`);
 }

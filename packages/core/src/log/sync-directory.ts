@@ -1,6 +1,9 @@
 import { open } from 'node:fs/promises';
 
-/** Makes the names in a directory durable: without it a new file may be gone after a power cut, however often it was synced. */
+/**
+ * Calls fsync on a directory. Without this, a new file can disappear after a power failure even if the file itself was
+ * synced.
+ */
 export async function syncDirectory(directory: string): Promise<void> {
   const handle = await open(directory, 'r');
   try {

@@ -3,8 +3,8 @@ import { openLevelLog } from './level-log.ts';
 import { batch, entry, threeVoters } from './log-samples.fixture.ts';
 
 /*
- * Run by level-log.test.ts in a process of its own, whose files may not grow past a limit: writes entries until that fails,
- * goes on as LevelDB would let it, and prints what it hears.
+ * Child process that level-log.test.ts runs with a file size limit. It writes entries until a write fails, attempts a
+ * few more, and prints each callback.
  */
 
 // Without a handler SIGXFSZ ends the process before the write can fail.

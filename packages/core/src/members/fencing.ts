@@ -47,7 +47,7 @@ export class Fencing {
   receive(by: NodeId, refusal: StandingRefusal, proof: Uint8Array | undefined): void {
     const { id, incarnation = 0, machine, core, membership } = this.#options;
     const sealer = machine.memberSealer();
-    // A wiped node has no keyring to unseal, and no data to lose. This standing lasts only until a restart.
+    // A wiped node has no keyring to unseal, and no data to lose. This status lasts only until a restart.
     if (sealer === undefined && core.lastIndex === 0 && refusal.kind === 'other-disk')
       return membership.refused(by, refusal);
     if (proof === undefined) return this.#logUnproven(by, refusal, 'the peer sent no proof');

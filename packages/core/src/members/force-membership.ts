@@ -8,28 +8,31 @@ import { decodeMembers } from '../raft/roster-codec.ts';
 import { isRemoved } from '../raft/roster.ts';
 import type { HardState, Member, Membership, MembershipChange } from '../raft/types.ts';
 
-/** What a cluster becomes that goes on, by force, with one node. */
+/** Plan for a forced recovery that reduces the cluster to one node. */
 export interface ForcedMembership {
   readonly before: Membership;
   readonly after: Membership;
-  /** Where the log ends. Everything in it counts as committed from now on, whether a quorum had it or not. */
+  /** Last log index. The recovery commits every entry, even if no quorum stored it. */
   readonly lastIndex: LogIndex;
   readonly lastTerm: Term;
-  /** What was known to be committed: entries after it may never have been acknowledged. */
+  /** Commit index before the recovery. Later entries may never have been acknowledged. */
   readonly commit: LogIndex;
-  /** The term that a forged message had led this node to, where it is one that no election can follow. It is left for an earlier one. */
+  /** The stored term, if a forged message raised it above `termMax`. The recovery replaces it with a lower term. */
   readonly impossibleTerm: Term | undefined;
-  /** The nodes that are left behind: none of them ever comes back under its id. */
+  /** Members that the recovery excludes. They can rejoin only with new ids. */
   readonly leftBehind: readonly Member[];
-  /** The entry that says so. Its term is one that this node has never seen, so that no other log holds an entry of this place. */
+  /** Position of the recovery entry. It uses a new term to avoid matching an entry in another node's log. */
   readonly place: { readonly index: LogIndex; readonly term: Term };
   readonly hardState: HardState;
 }
 
 /**
- * The membership of this node alone, in the next epoch: for a cluster whose quorum is lost for good. The whole log of this node counts; what
- * only the others had is lost. `pending` are the changes in the log that have not taken effect here: whom they name is left behind too.
- * Refuses with `failed-precondition` a node that is no member, that was removed, or that is alone already.
+ * Plans a single-node membership in the next epoch, after a permanent loss of quorum. This node's entire log is
+ * committed; entries stored only on other nodes are lost.
+ *
+ * @param pending - Unapplied membership changes in the log. The nodes that they name are excluded too.
+ * @throws {LockstepError} `failed-precondition` if the node is not a member, was removed, is already the only voter, or
+ * has entries above `termMax`.
  */
 export function forcedMembership(
   stored: StoredLog,
@@ -46,9 +49,9 @@ export function forcedMembership(
   const { lastIndex, hardState } = stored;
   const impossibleTerm = hardState.term > termMax ? hardState.term : undefined;
   const lastTerm = stored.termRuns.at(-1)?.term ?? stored.snapshot.term;
-  if (lastTerm > termMax) refuse('has entries of a term that nothing can follow: restore a saved snapshot');
-  if (isAlone && impossibleTerm === undefined) refuse('is its cluster’s only voter: it needs no other to go on');
-  // Further than elections lead: an entry of the others, who are left behind, has no term as late as that.
+  if (lastTerm > termMax) refuse('has entries with an implausibly high term: restore a saved snapshot');
+  if (isAlone && impossibleTerm === undefined) refuse('is its cluster’s only voter: no recovery is needed');
+  // When replacing a forged term, choose one above any legitimate term in the excluded nodes' logs.
   const term = Term(impossibleTerm === undefined ? hardState.term + 1 : lastTerm + termLeapMax);
   const place = { index: LogIndex(lastIndex + 1), term };
   const known = before.roster ?? { index: LogIndex(0), epoch: 0, members: [], removed: [] };
@@ -69,7 +72,7 @@ export function forcedMembership(
     commit: hardState.commit,
     leftBehind,
     place,
-    // Nobody else may have this node's vote in the term of that entry.
+    // Vote for this node, so that it cannot vote for another in the recovery term.
     hardState: { term: place.term, vote: node, commit: place.index },
   };
 }

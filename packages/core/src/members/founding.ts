@@ -3,7 +3,7 @@ import type { PeerAddress } from '../peers/peers.ts';
 import { membersOf } from '../raft/membership.ts';
 import type { Member, Membership, Roster } from '../raft/types.ts';
 
-/** A node that a cluster begins with, or that a newcomer is told of. */
+/** An initial cluster member, or a contact for a joining node. */
 export interface FoundingMember extends PeerAddress {
   readonly name?: string;
   readonly apiAddress?: string;
@@ -12,7 +12,7 @@ export interface FoundingMember extends PeerAddress {
 
 const nobody: Membership = { voters: [], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
 
-/** The membership that a new log begins with: all members as voters, or nobody where the node joins a cluster that is there already. */
+/** Returns the membership of a new log: all members as voters, or empty if the node joins an existing cluster. */
 export function foundingMembership(of: {
   readonly members: readonly FoundingMember[];
   readonly isJoining?: boolean | undefined;
@@ -23,7 +23,7 @@ export function foundingMembership(of: {
   return { ...nobody, voters: of.members.map(({ node }) => node), roster };
 }
 
-/** Of a log that was written before memberships said who the members are: what its configuration says of them. */
+/** Adds member details from the configuration to a membership stored before rosters existed. */
 export function withRoster(membership: Membership, at: LogIndex, founding: Membership): Membership {
   if (membership.roster !== undefined || founding.roster === undefined) return membership;
   const nodes = membersOf(membership);
@@ -31,7 +31,7 @@ export function withRoster(membership: Membership, at: LogIndex, founding: Membe
   return { ...membership, roster: { index: at, epoch: 0, members, removed: [] } };
 }
 
-/** Where the other members are. `contacts` are asked where the membership does not tell, and as long as it names nobody. */
+/** Returns the other members' addresses. Falls back to `contacts` if the membership is empty or lacks an address. */
 export function peersOf(
   membership: Membership,
   { id, contacts }: { readonly id: NodeId; readonly contacts: readonly PeerAddress[] },
@@ -47,7 +47,9 @@ export function peersOf(
   });
 }
 
-/** The same, and whoever a later membership names: where both speak of a node, the later one is right. Who was removed stays so. */
+/**
+ * Merges a newer roster into the known peer addresses. The roster takes precedence, but cannot restore removed nodes.
+ */
 export function withIntroduced(
   known: readonly PeerAddress[],
   { id, roster, removed }: Pick<Roster, 'removed'> & { readonly id: NodeId; readonly roster: Roster | undefined },

@@ -7,13 +7,13 @@ import type { Clock, Timings } from '../clocks/timings.ts';
 
 interface HandOver {
   readonly term: Term;
-  /** Undefined until one is heard. */
+  /** Transfer target. Undefined until an active voter is found. */
   readonly to: NodeId | undefined;
   readonly deadlineMs: number;
   readonly done: (answer: LeaderAnswer) => void;
 }
 
-/** The leader's side of handing leadership over on request: tells who leads afterwards. */
+/** Runs requested leadership transfers on the leader and reports the new leader. */
 export class HandOvers {
   readonly #options: { readonly id: NodeId; readonly core: Raft; readonly clock: Clock; readonly timings: Timings };
   #underWay: HandOver[] = [];
@@ -28,25 +28,25 @@ export class HandOvers {
   }
 
   /**
-   * `to` 0: to the voter that has most of the log, among those that are heard; when nobody has been since the quorum was last
-   * checked, to the first that is.
+   * Starts a transfer. If `to` is 0, the target is the most up-to-date active voter, or else the first voter to become
+   * active.
    */
   begin(to: NodeId, done: (answer: LeaderAnswer) => void): void {
     const { id, core, clock, timings } = this.#options;
     const { voters } = core.status().membership;
-    if (to === id) return done(refusal('no-change', `node ${id} leads already`));
+    if (to === id) return done(refusal('no-change', `node ${id} is already the leader`));
     if (to !== 0 && !voters.includes(to)) return done(refusal('not-member', `node ${to} is not a voter`));
     if (to === 0 && voters.every((voter) => voter === id)) return done(nobodyHeard());
     if (this.#underWay.length >= asksWaitingMax)
-      return done(refusal('busy', 'too many transfers of leadership are waited for'));
+      return done(refusal('busy', 'too many leadership transfers are pending'));
     const target = to === 0 ? this.#successor() : to;
     if (target !== undefined) core.transferLeader(target);
-    // The core gives up after one election timeout; a target that does win needs another to be heard.
+    // The core aborts a transfer after one election timeout. Allow more time for the new leader to make contact.
     const deadlineMs = clock.nowMs() + 3 * timings.electionTicks * timings.tickMs;
     this.#underWay.push({ term: core.term, to: target, deadlineMs, done });
   }
 
-  /** Once for each tick. */
+  /** Completes or expires pending transfers. Call once per tick. */
   expire(): void {
     if (this.#underWay.length === 0) return;
     const { id, core, clock } = this.#options;
@@ -68,7 +68,7 @@ export class HandOvers {
     });
   }
 
-  /** Not one that is about to leave: it would have to hand over again. */
+  /** Selects a target, skipping outgoing voters because they would have to transfer leadership again. */
   #successor(): NodeId | undefined {
     const { core } = this.#options;
     const { voters } = core.status().membership;
@@ -77,7 +77,7 @@ export class HandOvers {
 }
 
 function nobodyHeard(): LeaderAnswer {
-  return refusal('no-target', 'there is no other voter that is heard');
+  return refusal('no-target', 'there is no other voter that is reachable');
 }
 
 function refusal(reason: (LeaderAnswer & { readonly kind: 'refused' })['reason'], text: string): LeaderAnswer {

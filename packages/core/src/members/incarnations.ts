@@ -10,13 +10,13 @@ export interface IncarnationsOptions {
   readonly core: Raft;
   readonly membership: () => Membership;
   readonly changes: MembershipChanges;
-  /** Of this node's own disk, where it has one. */
+  /** Incarnation (disk id) of this node, if it has one. */
   readonly own: number | undefined;
 }
 
 /**
- * The incarnations that members have shown. The leader records those that the membership does not know yet (a founding member's): from
- * then on every node refuses another disk under that id, restarts included.
+ * Collects the incarnations (disk ids) that members present. The leader adds missing ones, such as those of bootstrap
+ * members, to the membership. Every node then rejects a different disk under the same node id, even after a restart.
  */
 export class Incarnations {
   readonly #options: IncarnationsOptions;
@@ -31,7 +31,7 @@ export class Incarnations {
     this.#shown.set(node, incarnation);
   }
 
-  /** Once for each tick. */
+  /** Proposes any unrecorded incarnations. Call once per tick. */
   record(): void {
     const { core, membership, changes } = this.#options;
     if (!core.hasCommittedInTerm || core.isMembershipPending || isJoint(membership())) return;

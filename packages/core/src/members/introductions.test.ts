@@ -21,7 +21,7 @@ const membership: Membership = {
   roster: roster(5),
 };
 
-/** What node 1 answers a node that tells how far it certainly has come. */
+/** Returns the messages that node 1 sends after a peer reports its durable commit index. */
 function answers(from: NodeId, floor: number, known: Membership = membership): readonly PeerMessage[] {
   const sent: PeerMessage[] = [];
   const send = (to: NodeId, message: PeerMessage): void => {
@@ -32,41 +32,41 @@ function answers(from: NodeId, floor: number, known: Membership = membership): r
   return sent;
 }
 
-describe('who the members are', () => {
-  test('is told to a voter or learner that lacks the last change of them, and to no other', () => {
+describe('the roster', () => {
+  test('is sent only to members that lack the last membership change', () => {
     const told = [{ kind: 'roster', from: n1, roster: roster(5) }];
     expect([answers(n2, 4), answers(n3, 0)]).toEqual([told, told]);
     expect([answers(n2, 5), answers(n3, 9), answers(n4, 4)]).toEqual([[], [], []]);
   });
 
-  test('is not told by a node that does not know it', () => {
+  test('is not sent by a node that has none', () => {
     const { roster: _, ...nameless } = membership;
     expect(answers(n2, 0, nameless)).toEqual([]);
   });
 
-  test('is news to a member that knows an earlier entry, or an earlier epoch, or nothing', () => {
+  test('is accepted over a lower index, an earlier epoch or no roster', () => {
     const isNewsTo = (known: Roster | undefined): boolean => isNews(roster(5), { id: n2, known });
     expect([roster(4), roster(9, { epoch: 0 }), undefined].map(isNewsTo)).toEqual([true, true, true]);
     expect([roster(5), roster(6), roster(1, { epoch: 2 })].map(isNewsTo)).toEqual([false, false, false]);
   });
 
-  test('is no news to a node that it does not name', () => {
+  test('is ignored by a node that it does not list', () => {
     expect(isNews(roster(5), { id: n4, known: undefined })).toBe(false);
   });
 });
 
-describe('whom a node talks to, once it was introduced,', () => {
+describe('merging an announced roster', () => {
   const known = [n2, n3].map((node) => ({ node, address: `old${node}:1`, pin: `old${node}` }));
   const introduced = (changes: Partial<Roster>, removed: Roster['removed'] = []): string[] =>
     withIntroduced(known, { id: n1, roster: roster(5, changes), removed }).map(
       ({ node, address }) => `${node} ${address}`,
     );
 
-  test('are those that it knew and those that are new, each where the later word says', () => {
+  test('adds new peers and prefers the newer addresses', () => {
     expect(introduced({ members: [member(1), member(3), member(4)] })).toEqual(['2 old2:1', '3 n3:1', '4 n4:1']);
   });
 
-  test('is nobody whose address is not told, and nobody whose removal it knows of', () => {
+  test('skips removed nodes and nodes without an address', () => {
     expect(introduced({ members: [member(1), member(4, { peerAddress: '' })] })).toEqual(['2 old2:1', '3 old3:1']);
     expect(introduced({ members: [member(1), member(4)] }, [{ node: n4, pin: 'pin4' }])).toEqual([
       '2 old2:1',

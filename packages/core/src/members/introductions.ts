@@ -11,8 +11,8 @@ export interface IntroductionsOptions {
 }
 
 /**
- * Members tell each other who the members are, where one's log does not reach so far: a node that was away, or that has only just joined, hears
- * nobody but those that it knows, and the one that leads may have come after them.
+ * Sends the current roster to lagging members. A node connects only to peers that it knows, so it could not otherwise
+ * reach a leader that joined later.
  */
 export class Introductions {
   readonly #options: IntroductionsOptions;
@@ -21,17 +21,17 @@ export class Introductions {
     this.#options = options;
   }
 
-  /** A peer has told how far it certainly has come: it does so each second, and is answered only as long as it lacks the last change of members. */
+  /** Responds to a peer's status report with the roster, if the peer has not committed the last membership change. */
   reported(from: NodeId, { floor }: Pick<NodeReport, 'floor'>): void {
     const { id, membership, send } = this.#options;
     const { roster } = membership();
-    // Its log may be longer than what is committed, with other entries.
+    // Compare the commit index, because the peer's log may end in conflicting uncommitted entries.
     if (roster === undefined || floor >= roster.index || !membersOf(membership()).includes(from)) return;
     send(from, { kind: 'roster', from: id, roster });
   }
 }
 
-/** Whether `told` names this node as a member of a later membership than `known`: nobody else's introductions count. */
+/** Returns whether `received` lists this node and is newer than `known`. */
 export function isNews(
   told: Roster,
   { id, known }: { readonly id: NodeId; readonly known: Roster | undefined },
@@ -39,7 +39,7 @@ export function isNews(
   return told.members.some(({ node }) => node === id) && isLater(told, known);
 }
 
-/** Whether `other` tells of a later membership. An epoch that was entered by force is later than all that came before it. */
+/** Compares rosters by recovery epoch, then by log index. */
 export function isLater(other: Roster, than: Roster | undefined): boolean {
   if (than === undefined) return true;
   return other.epoch === than.epoch ? other.index > than.index : other.epoch > than.epoch;

@@ -39,7 +39,7 @@ function reports(
 
 const holding = (index: number): OwnReport => ({ ...own, lastIndex: LogIndex(index), floor: LogIndex(index) });
 
-test('a report that comes late or twice says nothing of the disk', () => {
+test('ignores late and duplicate reports', () => {
   const { reports: known, sent } = reports();
   known.told(other, { ...holding(5), run: 100, sequence: 1 });
   known.told(other, { ...holding(9), run: 100, sequence: 3 });
@@ -49,7 +49,7 @@ test('a report that comes late or twice says nothing of the disk', () => {
   expect(sent).toEqual([]);
 });
 
-test('a node whose disk went back is told with each report, and trusted again when its next run holds enough', () => {
+test('notifies a rolled-back node on every report, and trusts it again once its log is complete', () => {
   const { reports: known, sent } = reports();
   known.told(other, { ...holding(9), run: 100, sequence: 1 });
   for (const sequence of [1, 2, 3]) known.told(other, { ...holding(5), run: 200, sequence });
@@ -59,7 +59,7 @@ test('a node whose disk went back is told with each report, and trusted again wh
   expect(known.isTrusted(other)).toBe(true);
 });
 
-test('a new run that holds less than the one before is on a disk that went back', () => {
+test('detects a rollback when a node restarts with a shorter log', () => {
   const { reports: known, sent } = reports();
   known.told(other, { ...holding(9), run: 100, sequence: 1 });
   known.told(other, { ...holding(5), run: 200, sequence: 1 });
@@ -67,7 +67,7 @@ test('a new run that holds less than the one before is on a disk that went back'
   expect(sent).toMatchObject([{ kind: 'rolled-back', floor: 9 }]);
 });
 
-test('a member whose build does not speak what the cluster goes by counts for nothing, and is told, until it runs another', () => {
+test('distrusts and notifies an outdated member until it is upgraded', () => {
   let needed = 2;
   const { reports: known, sent } = reports(() => needed);
   const told = (run: number, speaks: number): void =>
@@ -82,7 +82,7 @@ test('a member whose build does not speak what the cluster goes by counts for no
   expect(known.isTrusted(other)).toBe(true);
 });
 
-test('one that is told so by somebody says it, and goes on: whoever has a TLS key could say it', () => {
+test('only logs an outdated notice, because it is unauthenticated', () => {
   const logged: string[] = [];
   const { reports: known } = reports(
     () => 0,

@@ -6,55 +6,58 @@ import { membersOf } from '../raft/membership.ts';
 import type { Membership } from '../raft/types.ts';
 import type { Clock } from '../clocks/timings.ts';
 
-/** What a node has once said that it holds, durably. It can't have less later, unless its disk has gone back. */
+/**
+ * Highest durable term and commit index (`floor`) that a node has reported. Its log falls below them only after a disk
+ * rollback.
+ */
 export interface Footprint {
   readonly term: number;
   readonly floor: number;
 }
 
-/** Where a node remembers the others' footprints over restarts. Losing one only makes a rolled-back disk harder to notice. */
+/** Persists the peers' high-water marks. Losing a mark only weakens rollback detection. */
 export interface PeerMemory {
-  /** As remembered when the node started. */
+  /** High-water marks loaded at startup. */
   readonly footprints: ReadonlyMap<NodeId, Footprint>;
-  /** Keeps the newest of each node, in its own time. */
+  /** Stores a node's latest high-water mark. The write may be delayed. */
   readonly remember: (node: NodeId, footprint: Footprint) => void;
 }
 
-/** What a node says of itself; run and sequence are added when it is told. */
+/** A node's status report, without the process id and sequence number that are added when it is sent. */
 export type OwnReport = Omit<NodeReport, 'run' | 'sequence'>;
 
 export interface MemberReportsOptions {
   readonly id: NodeId;
   readonly clock: Clock;
   readonly membership: () => Membership;
-  /** Whom to tell as long as the membership names nobody. */
+  /** Recipients of status reports while the membership is empty. */
   readonly contacts: readonly NodeId[];
   readonly send: (to: NodeId, message: PeerMessage) => void;
   readonly own: () => OwnReport;
-  /** Drawn for this run of the process. */
+  /** Random id of this process, generated at startup. */
   readonly run: number;
   readonly memory: PeerMemory | undefined;
-  /** The version that the cluster goes by, which each member must speak; 0 where this node can't tell. */
+  /** Returns the cluster version that every member must support, or 0 if it is unknown. */
   readonly needed: () => number;
   readonly log: (event: string, fields: Readonly<Record<string, string | number | boolean>>) => void;
-  /** This node's own disk has gone back, by the word of that one. */
+  /** Called when peer `by` reports that the local disk was rolled back. */
   readonly onRolledBack: (why: string, by: NodeId) => void;
 }
 
 /**
- * What the members tell each other about themselves: each second, and first of all on a new stream. A node that holds less than
- * it once said it held is on a disk that was rolled back (restored from an older copy): it has forgotten votes and
- * acknowledgements, so nothing that it says counts here, and it is told.
+ * Exchanges status reports with peers, every second and at the start of each stream. A node that reports less than its
+ * high-water mark was restored from an older disk copy and has lost votes or entries. It is notified, and its Raft
+ * messages are ignored.
  */
 export class MemberReports {
   readonly #options: MemberReportsOptions;
   readonly #reports = new Map<NodeId, { readonly report: NodeReport; readonly atMs: number }>();
   readonly #footprints: Map<NodeId, Footprint>;
-  /** Nodes whose last report told of less than they had held. */
+  /** Nodes whose last report was below their high-water mark. */
   readonly #rolledBack = new Set<NodeId>();
-  /** Nodes whose build does not speak what the cluster goes by. */
+  /** Nodes whose build does not support the cluster version. */
   readonly #outdated = new Set<NodeId>();
-  /** The version that this node was last told that it lacks. */
+  /** Required version from the last `outdated` message that was logged. */
   #lacking = 0;
   #sequence = 0;
   #toldMs = Number.NEGATIVE_INFINITY;
@@ -64,7 +67,7 @@ export class MemberReports {
     this.#footprints = new Map(options.memory?.footprints);
   }
 
-  /** Once for each tick. */
+  /** Sends the local report to all peers if it is due. Call once per tick. */
   maybeTell(): void {
     const { id, clock, membership, contacts, send } = this.#options;
     const nowMs = clock.nowMs();
@@ -79,7 +82,10 @@ export class MemberReports {
     return [this.#message()];
   }
 
-  /** A node's report arrived. Streams hand over nothing of a run once its next was heard; within a run, one may come late or twice. */
+  /**
+   * Processes a peer's report. Reports from one process may be late or duplicated, but never arrive after a report from
+   * its successor.
+   */
   told(from: NodeId, report: NodeReport): void {
     const { clock, id, send, log } = this.#options;
     const before = this.#reports.get(from)?.report;
@@ -103,7 +109,7 @@ export class MemberReports {
     this.#options.memory?.remember(from, newest);
   }
 
-  /** Too old a build is told so at each report. */
+  /** Notifies the peer if its build does not support the cluster version. */
   #judgeBuild(from: NodeId, build: Build): void {
     const { id, send, log, needed } = this.#options;
     if (build.speaks >= needed()) {
@@ -116,22 +122,25 @@ export class MemberReports {
     log('peer-outdated', { node: from, needed: needed(), ...build });
   }
 
-  /** Another node remembers that this one held more. */
+  /** Checks the local log against the high-water mark that a peer has recorded for it. */
   accused(from: NodeId, known: Footprint): void {
     const { term, lastIndex } = this.#options.own();
     if (lastIndex >= known.floor && term >= known.term) return;
     this.#options.onRolledBack(
-      `node ${from} was told that this node held entry ${known.floor} and term ${known.term}, but its log ends at entry ${lastIndex} in term ${term}`,
+      `node ${from} recorded that this node held entry ${known.floor} and term ${known.term}, but its log ends at entry ${lastIndex} in term ${term}`,
       from,
     );
   }
 
-  /** Whether what that node says about votes and entries counts. */
+  /** Returns false if the node's disk was rolled back or its build is outdated. */
   isTrusted(node: NodeId): boolean {
     return !this.#rolledBack.has(node) && !this.#outdated.has(node);
   }
 
-  /** That node's cluster goes by what this one does not speak. It can't be sure, and need not act: what it is refused keeps it out. */
+  /**
+   * Logs a peer's unverified notice that this build is outdated. No action is needed, because peers enforce the
+   * exclusion.
+   */
   toldOutdated(from: NodeId, needed: number): void {
     const { speaks, program } = this.#options.own().build;
     if (needed <= speaks || needed === this.#lacking) return;
@@ -139,7 +148,7 @@ export class MemberReports {
     this.#options.log('outdated-build', { node: from, needed, speaks, program });
   }
 
-  /** What a node has told lately; undefined when it has been silent. */
+  /** Returns a node's latest report, or undefined if it is missing or stale. */
   of(node: NodeId): OwnReport | undefined {
     if (node === this.#options.id) return this.#options.own();
     const told = this.#reports.get(node);
@@ -147,12 +156,12 @@ export class MemberReports {
     return told.report;
   }
 
-  /** What a node has drawn for its run, as it tells first of all on a new stream; undefined before it has. */
+  /** Returns the random id of a node's current process, or undefined before its first report. */
   runOf(node: NodeId): number | undefined {
     return node === this.#options.id ? this.#options.run : this.#reports.get(node)?.report.run;
   }
 
-  /** What all members have told lately, this node included. */
+  /** Returns the recent reports of all members, including this node. */
   all(): ReadonlyMap<NodeId, OwnReport> {
     const all = new Map<NodeId, OwnReport>();
     for (const node of membersOf(this.#options.membership())) {

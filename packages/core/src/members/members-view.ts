@@ -1,28 +1,31 @@
 import type { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import type { Membership } from '../raft/types.ts';
 
-/** What the leader knows of the cluster when it is asked. Everything that is decided about members is decided by this. */
+/** The leader's current view of the cluster. All membership decisions are based on it. */
 export interface MembersView {
   readonly leader: NodeId;
   readonly term: Term;
   readonly commit: LogIndex;
   readonly lastIndex: LogIndex;
   readonly membership: Membership;
-  /** An entry of the leader's term is committed: before that no change is taken. */
+  /** Whether the leader has committed an entry in its term, which membership changes require. */
   readonly isReady: boolean;
   /** A change was appended and may not have taken effect yet. */
   readonly isChangePending: boolean;
-  /** Of every member, the leader included. */
+  /** Health of every member, including the leader. */
   readonly health: readonly MemberHealth[];
 }
 
 export interface MemberHealth {
   readonly node: NodeId;
-  /** The last index known to be in its log. */
+  /** Highest index known to be replicated on the member. */
   readonly match: LogIndex;
-  /** Milliseconds since it was last heard; 0 of the leader itself, and no number when it never was since the leader started. */
+  /**
+   * Time since the last contact. It is 0 for the leader, and undefined if there was no contact since the leader
+   * started.
+   */
   readonly silentMs: number | undefined;
-  /** It is being sent a snapshot, or must be. */
+  /** Whether the member needs or is receiving a snapshot. */
   readonly isBehindLog: boolean;
 }
 
@@ -30,7 +33,7 @@ export function healthOf(view: MembersView, node: NodeId): MemberHealth | undefi
   return view.health.find((health) => health.node === node);
 }
 
-/** How many entries it is behind. */
+/** Returns the number of entries by which a member trails the leader. */
 export function lagOf(view: MembersView, node: NodeId): number {
   return view.lastIndex - (healthOf(view, node)?.match ?? 0);
 }

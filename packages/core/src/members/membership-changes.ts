@@ -12,7 +12,7 @@ import { defaultRules, indexOf, planChange, type Refusal } from './plan-change.t
 
 type Done = (answer: LeaderAnswer) => void;
 
-/** A change that was appended here, and whoever waits for it to be in force. */
+/** An appended membership change and the callback waiting for it to take effect. */
 interface Pending {
   readonly index: LogIndex;
   readonly term: Term;
@@ -27,23 +27,26 @@ export interface MembershipChangesOptions {
   readonly membership: () => Membership;
   readonly clock: Clock;
   readonly timings: Timings;
-  /** When a node was last heard, by the clock; undefined when it never was. */
+  /** Returns the monotonic time of the last contact with a node, if any. */
   readonly heardMs: (node: NodeId) => number | undefined;
   readonly log: (event: string, fields: Readonly<Record<string, string | number | boolean>>) => void;
 }
 
-/** The leader's side of changes: holds each to what `planChange` says, appends it, and tells when it is in force. */
+/**
+ * Handles membership changes on the leader: validates each with `planMembershipChange`, appends it, and responds once
+ * it takes effect.
+ */
 export class MembershipChanges {
   readonly #options: MembershipChangesOptions;
   #pending: Pending[] = [];
-  /** In force here, but a restart could forget it. */
+  /** Changes that are applied but not yet durable. */
   #unsaved: { readonly index: LogIndex; readonly tell: () => void }[] = [];
 
   constructor(options: MembershipChangesOptions) {
     this.#options = options;
   }
 
-  /** Only on the leader does it mean anything. */
+  /** Returns the current view of the cluster. Valid only on the leader. */
   view(): MembersView {
     const { core, membership, clock, heardMs, id } = this.#options;
     const { leader, term, commit, lastIndex, progress } = core.status();
@@ -74,11 +77,11 @@ export class MembershipChanges {
     const [refusal] = plan.refusals;
     if (refusal !== undefined) return done(refused(refusal));
     if (plan.isLeaderLeaving) {
-      // It goes on elsewhere, where the change is in force before anybody is told so.
+      // The next leader applies the change before the caller receives a result.
       const next = mostAdvanced(core, (node) => plan.after.voters.includes(node));
       if (next !== undefined) core.transferLeader(next);
-      // Whoever asks tries again: right after a check of the quorum nobody may have answered yet.
-      const to = next === undefined ? 'the first voter that stays and is heard' : `node ${next}`;
+      // The caller retries. Right after a quorum check, no voter may be marked active yet.
+      const to = next === undefined ? 'the first reachable remaining voter' : `node ${next}`;
       return done({
         kind: 'refused',
         reason: 'transferring',
@@ -88,11 +91,11 @@ export class MembershipChanges {
     return this.append(change, done);
   }
 
-  /** Appends a change that needs no plan. */
+  /** Appends a change without the checks of `planMembershipChange`. */
   append(change: MembershipChange, done: Done): void {
     const { core, clock, timings, log } = this.#options;
     if (this.#pending.length >= asksWaitingMax)
-      return done({ kind: 'refused', reason: 'busy', text: 'too many changes are waited for' });
+      return done({ kind: 'refused', reason: 'busy', text: 'too many membership changes are pending' });
     const proposed = core.proposeMembership(change);
     if (proposed.kind === 'dropped') return done(refused(dropped(proposed)));
     log('membership-proposed', { index: proposed.firstIndex, term: proposed.term, steps: stepsText(change) });
@@ -100,10 +103,13 @@ export class MembershipChanges {
     this.#pending.push({ index: proposed.firstIndex, term: proposed.term, deadlineMs, done, isInForce: false });
   }
 
-  /** A membership entry has taken effect here, on whichever node: the membership before it is in force until the host says so. */
+  /**
+   * Resolves pending changes when a membership entry is applied. Call while `options.membership()` still returns the
+   * previous membership.
+   */
   applied({ index, term }: Entry, membership: Membership): void {
     const before = this.#options.membership();
-    // Of a joint membership that a snapshot took this node past nobody here knows how it was left, nor what came after.
+    // If a snapshot skipped the end of a joint configuration, the change's outcome is unknown.
     const isOvertaken = (pending: Pending): boolean => pending.isInForce && indexOf(before) !== pending.index;
     this.#pending = this.#pending.flatMap((pending) => {
       if (isOvertaken(pending)) return [];
@@ -117,8 +123,8 @@ export class MembershipChanges {
   }
 
   /**
-   * What took effect with that entry is durable here. Only now is a change told: whoever hears of it may switch off a node that it removed, and
-   * those who are left may need this node's word that it is committed, and no election without it.
+   * Responds to changes up to `index` once they are durable. Responding earlier is unsafe: the caller may stop a
+   * removed node, and the remaining nodes may need this node's record of the commit to elect a leader.
    */
   saved(index: LogIndex): void {
     const told = this.#unsaved.filter((unsaved) => unsaved.index <= index);
@@ -126,7 +132,7 @@ export class MembershipChanges {
     for (const { tell } of told) tell();
   }
 
-  /** Once for each tick: an answer that is not known in time is none; whoever asked finds its outcome unknown. */
+  /** Drops expired changes, whose callers then time out with an unknown outcome. Call once per tick. */
   expire(): void {
     if (this.#pending.length === 0) return;
     const nowMs = this.#options.clock.nowMs();
@@ -137,7 +143,7 @@ export class MembershipChanges {
 const replaced: LeaderAnswer = {
   kind: 'refused',
   reason: 'no-leader',
-  text: 'leadership was lost, and another entry took the place of the change',
+  text: 'leadership was lost and the change was overwritten',
 };
 
 function refused({ reason, text }: Refusal | (LeaderAnswer & { readonly kind: 'refused' })): LeaderAnswer {
@@ -148,17 +154,17 @@ function dropped({ reason }: Proposed & { readonly kind: 'dropped' }): LeaderAns
   const kind = 'refused' as const;
   switch (reason) {
     case 'membership-pending':
-      return { kind, reason: 'change-pending', text: 'another change of the membership has not taken effect yet' };
+      return { kind, reason: 'change-pending', text: 'another membership change is pending' };
     case 'membership-invalid':
     case 'unsupported':
-      return { kind, reason: 'invalid', text: 'the membership in force can not be changed so' };
+      return { kind, reason: 'invalid', text: 'the change is invalid for the current membership' };
     case 'uncommitted-limit':
-      return { kind, reason: 'busy', text: 'the leader has too much that is not committed yet' };
+      return { kind, reason: 'busy', text: 'the leader has too many uncommitted entries' };
     case 'transferring':
-      return { kind, reason: 'transferring', text: 'leadership is on its way to another node' };
+      return { kind, reason: 'transferring', text: 'a leadership transfer is in progress' };
     case 'no-leader':
     case 'not-member':
-      return { kind, reason: 'no-leader', text: 'this node does not lead' };
+      return { kind, reason: 'no-leader', text: 'this node is not the leader' };
     default:
       return reason satisfies never;
   }

@@ -1,7 +1,7 @@
 import type { LogIndex } from '@lockstep/contract/ids';
 import type { Membership } from '../raft/types.ts';
 
-/** Which membership was in force at which committed index, back to the start of the log or of this run. */
+/** Maps committed indexes to memberships, back to the last compaction or process start. */
 export class MembershipHistory {
   #changes: { readonly index: LogIndex; readonly membership: Membership }[];
 
@@ -9,12 +9,11 @@ export class MembershipHistory {
     this.#changes = [{ index, membership }];
   }
 
-  /** In force now. */
   get current(): Membership {
     return this.#last.membership;
   }
 
-  /** The entry up to which all changes have taken effect. */
+  /** Index of the last applied membership change. */
   get index(): LogIndex {
     return this.#last.index;
   }
@@ -33,12 +32,12 @@ export class MembershipHistory {
     this.#changes = [{ index, membership }];
   }
 
-  /** Undefined where it can't be known any more. */
+  /** Returns the membership at `index`, or undefined if the history starts later. */
   at(index: LogIndex): Membership | undefined {
     return this.#changes.findLast((change) => change.index <= index)?.membership;
   }
 
-  /** Nothing before `index` will be asked for. */
+  /** Discards memberships that were superseded at or before `index`. */
   forgetBefore(index: LogIndex): void {
     const keep = this.#changes.findLastIndex((change) => change.index <= index);
     if (keep > 0) this.#changes.splice(0, keep);

@@ -25,8 +25,8 @@ import {
 
 const textsMax = 'x'.repeat(65);
 
-describe('a change is refused, whichever node is asked,', () => {
-  test('when the membership is not the one that it was made for', () => {
+describe('refuses a membership change', () => {
+  test('if ifMembershipIndex does not match', () => {
     const nodes = cluster(3);
     const { roster } = nodes.get(1).node.status().membership;
     const index = roster?.index ?? expect.unreachable();
@@ -39,7 +39,7 @@ describe('a change is refused, whichever node is asked,', () => {
     expect(done).toEqual({ kind: 'changed', index: index + 1 });
   });
 
-  test('without a leader, after the leader wait', () => {
+  test('after leaderWaitMs without a leader', () => {
     const nodes = cluster(3);
     for (const id of [1, 2]) nodes.crash(id);
     nodes.until(() => nodes.get(3).node.status().raft.leader === 0);
@@ -50,7 +50,7 @@ describe('a change is refused, whichever node is asked,', () => {
     expect(asked.outcome).toMatchObject({ kind: 'refused', reason: 'no-leader' });
   });
 
-  test('that would leave no quorum, or fewer voters than are wanted', () => {
+  test('that would lose quorum or violate votersMin', () => {
     const nodes = cluster(3);
     const leader = nodes.leader();
     const [dead = 0, alive = 0] = nodes.running.map(({ id }) => id).filter((id) => id !== leader.id);
@@ -59,14 +59,14 @@ describe('a change is refused, whichever node is asked,', () => {
     expect(change(nodes, leader, { steps: [remove(alive)] })).toEqual({
       kind: 'refused',
       reason: 'quorum-lost',
-      text: 'of 2 voters 1 would be there, and the quorum is 2',
+      text: 'only 1 of 2 voters would be reachable, and the quorum is 2',
     });
     const few = change(nodes, leader, { steps: [remove(dead)], votersMin: 3 });
-    expect(few).toMatchObject({ reason: 'voters-min', text: '2 voters would be left, at least 3 are to be kept' });
+    expect(few).toMatchObject({ reason: 'voters-min', text: '2 voters would be left, but at least 3 are required' });
     expect(change(nodes, leader, { steps: [remove(dead)], votersMin: 2 })).toMatchObject({ kind: 'changed' });
   });
 
-  test('that makes a voter of a node that is not caught up, not there, or not a learner', () => {
+  test('that promotes a lagging, unreachable or unknown node', () => {
     const nodes = cluster(1);
     const leader = nodes.leader();
     joined(nodes, 2);
@@ -86,12 +86,12 @@ describe('a change is refused, whichever node is asked,', () => {
     expect(change(nodes, leader, { steps: [promote(2)] })).toMatchObject({ kind: 'changed' });
   });
 
-  test('of the last voter', () => {
+  test('that removes the last voter', () => {
     const nodes = cluster(1);
     expect(change(nodes, nodes.get(1), { steps: [remove(1)] })).toMatchObject({ reason: 'last-voter' });
   });
 
-  test('by an error, when it can’t even be written', () => {
+  test('by throwing if it cannot be encoded', () => {
     const nodes = cluster(1);
     const { node } = nodes.get(1);
     const steps = Array.from({ length: membershipStepsMax + 1 }, () => update(1));
@@ -102,12 +102,12 @@ describe('a change is refused, whichever node is asked,', () => {
   });
 });
 
-describe('a cluster grows', () => {
-  test('from one node to three, each a learner first, asked at any node', () => {
+describe('adding nodes', () => {
+  test('grows from one node to three through learners, with requests to any node', () => {
     const nodes = cluster(1);
     write(nodes, nodes.get(1), 'before');
     joined(nodes, 2);
-    // No write since: the snapshot that was taken for node 2 does not know of node 3.
+    // The cached snapshot for node 2 is still recent, but does not list node 3.
     joined(nodes, 3);
     expect(nodes.time.nowMs).toBeLessThan(10_000);
     expect(membershipOf(nodes.get(3))).toMatchObject({ voters: [1], learners: [2, 3] });
@@ -121,7 +121,7 @@ describe('a cluster grows', () => {
     }
   });
 
-  test('and dials by what the membership says of a node, not by what was configured', () => {
+  test('prefers addresses from the membership over configured ones', () => {
     const nodes = cluster(1);
     joined(nodes, 2);
     const moved = member(2, { peerAddress: 'elsewhere:1', pin: 'renewed' });
@@ -130,7 +130,7 @@ describe('a cluster grows', () => {
     for (const { node } of nodes.nodes) expect(node.status().members.at(-1)).toEqual(moved);
   });
 
-  test('a newcomer that restarts before it has a snapshot joins all the same', () => {
+  test('completes a join after a restart before the first snapshot', () => {
     const nodes = cluster(1);
     nodes.cutOff.add(NodeId(2));
     nodes.join(NodeId(2), { incarnation: diskOf(2) });
@@ -146,8 +146,8 @@ describe('a cluster grows', () => {
   });
 });
 
-describe('what a member is', () => {
-  test('is learned at the first hello and kept by the membership', () => {
+describe('member information', () => {
+  test('records incarnations from the first handshake in the membership', () => {
     const nodes = cluster(3);
     for (const { node } of nodes.nodes) {
       expect(node.status().members.map(({ incarnation }) => incarnation)).toEqual([101, 102, 103]);
@@ -155,7 +155,7 @@ describe('what a member is', () => {
     }
   });
 
-  test('another member is told by an answer, on every node', () => {
+  test('returns the leader’s view of the members on every node', () => {
     const nodes = cluster(3);
     nodes.time.pass(1_000);
     for (const by of nodes.nodes) {
@@ -171,7 +171,7 @@ describe('what a member is', () => {
     }
   });
 
-  test('reaches the host of the leader with a question, from every node', () => {
+  test('forwards a host request to the leader from every node', () => {
     const nodes = cluster(3);
     const leader = nodes.leader();
     for (const { node } of nodes.nodes) {
@@ -179,12 +179,12 @@ describe('what a member is', () => {
       node.askLeadersHost(Buffer.from('hello'), (outcome) => heard.push(outcome));
       nodes.until(() => heard.length > 0);
       expect(heard.map((one) => one.kind === 'host' && Buffer.from(one.data).toString())).toEqual([
-        `${leader.id} heard hello`,
+        `${leader.id} received hello`,
       ]);
     }
   });
 
-  test('is the configuration’s word for a log that was written before', () => {
+  test('falls back to the configuration for a log without a roster', () => {
     const nodes = new TestNodes(3);
     nodes.leader();
     const disk = nodes.crash(2);
@@ -204,8 +204,8 @@ describe('what a member is', () => {
   });
 });
 
-describe('who was away while a node that it never knew came to lead', () => {
-  /** Node 4 joins the three, is promoted, and leads, while the others hear nothing from `away`. */
+describe('a node that was partitioned while an unknown node became leader', () => {
+  /** Adds node 4, promotes it and makes it leader while `partitioned` is unreachable. */
   function ledByStranger(nodes: TestNodes, away: NodeId): void {
     nodes.cutOff.add(away);
     joined(nodes, 4);
@@ -215,7 +215,7 @@ describe('who was away while a node that it never knew came to lead', () => {
     nodes.cutOff.delete(away);
   }
 
-  test('hears of it by a member that it knows, and catches up', () => {
+  test('receives the roster from a known peer and catches up', () => {
     const nodes = cluster(3);
     if (nodes.leader().id === 3) handOver(nodes, nodes.leader(), 1);
     ledByStranger(nodes, NodeId(3));
@@ -223,7 +223,7 @@ describe('who was away while a node that it never knew came to lead', () => {
     expect(nodes.leader().id).toBe(4);
   });
 
-  test('does so with more entries of its own than there are, none of which was ever committed', () => {
+  test('catches up even if its uncommitted log is longer than the leader’s', () => {
     const nodes = cluster(3);
     const away = nodes.leader();
     nodes.cutOff.add(away.id);
@@ -235,7 +235,7 @@ describe('who was away while a node that it never knew came to lead', () => {
     expect(nodes.leader().id).toBe(4);
   });
 
-  test('is told of it once, as the newcomer was, and nobody else is', () => {
+  test('accepts the roster once, as does the joining node', () => {
     const nodes = cluster(3);
     if (nodes.leader().id === 3) handOver(nodes, nodes.leader(), 1);
     ledByStranger(nodes, NodeId(3));
@@ -245,7 +245,7 @@ describe('who was away while a node that it never knew came to lead', () => {
     expect(introductions).toEqual([0, 0, 1, 1]);
   });
 
-  test('and was removed by then, hears that instead', () => {
+  test('learns of its own removal instead, if it was removed', () => {
     const nodes = cluster(3);
     if (nodes.leader().id === 3) handOver(nodes, nodes.leader(), 1);
     nodes.cutOff.add(NodeId(3));
@@ -257,7 +257,7 @@ describe('who was away while a node that it never knew came to lead', () => {
     expect(nodes.get(3).events).not.toContain('introduced');
   });
 
-  test('does so as a newcomer, too', () => {
+  test('catches up even if it has only just joined', () => {
     const nodes = cluster(3);
     nodes.join(NodeId(5), { incarnation: diskOf(5) });
     nodes.cutOff.add(NodeId(5));
@@ -270,7 +270,7 @@ describe('who was away while a node that it never knew came to lead', () => {
 });
 
 describe('a leader', () => {
-  test('that is removed hands over before, and the one that was asked goes on with the next', () => {
+  test('transfers leadership before its removal, and the next leader completes the request', () => {
     const nodes = cluster(3);
     const leader = nodes.leader();
     const { term } = leader.node.status().raft;
@@ -282,7 +282,7 @@ describe('a leader', () => {
     expect(leader.events).toContain('removed');
   });
 
-  test('tells of a change only what a crash right then leaves it knowing', () => {
+  test('acknowledges a change only once it is durable', () => {
     const nodes = cluster(3);
     const leader = nodes.leader();
     const [leaving = 0] = [1, 2, 3].filter((id) => id !== leader.id);
@@ -294,10 +294,10 @@ describe('a leader', () => {
     expect(isKept).toBe(true);
   });
 
-  test('that is the only voter is replaced by two changes: it hands over to the new voter, and leaves', () => {
+  test('that is the only voter needs two changes to be replaced', () => {
     const nodes = cluster(1);
     joined(nodes, 2);
-    // Only node 1 would know that the change is committed: were it switched off now, node 2 would ask for its vote for ever.
+    // Only node 1 would know that the change committed. If it stopped, node 2 would wait for its vote forever.
     expect(change(nodes, nodes.get(1), { steps: [promote(2), remove(1)] })).toMatchObject({ reason: 'invalid' });
     for (const steps of [[promote(2)], [remove(1)]])
       expect(change(nodes, nodes.get(1), { steps })).toMatchObject({ kind: 'changed' });
@@ -306,7 +306,7 @@ describe('a leader', () => {
     expect(nodes.get(2).node.status().membership.roster?.removed).toEqual([{ node: 1, pin: '' }]);
   });
 
-  test('hands over when it is asked to, at any node, and says to whom', () => {
+  test('transfers leadership on a request to any node and returns the new leader', () => {
     const nodes = cluster(3);
     const target = nodes.running.find(({ id }) => id !== nodes.leader().id)?.id ?? expect.unreachable();
     for (const by of nodes.nodes) {
@@ -319,7 +319,7 @@ describe('a leader', () => {
     expect(nodes.leader().id).not.toBe(target);
   });
 
-  test('hands over to no learner, to no stranger, and to nobody where there is nobody', () => {
+  test('refuses a transfer to a learner or non-member, or without a target', () => {
     const nodes = cluster(1);
     joined(nodes, 2);
     expect(handOver(nodes, nodes.get(2), 2)).toMatchObject({ reason: 'not-member', text: 'node 2 is not a voter' });
@@ -327,7 +327,7 @@ describe('a leader', () => {
     expect(handOver(nodes, nodes.get(1))).toMatchObject({ reason: 'no-target' });
   });
 
-  test('hands over to no voter that is about to leave', () => {
+  test('refuses a transfer to an outgoing voter', () => {
     const nodes = cluster(3);
     joined(nodes, 4);
     const leader = nodes.leader();
@@ -343,7 +343,7 @@ describe('a leader', () => {
     expect(outcome).toMatchObject({ kind: 'refused', reason: 'not-member', text: `node ${leaving} is not a voter` });
   });
 
-  test('hands over to the first that is heard when nobody has been since the quorum was checked', () => {
+  test('transfers to the first voter that responds if none is recently active', () => {
     const nodes = cluster(3);
     const leader = nodes.leader();
     const others = nodes.running.filter(({ id }) => id !== leader.id);
@@ -365,7 +365,7 @@ describe('a leader', () => {
     expect(nodes.leader().id).not.toBe(leader.id);
   });
 
-  test('says so when the other does not take over', () => {
+  test('reports a failed transfer', () => {
     const nodes = cluster(3);
     const leader = nodes.leader();
     const target = nodes.running.find(({ id }) => id !== leader.id)?.id ?? expect.unreachable();
@@ -387,7 +387,7 @@ describe('the outcome of a change', () => {
     expect(change3.outcome).toEqual({ kind: 'unknown' });
   });
 
-  test('of a node’s own removal is told at once when a member says so, while the leader’s answer is still waited for', () => {
+  test('is returned to a removed node as soon as any peer confirms the removal', () => {
     const nodes = cluster(3);
     const leader = nodes.leader();
     const [leaving, other] = nodes.running.filter(({ id }) => id !== leader.id);
@@ -400,13 +400,13 @@ describe('the outcome of a change', () => {
     expect(asked.outcome).toEqual({ kind: 'changed', index: lastIndex + 1 });
   });
 
-  test('of a node’s own removal is told though the leader’s answer is lost: another member says it', () => {
+  test('is returned to a removed node even if the leader’s response is lost', () => {
     const nodes = cluster(3);
     const leader = nodes.leader();
     const leaving = nodes.running.find(({ id }) => id !== leader.id) ?? expect.unreachable();
     const { lastIndex } = leader.node.status().raft;
     const asked = changing(leaving, { steps: [remove(leaving.id)] });
-    // The leader gets the request, and is heard no more.
+    // Disconnect the leader after it receives the request.
     nodes.until(() => leader.node.status().raft.lastIndex > lastIndex, 1);
     nodes.network.disconnect(leader.id, leaving.id);
     nodes.until(() => asked.outcome !== undefined);
@@ -414,7 +414,7 @@ describe('the outcome of a change', () => {
     expect(leaving.node.status().standing).toBe('removed');
   });
 
-  test('is unknown where a snapshot brings what followed the change: a later one may have undone it', () => {
+  test('is unknown if a snapshot skips the end of the joint configuration', () => {
     const nodes = cluster(3);
     joined(nodes, 4);
     const old = nodes.leader();
@@ -438,7 +438,7 @@ describe('the outcome of a change', () => {
     expect(asked.outcome).toEqual({ kind: 'unknown' });
   });
 
-  test('is told of a joint change once it is left', () => {
+  test('is returned after the joint configuration is left', () => {
     const nodes = cluster(3);
     joined(nodes, 4);
     const leader = nodes.leader();

@@ -11,7 +11,7 @@ import type {
   ProposeOutcome,
 } from '../port.ts';
 
-/* What the leader answered, as each caller wants it. An answer of another kind is a leader that does not do what it was asked. */
+/* Converts leader responses to each caller's outcome type. A response of the wrong kind is treated as lost. */
 
 export function changeOutcome(answer: AskOutcome): MembershipOutcome {
   if (answer.kind === 'refused' || answer.kind === 'unknown') return answer;

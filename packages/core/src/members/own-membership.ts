@@ -15,22 +15,22 @@ export interface OwnMembershipOptions extends Pick<FencingOptions, 'machine' | '
   readonly core: Raft;
   readonly stored: Pick<StoredLog, 'appliedMembershipIndex' | 'membership'>;
   readonly store: LogStore;
-  /** Whom to hear from where the membership does not tell. */
+  /** Fallback addresses for peers that the membership does not describe. */
   readonly members: readonly PeerAddress[];
   readonly log: (event: string, fields: Readonly<Record<string, string | number | boolean>>) => void;
 }
 
-/** The memberships that have taken effect on this node, the peers that follow from the last one, and what this node is in it. */
+/** Tracks the applied memberships, and derives this node's peers and membership status from the latest one. */
 export class OwnMembership {
   readonly history: MembershipHistory;
   readonly fencing: Fencing;
   readonly #options: OwnMembershipOptions;
   #peers: Peers | undefined;
   #onRemoved: (index: LogIndex) => void = () => undefined;
-  /** What a member has said that this node became. */
+  /** This node's status according to a peer's refusal. */
   #told: Standing | undefined;
   #toldIndex: LogIndex | undefined;
-  /** Who the members are by a later membership than this log's. */
+  /** Roster received from a peer that is newer than the local membership. */
   #introduced: Roster | undefined;
   #isIntroductionProven = false;
   #standing: Standing;
@@ -51,12 +51,15 @@ export class OwnMembership {
     return this.#standing;
   }
 
-  /** Neither votes nor acknowledges. */
+  /** Whether the node is barred from voting and acknowledging entries. */
   get isSilenced(): boolean {
     return isSilenced(this.#standing);
   }
 
-  /** `onRemoved`: this node was removed, by the membership of that entry. It may be called again. */
+  /**
+   * Attaches the transport. `onRemoved` receives the index of the membership that removed this node, possibly more than
+   * once.
+   */
   connect(peers: Peers, onRemoved: (index: LogIndex) => void): void {
     this.#peers = peers;
     this.#onRemoved = onRemoved;
@@ -86,11 +89,11 @@ export class OwnMembership {
     this.#follow();
     core.stepDown();
     if (standing !== 'left-behind' || refusal.kind !== 'removed') return;
-    // After a restart nobody may be there to say it again.
+    // Persist the exclusion, because no peer may be reachable to repeat it after a restart.
     store.saveMembership(leftBehind(this.current, id, refusal.epoch), this.history.index, () => undefined);
   }
 
-  /** A member has told who the members are, by an entry that this node does not have yet. Until it has it, it hears them too. */
+  /** Adds the peers of a newer roster to the transport until the local log catches up. */
   introduced(by: NodeId, roster: Roster, isProven: boolean): void {
     // A roster replaces the peers' addresses and TLS keys. A sealed node can't verify the sender, and needs the roster to catch up.
     if (!isProven && this.#options.machine.memberSealer() !== undefined) return;
@@ -109,7 +112,7 @@ export class OwnMembership {
     this.#follow();
   }
 
-  /** Whom to talk to, and what this node is. */
+  /** Recomputes the membership status and the transport's peer list. */
   #follow(): void {
     const { id, members, log } = this.#options;
     const before = this.#standing;

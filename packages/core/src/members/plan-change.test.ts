@@ -14,7 +14,7 @@ interface Sketch {
   readonly voters: readonly number[];
   readonly learners?: readonly number[];
   readonly outgoing?: readonly number[];
-  /** Heard too long ago. */
+  /** Nodes whose last contact is older than `silentMsMax`. */
   readonly dead?: readonly number[];
   readonly neverHeard?: readonly number[];
   readonly behind?: { readonly [node: number]: number };
@@ -24,7 +24,7 @@ interface Sketch {
   readonly isChangePending?: boolean;
 }
 
-/** Node 1 leads. */
+/** Builds a view with node 1 as leader. */
 function viewOf(sketch: Sketch): MembersView {
   const { voters, learners = [], outgoing = [], dead = [], neverHeard = [], behind = {}, snapshotting = [] } = sketch;
   const nodes = [...new Set([...voters, ...outgoing, ...learners])].sort((a, b) => a - b);
@@ -71,13 +71,13 @@ function plan(
 
 const three: Sketch = { voters: [1, 2, 3] };
 
-describe('a change is refused', () => {
+describe('refuses a change', () => {
   const cases: readonly (readonly [string, ChangePlan, string, string])[] = [
     [
-      'for another membership',
+      'with a stale membership index',
       plan(three, [remove(3)], { ifMembershipIndex: LogIndex(6) }),
       'membership-moved',
-      'the membership is that of entry 7, not that of entry 6: look at it again',
+      'the membership index is 7, not 6: read the membership again',
     ],
     [
       'by a new leader',
@@ -89,49 +89,49 @@ describe('a change is refused', () => {
       'while another is pending',
       plan({ ...three, isChangePending: true }, [remove(3)]),
       'change-pending',
-      'another change of the membership has not taken effect yet',
+      'another membership change is pending',
     ],
     [
       'while joint',
       plan({ voters: [1, 2], outgoing: [1, 3] }, [remove(2)]),
       'joint',
-      'another change is half made: the joint configuration must be left first',
+      'another change is in progress: the joint configuration must be left first',
     ],
     [
-      'that brings back a removed node',
+      'that re-adds a removed node',
       plan({ ...three, removed: [4] }, [learn(4)]),
       'removed',
       'node 4 was removed: it must join under a new id',
     ],
-    ['that removes a stranger', plan(three, [remove(4)]), 'not-member', 'node 4 is not a member'],
-    ['that speaks of a stranger', plan(three, [update(4)]), 'not-member', 'node 4 is not a member'],
+    ['that removes a non-member', plan(three, [remove(4)]), 'not-member', 'node 4 is not a member'],
+    ['that updates a non-member', plan(three, [update(4)]), 'not-member', 'node 4 is not a member'],
     [
-      'that makes a voter of a stranger',
+      'that promotes a non-member',
       plan(three, [promote(4)]),
       'not-member',
-      'node 4 is not a member: a voter is a learner first',
+      'node 4 is not a member: add it as a learner first',
     ],
-    ['that makes a voter of a voter', plan(three, [promote(3)]), 'no-change', 'node 3 is a voter already'],
+    ['that promotes a voter', plan(three, [promote(3)]), 'no-change', 'node 3 is a voter already'],
     [
-      'that makes a learner of a learner',
+      'that adds an existing learner',
       plan({ ...three, learners: [4] }, [learn(4)]),
       'no-change',
       'node 4 is a learner already',
     ],
     [
-      'that promotes the silent',
+      'that promotes an unreachable learner',
       plan({ ...three, learners: [4], dead: [4] }, [promote(4)]),
       'not-caught-up',
-      'node 4 has not been heard for 2000 ms',
+      'node 4 has been unreachable for 2000 ms',
     ],
     [
-      'that promotes who was never heard',
+      'that promotes a learner that never connected',
       plan({ ...three, learners: [4], neverHeard: [4] }, [promote(4)]),
       'not-caught-up',
-      'node 4 has not been heard for 2000 ms',
+      'node 4 has been unreachable for 2000 ms',
     ],
     [
-      'that promotes who is sent a snapshot',
+      'that promotes a learner during a snapshot transfer',
       plan({ ...three, learners: [4], snapshotting: [4] }, [promote(4)]),
       'not-caught-up',
       'node 4 is still being sent a snapshot',
@@ -158,22 +158,22 @@ describe('a change is refused', () => {
       'that leaves too few voters',
       plan(three, [remove(3)], { votersMin: 3 }),
       'voters-min',
-      '2 voters would be left, at least 3 are to be kept',
+      '2 voters would be left, but at least 3 are required',
     ],
     [
       'that loses the quorum',
       plan({ ...three, dead: [3] }, [remove(2)]),
       'quorum-lost',
-      'of 2 voters 1 would be there, and the quorum is 2',
+      'only 1 of 2 voters would be reachable, and the quorum is 2',
     ],
     [
-      'that demotes away the quorum',
+      'that loses the quorum through a demotion',
       plan({ ...three, dead: [3] }, [learn(2)]),
       'quorum-lost',
-      'of 2 voters 1 would be there, and the quorum is 2',
+      'only 1 of 2 voters would be reachable, and the quorum is 2',
     ],
     [
-      'that can’t be made',
+      'that replaces an incarnation',
       plan(three, [update(2)], { members: [member(2, { incarnation: 9 })] }),
       'invalid',
       'node 2 came back with another disk: it must join under a new id',
@@ -183,7 +183,7 @@ describe('a change is refused', () => {
     expect(refusals).toEqual([{ reason, text }]);
   });
 
-  test('for every reason there is', () => {
+  test('and lists all applicable reasons', () => {
     const { refusals } = plan({ ...three, dead: [2, 3], isReady: false }, [promote(4), remove(1)], {
       ifMembershipIndex: LogIndex(1),
       votersMin: 5,
@@ -197,19 +197,19 @@ describe('a change is refused', () => {
   });
 });
 
-describe('a change is not refused', () => {
+describe('allows a change', () => {
   test.each([
-    ['for the membership that it was made for', three, [remove(3)], { ifMembershipIndex: LogIndex(7) }],
-    ['that removes the dead', { ...three, dead: [3] }, [remove(3)], {}],
-    ['that removes the dead, of two', { voters: [1, 2], dead: [2] }, [remove(2)], {}],
-    ['that removes the dead among many', { voters: [1, 2, 3, 4, 5], dead: [4, 5] }, [remove(5)], {}],
-    ['that leaves as many voters as are wanted', three, [remove(3)], { votersMin: 2 }],
-    ['that changes no voter, though there are too few', three, [learn(4)], { votersMin: 5 }],
-    ['that adds a voter where there are too few', { voters: [1], learners: [2] }, [promote(2)], { votersMin: 3 }],
-    ['that promotes at the bound', { ...three, learners: [4], behind: { 4: 10 } }, [promote(4)], {}],
+    ['with a matching membership index', three, [remove(3)], { ifMembershipIndex: LogIndex(7) }],
+    ['that removes a dead voter of three', { ...three, dead: [3] }, [remove(3)], {}],
+    ['that removes a dead voter of two', { voters: [1, 2], dead: [2] }, [remove(2)], {}],
+    ['that removes a dead voter of five', { voters: [1, 2, 3, 4, 5], dead: [4, 5] }, [remove(5)], {}],
+    ['that leaves exactly votersMin voters', three, [remove(3)], { votersMin: 2 }],
+    ['that adds a learner while below votersMin', three, [learn(4)], { votersMin: 5 }],
+    ['that adds a voter while below votersMin', { voters: [1], learners: [2] }, [promote(2)], { votersMin: 3 }],
+    ['that promotes a learner at the lag limit', { ...three, learners: [4], behind: { 4: 10 } }, [promote(4)], {}],
     ['that removes a learner, dead or not', { ...three, learners: [4], dead: [4] }, [remove(4)], {}],
     [
-      'that tells of an address while the quorum is lost',
+      'that updates an address while the quorum is lost',
       { ...three, dead: [2, 3] },
       [update(2)],
       { members: [member(2, { peerAddress: 'x:1' })] },
@@ -220,7 +220,7 @@ describe('a change is not refused', () => {
 });
 
 describe('a plan', () => {
-  test('says what the quorum is before and after', () => {
+  test('reports the quorum before and after', () => {
     const { before, after, isJoint, membershipIndex } = plan({ ...three, learners: [4], dead: [3] }, [promote(4)]);
     expect(membershipIndex).toBe(7);
     expect(isJoint).toBe(false);
@@ -242,36 +242,36 @@ describe('a plan', () => {
     });
   });
 
-  test('tells of what is refused, too', () => {
+  test('reports the effect of a refused change', () => {
     const { after, refusals } = plan({ ...three, dead: [3] }, [remove(2)]);
     expect(refusals).toHaveLength(1);
     expect(after).toMatchObject({ voters: [1, 3], quorum: 2, reachable: 1, failuresTolerated: 0, failuresLeft: -1 });
   });
 
-  test('of several steps is joint, and tolerates as much at its end', () => {
+  test('uses joint consensus for several steps and reports the final failure tolerance', () => {
     const replaced = plan({ ...three, learners: [4] }, [promote(4), remove(3)]);
     expect(replaced).toMatchObject({ isJoint: true, refusals: [] });
     expect(replaced.after).toMatchObject({ voters: [1, 2, 4], failuresTolerated: 1 });
   });
 
-  test('of a joint configuration tells the worse half', () => {
+  test('reports the weaker voter set of a joint configuration', () => {
     const { before } = plan({ voters: [1, 4, 5], outgoing: [1, 2, 3], dead: [2, 3] }, [remove(5)]);
     expect(before).toMatchObject({ voters: [1, 2, 3], reachable: 1, failuresLeft: -1 });
   });
 
-  test('tells when the leader leaves, removed or demoted', () => {
+  test('reports the leader’s removal or demotion', () => {
     expect(plan(three, [remove(1)]).isLeaderLeaving).toBe(true);
     expect(plan(three, [learn(1)]).isLeaderLeaving).toBe(true);
     expect(plan(three, [remove(2)]).isLeaderLeaving).toBe(false);
   });
 
-  test('by which the leader leaves needs a voter that stays: one that becomes a voter by it is not enough', () => {
+  test('requires an existing voter to remain if the leader leaves', () => {
     const sketch = { voters: [1, 2], learners: [3] };
     expect(plan(sketch, [promote(3), remove(1)]).refusals).toEqual([]);
     expect(plan(sketch, [promote(3), remove(1), remove(2)]).refusals).toEqual([
       {
         reason: 'invalid',
-        text: 'node 1 leads, and no voter that stays could lead after it: make it two changes, the new voter first',
+        text: 'node 1 is the leader and no current voter would remain to succeed it: promote the new voter in a separate change first',
       },
     ]);
   });

@@ -7,9 +7,9 @@ import type { Member, Membership, MembershipChange, MembershipStep } from '../ra
 import type { Timings } from '../clocks/timings.ts';
 import { healthOf, lagOf, type MembersView } from './members-view.ts';
 
-/** Why a change is refused. Nothing was changed. */
+/** Reason for refusing a membership change. A refused change has no effect. */
 export type ChangeRefusal =
-  /** The membership is not the one that the change was made for any more. */
+  /** The current membership index differs from `ifMembershipIndex`. */
   | 'membership-moved'
   | 'change-pending'
   | 'joint'
@@ -22,56 +22,56 @@ export type ChangeRefusal =
   /** The node was removed: it must join under a new id. */
   | 'removed'
   | 'not-member'
-  /** It is so already. */
+  /** The node already has the requested role. */
   | 'no-change'
   | 'invalid';
 
 export interface Refusal {
   readonly reason: ChangeRefusal;
-  /** In lower case, naming the thing and the rule. */
+  /** Lower-case message that names the object and the violated rule. */
   readonly text: string;
 }
 
-/** What a change is held to. */
+/** Safety constraints on a membership change. */
 export interface ChangeRules {
-  /** The change is for the membership that this entry made; undefined for whichever is in force. */
+  /** Expected index of the current membership (compare-and-set). Undefined skips the check. */
   readonly ifMembershipIndex: LogIndex | undefined;
-  /** Voters are not made fewer than this. */
+  /** Minimum number of voters after a removal or demotion. */
   readonly votersMin: number;
-  /** A learner at most this many entries behind is caught up. */
+  /** Maximum lag of a learner at promotion. */
   readonly lagEntriesMax: number;
-  /** Who was silent for longer is not there. */
+  /** Time without contact after which a member is considered unreachable. */
   readonly silentMsMax: number;
 }
 
-/** The quorum of one membership. In a joint one both halves must have theirs: the worse half is told. */
+/** Quorum figures of a membership. For a joint configuration, they describe the weaker voter set. */
 export interface QuorumState {
   readonly voters: readonly NodeId[];
   readonly learners: readonly NodeId[];
-  /** How many voters a majority takes. */
+  /** Number of voters in a majority. */
   readonly quorum: number;
-  /** Voters that are there now, the leader included. */
+  /** Number of reachable voters, including the leader. */
   readonly reachable: number;
-  /** Voters that may fail when all of them are there. */
+  /** Number of failures tolerated when all voters are reachable. */
   readonly failuresTolerated: number;
-  /** Voters that may fail from now on; below 0 there is no quorum. */
+  /** Number of additional failures tolerated now. Negative if the quorum is lost. */
   readonly failuresLeft: number;
 }
 
 export interface ChangePlan {
   readonly membershipIndex: LogIndex;
   readonly before: QuorumState;
-  /** As it would be, were it not refused. */
+  /** Quorum after the change. It is computed even if the change is refused. */
   readonly after: QuorumState;
-  /** It takes two entries: both majorities agree until the second. */
+  /** Whether the change needs joint consensus, which takes two log entries. */
   readonly isJoint: boolean;
-  /** The leader hands leadership over first. */
+  /** Whether the leader must transfer leadership first. */
   readonly isLeaderLeaving: boolean;
-  /** Empty: the change would be made. */
+  /** Reasons to refuse the change. Empty if it is allowed. */
   readonly refusals: readonly Refusal[];
 }
 
-/** What is to be changed, and what is new about the nodes in it. */
+/** Steps of a membership change, with the new or updated member records. */
 export interface WantedChange {
   readonly steps: readonly MembershipStep[];
   readonly members: readonly Member[];
@@ -82,8 +82,8 @@ export function changeOf({ steps, members }: WantedChange): MembershipChange {
 }
 
 /**
- * Says what a change would do to the quorum, and everything that speaks against it: a function of what the leader knows. The leader
- * holds every change to it; anybody may ask beforehand.
+ * Computes a membership change's effect on the quorum and all reasons to refuse it. The leader validates requested
+ * changes with this pure function, and callers can use it for a dry run.
  */
 export function planChange(view: MembersView, wanted: WantedChange, rules: ChangeRules): ChangePlan {
   const { membership } = view;
@@ -109,12 +109,12 @@ export function planChange(view: MembersView, wanted: WantedChange, rules: Chang
   };
 }
 
-/** What the quorum is as things are. */
+/** Returns the quorum figures of the current membership. */
 export function quorumNow(view: MembersView, rules: ChangeRules): QuorumState {
   return quorumState(view, view.membership, rules);
 }
 
-/** What a leader with these timings holds changes to, where nothing else is said: silence of two election timeouts is absence. */
+/** Returns the default constraints. A member is unreachable after two election timeouts without contact. */
 export function defaultRules({ tickMs, electionTicks }: Pick<Timings, 'tickMs' | 'electionTicks'>): ChangeRules {
   return {
     ifMembershipIndex: undefined,
@@ -124,12 +124,12 @@ export function defaultRules({ tickMs, electionTicks }: Pick<Timings, 'tickMs' |
   };
 }
 
-/** The entry that made it what it is. */
+/** Returns the index of the log entry that produced this membership. */
 export function indexOf(membership: Membership): LogIndex {
   return membership.roster?.index ?? LogIndex(0);
 }
 
-/** The voters and learners in the end, once a joint configuration is left. */
+/** Returns the final voters and learners, after any joint configuration is left. */
 function membershipAfter(membership: Membership, steps: readonly MembershipStep[]): Membership {
   const voters = new Set(membership.voters);
   const learners = new Set([...membership.learners, ...membership.learnersNext]);
@@ -175,13 +175,13 @@ function isLeaderLeaving({ membership, leader }: MembersView, after: Membership)
 }
 
 /**
- * A leader that left by its own entry would be the only one that knows that it is committed: if it were gone before it could tell, those
- * who stay would ask for its vote for ever. So it hands over first, and a voter that stays must be there to take over.
+ * Requires a current voter to remain and take over if the leader leaves. If the leader committed its own removal and
+ * stopped before announcing the commit, the other nodes would wait for its vote forever.
  */
 function refusedSuccession(view: MembersView, after: Membership): readonly Refusal[] {
   const hasSuccessor = view.membership.voters.some((node) => after.voters.includes(node));
   if (after.voters.length === 0 || hasSuccessor || !isLeaderLeaving(view, after)) return [];
-  const text = `node ${view.leader} leads, and no voter that stays could lead after it: make it two changes, the new voter first`;
+  const text = `node ${view.leader} is the leader and no current voter would remain to succeed it: promote the new voter in a separate change first`;
   return [{ reason: 'invalid', text }];
 }
 
@@ -189,15 +189,15 @@ function refusedNow(view: MembersView, { ifMembershipIndex }: ChangeRules): Refu
   const refusals: Refusal[] = [];
   const index = indexOf(view.membership);
   if (ifMembershipIndex !== undefined && ifMembershipIndex !== index) {
-    const text = `the membership is that of entry ${index}, not that of entry ${ifMembershipIndex}: look at it again`;
+    const text = `the membership index is ${index}, not ${ifMembershipIndex}: read the membership again`;
     refusals.push({ reason: 'membership-moved', text });
   }
   if (!view.isReady)
     refusals.push({ reason: 'not-ready', text: 'the leader is new: no entry of its term is committed yet' });
   else if (isJoint(view.membership))
-    refusals.push({ reason: 'joint', text: 'another change is half made: the joint configuration must be left first' });
+    refusals.push({ reason: 'joint', text: 'another change is in progress: the joint configuration must be left first' });
   else if (view.isChangePending)
-    refusals.push({ reason: 'change-pending', text: 'another change of the membership has not taken effect yet' });
+    refusals.push({ reason: 'change-pending', text: 'another membership change is pending' });
   return refusals;
 }
 
@@ -213,13 +213,13 @@ function refusedSteps(view: MembersView, { kind, node }: MembershipStep, rules: 
     return [{ reason: 'no-change', text: `node ${node} is a learner already` }];
   if (kind !== 'add-voter') return [];
   if (isVoter) return [{ reason: 'no-change', text: `node ${node} is a voter already` }];
-  if (!isMember) return [{ reason: 'not-member', text: `node ${node} is not a member: a voter is a learner first` }];
+  if (!isMember) return [{ reason: 'not-member', text: `node ${node} is not a member: add it as a learner first` }];
   return refusedVoter(view, node, rules);
 }
 
 function refusedVoter(view: MembersView, node: NodeId, rules: ChangeRules): readonly Refusal[] {
   const refuse = (text: string): readonly Refusal[] => [{ reason: 'not-caught-up', text }];
-  if (!isThere(view, node, rules)) return refuse(`node ${node} has not been heard for ${rules.silentMsMax} ms`);
+  if (!isThere(view, node, rules)) return refuse(`node ${node} has been unreachable for ${rules.silentMsMax} ms`);
   if (healthOf(view, node)?.isBehindLog !== false) return refuse(`node ${node} is still being sent a snapshot`);
   const lag = lagOf(view, node);
   if (lag <= rules.lagEntriesMax) return [];
@@ -234,13 +234,13 @@ function refusedQuorum(
   if (count === 0) return [{ reason: 'last-voter', text: 'a cluster keeps at least one voter' }];
   const refusals: Refusal[] = [];
   if (count < before.voters.length && count < votersMin) {
-    const text = `${count} voters would be left, at least ${votersMin} are to be kept`;
+    const text = `${count} voters would be left, but at least ${votersMin} are required`;
     refusals.push({ reason: 'voters-min', text });
   }
   const isSame =
     after.voters.length === before.voters.length && after.voters.every((node) => before.voters.includes(node));
   if (!isSame && after.failuresLeft < 0) {
-    const text = `of ${count} voters ${after.reachable} would be there, and the quorum is ${after.quorum}`;
+    const text = `only ${after.reachable} of ${count} voters would be reachable, and the quorum is ${after.quorum}`;
     refusals.push({ reason: 'quorum-lost', text });
   }
   return refusals;

@@ -19,7 +19,7 @@ const membership: Membership = {
   roster,
 };
 
-test('what a node is, by the membership', () => {
+test('derives a node’s status from the membership', () => {
   expect([1, 4, 3, 9].map((node) => standingIn(membership, NodeId(node)))).toEqual([
     'member',
     'member',
@@ -28,14 +28,14 @@ test('what a node is, by the membership', () => {
   ]);
 });
 
-describe('a member’s word', () => {
-  test('of an earlier epoch says nothing, of this one that it was removed, of a later one that it was left behind', () => {
+describe('a peer’s refusal', () => {
+  test('is ignored from an earlier epoch, means removed in the same epoch and left-behind in a later one', () => {
     const told = [1, 2, 3].map((epoch) => standingAfter({ kind: 'removed', epoch, index: 9 }, roster));
     expect(told).toEqual([undefined, 'removed', 'left-behind']);
     expect(standingAfter({ kind: 'removed', epoch: 0, index: 9 }, undefined)).toBe('removed');
   });
 
-  test('of another disk silences it', () => {
+  test('fences a node with a different disk', () => {
     expect(standingAfter({ kind: 'other-disk', incarnation: 7 }, roster)).toBe('other-disk');
     expect((['joining', 'member', 'removed', 'left-behind', 'other-disk'] as const).filter(isSilenced)).toEqual([
       'left-behind',
@@ -43,7 +43,7 @@ describe('a member’s word', () => {
     ]);
   });
 
-  test('of being left behind is kept, and holds after a restart', () => {
+  test('from a later epoch persists across restarts', () => {
     const kept = leftBehind(membership, NodeId(2), 3);
     expect(standingIn(kept, NodeId(2))).toBe('left-behind');
     expect(kept).toMatchObject({
@@ -53,7 +53,7 @@ describe('a member’s word', () => {
     expect(standingAfter({ kind: 'removed', epoch: 2, index: 9 }, kept.roster)).toBeUndefined();
   });
 
-  test('is kept by who knew nobody yet', () => {
+  test('persists on a node with an empty membership', () => {
     const { roster: _, ...nobody } = { ...membership, voters: [], learners: [] };
     expect(standingIn(leftBehind(nobody, NodeId(9), 1), NodeId(9))).toBe('removed');
   });

@@ -6,22 +6,24 @@ import { tombstonesMax } from '../raft/limits.ts';
 import type { Membership, Roster } from '../raft/types.ts';
 
 /**
- * What this node is in its cluster. `removed`: it campaigns no more, but still answers members that may not know yet. `left-behind`: the
- * cluster went on without it by force, so that nothing it says may count. `other-disk`: its disk is not the one that voted under its id.
+ * A node's status in its cluster.
+ * - `removed`: no longer campaigns, but still responds to members that are unaware of the removal.
+ * - `left-behind`: excluded by a forced recovery.
+ * - `other-disk`: its disk differs from the one recorded for its node id.
  */
 export type Standing = 'joining' | 'member' | 'removed' | 'left-behind' | 'other-disk';
 
-/** By the membership that is in force here. */
+/** Returns a node's status according to the given membership. */
 export function standingIn(membership: Membership, node: NodeId): Standing {
   const isMember = membersOf(membership).includes(node);
-  // Both at once comes of no entry: it is what `leftBehind` keeps.
+  // Only `markExcludedByRecovery` lists a node as both a member and removed.
   if (isRemoved(membership.roster, node)) return isMember ? 'left-behind' : 'removed';
   return isMember ? 'member' : 'joining';
 }
 
 /**
- * What becomes of a node that a member refuses. A word of an epoch that is over says nothing; a later epoch has been entered by force,
- * without this node.
+ * Returns the status that a peer's refusal implies, or undefined if its epoch is stale. A later epoch means that a
+ * forced recovery excluded this node.
  */
 export function standingAfter(refusal: StandingRefusal, roster: Roster | undefined): Standing | undefined {
   if (refusal.kind === 'other-disk') return 'other-disk';
@@ -30,12 +32,15 @@ export function standingAfter(refusal: StandingRefusal, roster: Roster | undefin
   return refusal.epoch === epoch ? 'removed' : 'left-behind';
 }
 
-/** Such a node neither votes nor acknowledges: it would be counted for a membership that is over, or in the name of a lost disk. */
+/**
+ * Returns whether the status forbids voting and acknowledging, because the node has an obsolete membership or a
+ * replaced disk.
+ */
 export function isSilenced(standing: Standing): boolean {
   return standing === 'left-behind' || standing === 'other-disk';
 }
 
-/** What is kept of being left behind, so that it holds after a restart too. */
+/** Returns a membership that records the node's exclusion by a forced recovery, so that it survives a restart. */
 export function leftBehind(membership: Membership, node: NodeId, epoch: number): Membership {
   const { index, members, removed } = membership.roster ?? { index: LogIndex(0), members: [], removed: [] };
   const pin = members.find((member) => member.node === node)?.pin ?? '';

@@ -3,16 +3,14 @@ import type { MembershipOutcome, MembershipRequest, MembersOutcome, HandOverOutc
 import type { Member, Membership, MembershipStep } from '../raft/types.ts';
 import { type TestNode, TestNodes, type TestStart } from '../test-nodes.fixture.ts';
 
-/*
- * What tests of memberships say and ask.
- */
+/* Fixtures for membership tests. */
 
 export const promote = (node: number): MembershipStep => ({ kind: 'add-voter', node: NodeId(node) });
 export const learn = (node: number): MembershipStep => ({ kind: 'add-learner', node: NodeId(node) });
 export const remove = (node: number): MembershipStep => ({ kind: 'remove', node: NodeId(node) });
 export const update = (node: number): MembershipStep => ({ kind: 'update', node: NodeId(node) });
 
-/** The disk of a node's first life. */
+/** Returns the incarnation of a test node's original disk. */
 export const diskOf = (node: number): number => 100 + node;
 
 export function member(node: number, changes: Partial<Member> = {}): Member {
@@ -20,7 +18,7 @@ export function member(node: number, changes: Partial<Member> = {}): Member {
   return { node: NodeId(node), incarnation: diskOf(node), ...texts, ...changes };
 }
 
-/** A cluster of this many nodes, each with a disk of its own, that has a leader and knows all disks. */
+/** Starts `count` nodes and waits until a leader is elected and all incarnations are recorded. */
 export function cluster(count: number, options: TestStart = {}): TestNodes {
   const nodes = new TestNodes(0, options);
   const ids = Array.from({ length: count }, (_, at) => NodeId(at + 1));
@@ -30,7 +28,7 @@ export function cluster(count: number, options: TestStart = {}): TestNodes {
   return nodes;
 }
 
-/** Starts the node and brings it in as a learner that has everything. */
+/** Starts a node, adds it as a learner and waits until it has caught up. */
 export function joined(nodes: TestNodes, id: number, given: TestStart = {}): TestNode {
   const newcomer = nodes.join(NodeId(id), { incarnation: diskOf(id), ...given });
   const outcome = change(nodes, nodes.leader(), { steps: [learn(id)], members: [member(id)] });
@@ -54,7 +52,7 @@ export function change(nodes: TestNodes, by: TestNode, request: Partial<Membersh
   return asked.outcome;
 }
 
-/** Without waiting for it. */
+/** Requests a membership change without waiting. `outcome` is set on completion. */
 export function changing(
   by: TestNode,
   request: Partial<MembershipRequest>,
@@ -91,7 +89,7 @@ export function membershipOf(node: TestNode): Pick<Membership, 'voters' | 'learn
   return { voters, learners, votersOutgoing };
 }
 
-/** Writes, and waits until every running member has applied it. */
+/** Proposes a transaction and waits until node `by` has applied it. */
 export function write(nodes: TestNodes, by: TestNode, text: string): void {
   let isAppended = false;
   by.node.propose(Buffer.from(text), (outcome) => {

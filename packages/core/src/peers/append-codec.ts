@@ -5,7 +5,7 @@ import type { FrameWriter } from './frame-writer.ts';
 import { appendEntriesMax } from './limits.ts';
 import { unpinned } from './unpinned.ts';
 
-/* Appends, as peer-codec.ts describes them. */
+/* Codec for append messages. See peer-codec.ts for the format. */
 
 const entryTypes = ['noop', 'transactions', 'membership', 'control'] as const satisfies readonly Entry['type'][];
 

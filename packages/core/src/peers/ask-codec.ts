@@ -9,16 +9,16 @@ import { frameMembersMax, refusalTextBytesMax } from './limits.ts';
 import { readMembership, writeMembership } from './snapshot-meta-codec.ts';
 
 /*
- *   ask    := 1 change:bytes ifMembershipIndex:u53 votersMin:u53 | 2 data:bytes | 3 to:u53 | 4 | 5 | 6 data:bytes
- *   answer := 1 index:u53 | 2 index:u53 term:u53 | 3 to:u53 term:u53 | 4 view | 5 reason:u8 text:str | 6 view condition | 7 data:bytes
+ *   request := 1 change:bytes ifMembershipIndex:u53 votersMin:u53 | 2 data:bytes | 3 to:u53 | 4 | 5 | 6 data:bytes
+ *   response := 1 index:u53 | 2 index:u53 term:u53 | 3 to:u53 term:u53 | 4 view | 5 reason:u8 text:str | 6 view condition | 7 data:bytes
  *   view   := leader:u53 term:u53 commit:u53 lastIndex:u53 isReady:u8 isChangePending:u8 membership hasRoster:u8 roster:bytes?
  *             count:u16 (node:u53 match:u53 wasHeard:u8 silentMs:u53? isBehindLog:u8)*
- *   condition := heldBy:str count:u16 (node:u53 ailment:str term:u53 isStable:u8 stableMs:u53? unheardMs:u53)*
+ *   condition := heldBy:str count:u16 (node:u53 reason:str term:u53 isStable:u8 stableMs:u53? sinceContactMs:u53)*
  *
- * with the parts of peer-codec.ts. The change and the roster are as the log holds them.
+ * See peer-codec.ts for the primitive types. The change and the roster use the log's encoding.
  */
 
-/** Numbered for ever: the place in this list. */
+/** The array index is the wire value. Append only. */
 const refusals = [
   'no-leader',
   'busy',
@@ -47,7 +47,7 @@ export function writeAsk(writer: FrameWriter, ask: LeaderAsk): void {
       writer.u8(1);
       writer.blob(encodeMembershipChange(ask.change));
       writer.u53('membership index', ask.ifMembershipIndex);
-      writer.u53('least voters', ask.votersMin);
+      writer.u53('minimum voters', ask.votersMin);
       return;
     case 'control':
       writer.u8(2);
@@ -80,7 +80,7 @@ export function readAsk(reader: FrameReader): LeaderAsk {
         kind: 'change',
         change: decodeMembershipChange(reader.blob('change')),
         ifMembershipIndex: reader.u53('membership index'),
-        votersMin: reader.u53('least voters'),
+        votersMin: reader.u53('minimum voters'),
       };
     case 2:
       return { kind: 'control', data: reader.blob('control entry') };
@@ -91,9 +91,9 @@ export function readAsk(reader: FrameReader): LeaderAsk {
     case 5:
       return { kind: 'autopilot' };
     case 6:
-      return { kind: 'host', data: reader.blob('words for the host') };
+      return { kind: 'host', data: reader.blob('host request') };
     default:
-      throw reader.refusal(`has an ask of the unknown kind ${kind}`);
+      throw reader.refusal(`has a leader request of unknown kind ${kind}`);
   }
 }
 
@@ -154,9 +154,9 @@ export function readAnswer(reader: FrameReader): LeaderAnswer {
     case 6:
       return { kind: 'autopilot', view: readView(reader), condition: readCondition(reader) };
     case 7:
-      return { kind: 'host', data: reader.blob('words of the host') };
+      return { kind: 'host', data: reader.blob('host response') };
     default:
-      throw reader.refusal(`has an answer of the unknown kind ${kind}`);
+      throw reader.refusal(`has a leader response of unknown kind ${kind}`);
   }
 }
 
@@ -193,18 +193,18 @@ function readView(reader: FrameReader): MembersView {
   const health = Array.from({ length: reader.shortCount('members', frameMembersMax) }, () => ({
     node: reader.node('member'),
     match: reader.index('match'),
-    silentMs: reader.flag('was heard') ? reader.u53('silence') : undefined,
+    silentMs: reader.flag('has last contact') ? reader.u53('silence') : undefined,
     isBehindLog: reader.flag('is behind log'),
   }));
   return { leader, term, commit, lastIndex, membership, isReady, isChangePending, health };
 }
 
 function writeCondition(writer: FrameWriter, { heldBy, members }: MembersCondition): void {
-  writer.text('hindrance', heldBy, refusalTextBytesMax);
+  writer.text('pause reason', heldBy, refusalTextBytesMax);
   writer.shortCount('members', members.length, frameMembersMax);
   for (const { node, ailment, term, stableMs, unheardMs } of members) {
     writer.u53('member', node);
-    writer.text('ailment', ailment, refusalTextBytesMax);
+    writer.text('unhealthy reason', ailment, refusalTextBytesMax);
     writer.u53('term', term);
     writer.flag(stableMs !== undefined);
     if (stableMs !== undefined) writer.u53('stable', stableMs);
@@ -213,10 +213,10 @@ function writeCondition(writer: FrameWriter, { heldBy, members }: MembersConditi
 }
 
 function readCondition(reader: FrameReader): MembersCondition {
-  const heldBy = reader.text('hindrance', refusalTextBytesMax);
+  const heldBy = reader.text('pause reason', refusalTextBytesMax);
   const members = Array.from({ length: reader.shortCount('members', frameMembersMax) }, () => ({
     node: reader.node('member'),
-    ailment: reader.text('ailment', refusalTextBytesMax),
+    ailment: reader.text('unhealthy reason', refusalTextBytesMax),
     term: reader.u53('term'),
     stableMs: reader.flag('is stable') ? reader.u53('stable') : undefined,
     unheardMs: reader.u53('silence'),

@@ -6,7 +6,7 @@ import type { PeerMessage } from './peers.ts';
 import { readSnapshotMeta, writeSnapshotMeta } from './snapshot-meta-codec.ts';
 
 /*
- * What nodes tell each other about their disks and states:
+ * Wire format of the peer messages about disk and state health:
  *
  *   message := 48 from:u53 report                       as in node-report.ts
  *           |  49 from:u53 term:u53 floor:u53           rolled-back
@@ -36,7 +36,7 @@ export function writeCareMessage(writer: FrameWriter, message: CareMessage): voi
       writer.u53('floor', message.floor);
       return;
     case 'state-ask':
-      writer.u53('least index', message.minIndex);
+      writer.u53('minimum index', message.minIndex);
       return;
     case 'state-offer':
       writeOffer(writer, message);
@@ -52,7 +52,7 @@ export function writeCareMessage(writer: FrameWriter, message: CareMessage): voi
   }
 }
 
-/** Undefined where `kind` is none of these. */
+/** Decodes a health message, or returns undefined if `kind` is another message type. */
 export function readCareMessage(reader: FrameReader, kind: number): CareMessage | undefined {
   switch (kind) {
     case kinds.report:
@@ -62,7 +62,7 @@ export function readCareMessage(reader: FrameReader, kind: number): CareMessage 
     case kinds.outdated:
       return { kind: 'outdated', from: reader.node('from'), needed: reader.u53('needed version') };
     case kinds['state-ask']:
-      return { kind: 'state-ask', from: reader.node('from'), minIndex: reader.index('least index') };
+      return { kind: 'state-ask', from: reader.node('from'), minIndex: reader.index('minimum index') };
     case kinds['state-offer']:
       return { kind: 'state-offer', from: reader.node('from'), meta: readOffer(reader) };
     case kinds.roster:

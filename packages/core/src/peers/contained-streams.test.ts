@@ -3,7 +3,7 @@ import { Server } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
 import { containStreams } from './contained-streams.ts';
 
-test('a stream that can not be answered is closed, and throws nothing', () => {
+test('destroys the stream instead of throwing if the handler fails', () => {
   const server = new Server({ 'grpc.enable_channelz': 0 });
   const take = (stream: Duplex): void => {
     const handler: unknown = Reflect.get(server, '_streamHandler');

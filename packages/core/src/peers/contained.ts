@@ -1,6 +1,6 @@
 /**
- * A listener that can't end the process: what it throws, at once or later, goes to `onFault`, which closes what the listener was for.
- * Every callback that a stranger can reach is made by this.
+ * Wraps an event listener so that exceptions and rejections go to `onError` instead of crashing the process. `onError`
+ * should close the affected resource. Use it for every callback that an unauthenticated client can trigger.
  */
 export function contained<Given extends readonly unknown[]>(
   listen: (...given: Given) => void | Promise<void>,

@@ -2,7 +2,7 @@ import { connect, createServer, type Socket } from 'node:net';
 import { expect, test } from 'vitest';
 import { guardEntrance } from './entrance.ts';
 
-test('who may not enter is closed before the server hears of it', async () => {
+test('closes a rejected connection before the server’s listeners run', async () => {
   const heard: Socket[] = [];
   const server = createServer((socket) => heard.push(socket.resume()));
   let mayEnter = false;

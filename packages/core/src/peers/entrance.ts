@@ -1,14 +1,14 @@
 import type { Server, Socket } from 'node:net';
 
 /**
- * Closes who may not enter before the server does anything for it: a TLS server makes a socket of its own for each connection, which costs
- * ten times as much. Of a server that has all its listeners for connections.
+ * Closes rejected connections before the server's listeners run, because creating a TLS socket costs ten times as much.
+ * Call after all `connection` listeners are registered.
  */
 export function guardEntrance(server: Server, mayEnter: (socket: Socket) => boolean): void {
   const inside = server.listeners('connection');
   server.removeAllListeners('connection');
   server.on('connection', (socket: Socket) => {
-    // Whatever takes it over may let go of it again, and then nobody would listen.
+    // Keep a permanent error listener, because later owners of the socket may remove theirs.
     socket.on('error', () => undefined);
     if (mayEnter(socket)) for (const listen of inside) Reflect.apply(listen, server, [socket]);
     else socket.destroy();

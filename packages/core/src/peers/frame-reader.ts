@@ -11,7 +11,7 @@ export class FrameReader {
   #offset = 0;
 
   constructor(frame: Uint8Array) {
-    // A plain view also where gRPC hands over a Buffer, so that a slice copies and equal bytes are equal values.
+    // Use a plain Uint8Array even for a Buffer, so that `slice` copies and equality checks behave consistently.
     this.frame = new Uint8Array(frame.buffer, frame.byteOffset, frame.byteLength);
     this.#view = new DataView(frame.buffer, frame.byteOffset, frame.byteLength);
   }
@@ -84,7 +84,7 @@ export class FrameReader {
     return nodes;
   }
 
-  /** A view of the frame. */
+  /** Reads length-prefixed bytes as a view into the frame, without copying. */
   blob(what: string): Uint8Array {
     const length = this.u32(what);
     const at = this.#take(length, what);

@@ -5,7 +5,7 @@ import { type Frame, framesOf } from './frames-of.ts';
 import { frameScratchBytesMax } from './limits.ts';
 import { encodeMessages, frameHeadBytes } from './peer-codec.ts';
 
-/** One proposal that makes the frame as long as that. */
+/** Builds a frame of exactly `bytes` bytes that contains one proposal. */
 function frameOf(bytes: number): Frame {
   const proposal = (length: number): Frame => {
     const transactions = [new Uint8Array(length).fill(length % 251)];
@@ -18,9 +18,9 @@ function frameOf(bytes: number): Frame {
 
 test.each([
   ['a small frame', frameOf(100)],
-  ['one at the bound of the scratch', frameOf(frameScratchBytesMax)],
-  ['one past it', frameOf(frameScratchBytesMax + 1)],
-])('%s is encoded as it is without a scratch', (_what, frame) => {
+  ['a frame at the buffer limit', frameOf(frameScratchBytesMax)],
+  ['a frame above the buffer limit', frameOf(frameScratchBytesMax + 1)],
+])('encodes %s like encodeMessages', (_what, frame) => {
   const scratch = new FrameScratch();
   scratch.encode(frameOf(5_000));
   const bytes = scratch.encode(frame);
@@ -28,7 +28,7 @@ test.each([
   expect(Buffer.compare(bytes, encodeMessages(frame.messages))).toBe(0);
 });
 
-test('the memory of one frame serves for the next', () => {
+test('reuses its buffer across frames', () => {
   const scratch = new FrameScratch();
   const { buffer } = scratch.encode(frameOf(10_000));
   expect(scratch.encode(frameOf(9_000)).buffer).toBe(buffer);

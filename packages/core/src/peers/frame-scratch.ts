@@ -4,13 +4,13 @@ import { encodeMessages, writeFrame } from './peer-codec.ts';
 import { toBuffer } from './peer-method.ts';
 
 /**
- * Encodes frames one after the other into the same memory. gRPC copies a message as it takes it, behind a head of its own: with a
- * buffer for each frame besides, a busy leader would allocate twice what it sends, and collect garbage for much of its time.
+ * Encodes frames into a reusable buffer. gRPC copies each message anyway, so a new buffer per frame would double a busy
+ * leader's allocations and garbage collection.
  */
 export class FrameScratch {
   #buffer: Buffer = Buffer.alloc(0);
 
-  /** The frame's bytes, which hold until the next call. */
+  /** Returns the encoded frame. The bytes are valid only until the next call. */
   encode(frame: Frame): Buffer {
     if (frame.bytes > frameScratchBytesMax) return toBuffer(encodeMessages(frame.messages));
     if (frame.bytes > this.#buffer.length)

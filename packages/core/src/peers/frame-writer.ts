@@ -1,6 +1,6 @@
 import { LockstepError } from '@lockstep/contract/errors';
 
-/** Writes one frame from front to back; without a buffer it only counts, so that the same code gives the size. */
+/** Writes a frame sequentially. Without a buffer, it only computes the encoded size. */
 export class FrameWriter {
   readonly #buffer: Buffer | undefined;
   length = 0;

@@ -4,10 +4,10 @@ import { encodedBytes, frameHeadBytes } from './peer-codec.ts';
 import { frameBytesMax, frameMessagesMax } from './limits.ts';
 import type { PeerMessage } from './peers.ts';
 
-/** What goes into one frame; it is encoded when it leaves. */
+/** A batch of messages that is encoded when it is sent. */
 export interface Frame {
   readonly messages: readonly PeerMessage[];
-  /** Once encoded. */
+  /** Encoded size of the frame. */
   readonly bytes: number;
 }
 
@@ -37,7 +37,7 @@ export function framesOf(
   return frames;
 }
 
-/** Refuses with `denied` a frame in which a node speaks for another, or to another. */
+/** Throws `denied` if a message's sender or recipient does not match the connection. */
 export function requireSender(
   messages: readonly PeerMessage[],
   link: { readonly from: NodeId; readonly to: NodeId },

@@ -41,7 +41,7 @@ interface TestNode extends GrpcPeers {
   readonly received: { from: NodeId; messages: readonly PeerMessage[] }[];
   readonly disconnected: NodeId[];
   readonly incarnations: Map<NodeId, number>;
-  /** What others say that this node has become. */
+  /** Fencing refusals received from peers. */
   readonly told: { by: NodeId; refusal: StandingRefusal; proof: Uint8Array | undefined }[];
   readonly log: PeerLogEvent[];
 }
@@ -55,7 +55,7 @@ let tlsOf = (_node: NodeId): TestTls => ({ caPem: '', certPem: '', keyPem: '' })
 let strangersTls: TestTls;
 const pins = new Map<NodeId, string>();
 
-/** Where a node is, and by which key it is known. */
+/** Returns a node's address and key pin. */
 function at(node: NodeId, port: number): PeerAddress {
   return { node, address: `127.0.0.1:${port}`, pin: pins.get(node) ?? expect.unreachable() };
 }
@@ -70,7 +70,7 @@ beforeAll(() => {
 });
 
 beforeEach((context) => {
-  if (!hasOpenssl) context.skip('there is no openssl command to make certificates with');
+  if (!hasOpenssl) context.skip('openssl is required to generate certificates');
 });
 
 const noSnapshots: SnapshotSource = { read: (_id, _offset, _bytesMax, done) => done(undefined) };
@@ -141,7 +141,7 @@ function append(from: NodeId, to: NodeId, bytes: number): PeerMessage {
   return { kind: 'raft', message: { type: 'append', from, to, term: Term(1), ...prev, entries: [entry] } };
 }
 
-/** A client of our own making, for what the real one never does. */
+/** Creates a raw gRPC client that can violate the peer protocol. */
 function rawClient(port: number, tls: TestTls): Client {
   const secure = credentials.createSsl(Buffer.from(tls.caPem), Buffer.from(tls.keyPem), Buffer.from(tls.certPem), {
     checkServerIdentity: () => undefined,
@@ -158,7 +158,7 @@ function rawReceive(port: number, tls: TestTls): ClientDuplexStream<Buffer, Buff
   return call;
 }
 
-/** How a call ends: `code details`. */
+/** Resolves with the call's error message, in the form `code details`. */
 function ending(call: ClientDuplexStream<Buffer, Buffer>): Promise<string> {
   return new Promise((resolve) => {
     call.on('data', () => undefined);
@@ -171,7 +171,7 @@ function refusals(node: TestNode): readonly string[] {
   return node.log.flatMap((event) => (event.kind === 'refused' ? [`${event.node ?? 'nobody'}: ${event.reason}`] : []));
 }
 
-/** That nothing before did harm: a message still goes each way. */
+/** Asserts that messages are still delivered in both directions. */
 async function stillWorks(a: TestNode, b: TestNode): Promise<void> {
   await until(() => isConnected(a, b.node) && isConnected(b, a.node));
   a.peers.send(b.node, [heartbeat(a.node, b.node, 424_242)]);
@@ -190,13 +190,13 @@ describe('gRPC peers refuse', () => {
     expect(await ending(rawReceive(a.port, strangersTls))).toMatch(/UNAVAILABLE/);
     expect(refusals(a)).toEqual([
       expect.stringMatching(/^nobody: TLS: /),
-      'nobody: no certificate was shown',
+      'nobody: no certificate was presented',
       'nobody: the certificate holds the key of no known node',
     ]);
     await stillWorks(a, b);
   });
 
-  test('a certificate of another CA with the right name, and an old TLS', async () => {
+  test('a certificate from another CA with a matching name, and TLS 1.2', async () => {
     const [a, b] = await pair();
     const other = certificatesFor('n2').get('n2') ?? expect.unreachable();
     await tlsClosed({
@@ -225,7 +225,7 @@ describe('gRPC peers refuse', () => {
     expect(a.received).toEqual([]);
   });
 
-  test('a hello of another cluster, for another node, of another protocol; garbage instead of one', async () => {
+  test('a malformed hello, or one with the wrong cluster, node or protocol version', async () => {
     const [a, b] = await pair();
     const hello = { clusterId: 'c1', node: n3, incarnation: 103, versionMin: 3, versionMax: 3 };
     const refused = async (frame: Uint8Array): Promise<string> => {
@@ -243,12 +243,12 @@ describe('gRPC peers refuse', () => {
     expect(await refused(encodeHello({ ...hello, node: n2 }))).toBe(
       "7 PERMISSION_DENIED: the certificate is node 3's, but the hello says node 2",
     );
-    const isOld = 'runs a build of Lockstep that is too old for the other, and stays out until it is updated';
+    const isOld = 'runs a build of Lockstep that is too old and must be upgraded';
     expect(await refused(encodeHello({ ...hello, versionMin: 1, versionMax: 2 }))).toBe(
-      `9 FAILED_PRECONDITION: node 3 speaks peer protocol 1 to 2, this one 3 to 3: that node ${isOld}`,
+      `9 FAILED_PRECONDITION: node 3 supports peer protocol 1 to 2, this node 3 to 3: that node ${isOld}`,
     );
     expect(await refused(encodeHello({ ...hello, versionMin: 4, versionMax: 9 }))).toBe(
-      `9 FAILED_PRECONDITION: node 3 speaks peer protocol 4 to 9, this one 3 to 3: this node ${isOld}`,
+      `9 FAILED_PRECONDITION: node 3 supports peer protocol 4 to 9, this node 3 to 3: this node ${isOld}`,
     );
     expect(await refused(Buffer.from('garbage'))).toBe('3 INVALID_ARGUMENT: peer frame: is not a hello');
     expect(await refused(Buffer.alloc(0))).toBe('3 INVALID_ARGUMENT: peer frame: ends within kind');
@@ -269,7 +269,7 @@ describe('gRPC peers refuse', () => {
     expect(reborn.told[0]).toEqual({ by: n1, refusal: { kind: 'other-disk', incarnation: 999 } });
   });
 
-  test('another disk than the membership knows of, though it is the first that is seen', async () => {
+  test('an incarnation that differs from the membership, even on first contact', async () => {
     const a = await start(n1);
     const reborn = await start(n2);
     reborn.peers.setPeers([at(n1, a.port)]);
@@ -283,7 +283,7 @@ describe('gRPC peers refuse', () => {
     expect([...a.incarnations]).toEqual([[n2, 102]]);
   });
 
-  test('a removed node, and tells it so', async () => {
+  test('a removed node, and notify it', async () => {
     const [a, b] = await pair();
     const tombstone = { node: n2, pin: pins.get(n2) ?? expect.unreachable() };
     a.peers.setPeers([], { epoch: 3, index: 9, removed: [tombstone] });
@@ -320,7 +320,7 @@ describe('gRPC peers refuse', () => {
     await stillWorks(a, b);
   });
 
-  test('more streams on one connection than the server announces (nghttp2 holds clients to it)', async () => {
+  test('more streams per connection than advertised (enforced by nghttp2)', async () => {
     const [a, b] = await pair();
     const { caPem, certPem, keyPem } = tlsOf(n2);
     const identity = { ca: caPem, cert: certPem, key: keyPem, checkServerIdentity: () => undefined };
@@ -332,18 +332,18 @@ describe('gRPC peers refuse', () => {
   });
 });
 
-describe('a garbage frame from a known node', () => {
+describe('an invalid frame from a known node', () => {
   test.each([
-    ['that is no frame', Buffer.from('not a frame'), /is not a frame of messages/],
+    ['with malformed bytes', Buffer.from('not a frame'), /is not a frame of messages/],
     [
-      'in another node’s name',
+      'with a spoofed sender',
       toBuffer(encodeMessages([heartbeat(n3, n1, 1)])),
       /sent a message in the name of node 3/,
     ],
     ['for another node', toBuffer(encodeMessages([heartbeat(n2, n3, 1)])), /sent a message for node 3 to node 1/],
-  ])('%s breaks the stream, and nothing of it is heard', async (_name, garbage, reason) => {
+  ])('%s closes the stream and delivers nothing', async (_name, garbage, reason) => {
     const a = await start(n1);
-    // A server that holds node 2's key and says hello properly, and then this.
+    // This server uses node 2's key and sends a valid hello, followed by the invalid frame.
     const { caPem, certPem, keyPem } = tlsOf(n2);
     const keys = [{ private_key: Buffer.from(keyPem), cert_chain: Buffer.from(certPem) }];
     const server = new Server();
@@ -388,7 +388,7 @@ describe('gRPC peers', () => {
     expect(a.received).toEqual([{ from: n2, messages: [heartbeat(n2, n1, 5)] }]);
   });
 
-  test('what fits no single frame travels in several; a message that fits none is dropped with a word', async () => {
+  test('split large batches into frames, and log and drop oversized messages', async () => {
     const [a, b] = await pair();
     const half = Math.floor(frameBytesMax / 2);
     a.peers.send(n2, [append(n1, n2, half), append(n1, n2, half), append(n1, n2, frameBytesMax), heartbeat(n1, n2, 1)]);
@@ -398,7 +398,7 @@ describe('gRPC peers', () => {
     });
   });
 
-  test('a peer that does not read: new entries are dropped, heartbeats are not; then the stream breaks', async () => {
+  test('drop entries but not heartbeats for a slow reader, then close the stream', async () => {
     const a = await start(n1);
     a.peers.setPeers([at(n3, 1)]);
     const call = rawReceive(a.port, tlsOf(n3));
@@ -425,7 +425,7 @@ describe('gRPC peers', () => {
     });
   });
 
-  test('a node that stops and comes back is connected to again, and both ways are told of the break', async () => {
+  test('report a disconnect in both directions and reconnect after a restart', async () => {
     const [a, b] = await pair();
     await b.peers.close();
     await until(() => a.disconnected.filter((node) => node === n2).length === 2);
@@ -434,7 +434,7 @@ describe('gRPC peers', () => {
     await stillWorks(a, again);
   });
 
-  test('a line that has gone silent without a word is found by its keepalive', async () => {
+  test('detect a blackholed connection through keepalives', async () => {
     const a = await start(n1);
     const b = await start(n2);
     const silent = await silentLine(b.port);
@@ -460,7 +460,7 @@ describe('gRPC peers', () => {
     await until(() => a.disconnected.length === 1);
   });
 
-  test('a removed member is cut off and can’t come back', async () => {
+  test('disconnect a removed member and refuse its reconnects', async () => {
     const [a, b] = await pair();
     a.peers.setPeers([]);
     const refusal = 'nobody: the certificate holds the key of no known node';
@@ -470,7 +470,7 @@ describe('gRPC peers', () => {
     expect([a.received, b.received]).toEqual([[], []]);
   });
 
-  test('a port that is taken is an error with its number', async () => {
+  test('report the port number if it is in use', async () => {
     const a = await start(n1);
     await expect(start(n2, { listen: { host: '127.0.0.1', port: a.port } })).rejects.toMatchObject({
       code: 'failed-precondition',
@@ -508,7 +508,7 @@ describe('a snapshot over gRPC', () => {
     });
   }
 
-  test('comes in order from any offset; one that is gone is not-found', async () => {
+  test('arrives in order from any offset, or fails if it is missing', async () => {
     const [a] = await pair({ snapshot });
     const whole = await pulled(a, 's1', 0);
     expect(whole.error).toBeUndefined();
@@ -521,7 +521,7 @@ describe('a snapshot over gRPC', () => {
     expect((await pulled(a, 's2', 0)).error).toBe('snapshot pull failed: snapshot "s2" has no bytes at 0 here');
   });
 
-  test('a pull from a stranger, from a node that is gone, one that is cancelled', async () => {
+  test('handles a non-member source, a stopped source and cancellation', async () => {
     const [a, b] = await pair({ snapshot });
     const ends: string[] = [];
     const onEnd = (error?: Error): void => void ends.push(error?.message ?? 'ok');
@@ -553,7 +553,7 @@ describe('a snapshot over gRPC', () => {
   });
 });
 
-test('strangers who fill the port and say nothing keep no node out', async () => {
+test('idle unauthenticated connections cannot lock out a member', async () => {
   const a = await start(n1);
   const silent: Socket[] = [];
   cleanups.push(() => {
@@ -567,7 +567,7 @@ test('strangers who fill the port and say nothing keep no node out', async () =>
   const b = await start(n2);
   introduce(a, b);
   await until(() => isConnected(a, n2) && isConnected(b, n1));
-  // Not only once they had all been given up.
+  // The member must connect before the idle connections time out.
   const left = silent.filter(({ closed }) => !closed).length;
   expect(left).toBeGreaterThan(0);
   expect(left).toBeLessThanOrEqual(strangerConnectionsMax);
@@ -583,7 +583,7 @@ function tlsClosed(options: ConnectionOptions): Promise<void> {
   });
 }
 
-/** A line to a port that, once told so, passes on nothing more and closes nothing either. */
+/** Starts a TCP proxy that stops forwarding after `begin`, without closing connections. */
 async function silentLine(to: number): Promise<{ readonly port: number; readonly begin: () => void }> {
   const sockets: Socket[] = [];
   const server = createServer((near) => {
@@ -601,7 +601,7 @@ async function silentLine(to: number): Promise<{ readonly port: number; readonly
   return {
     port: typeof address === 'object' && address !== null ? address.port : 0,
     begin: () => {
-      // New connections wait unanswered, too.
+      // New connections hang too.
       server.removeAllListeners('connection');
       for (const socket of sockets) socket.unpipe().pause();
     },

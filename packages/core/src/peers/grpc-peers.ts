@@ -21,23 +21,25 @@ export interface GrpcPeersOptions {
   readonly events: PeerEvents;
   readonly snapshot: SnapshotSource;
   readonly log: PeerLog;
-  /** An integer in [0, below), for the waits between attempts. */
+  /** Returns a random integer in [0, below), for reconnect jitter. */
   readonly random?: (below: number) => number;
-  /** Monotonic milliseconds. */
+  /** Returns monotonic time in milliseconds. */
   readonly now?: () => number;
 }
 
 export interface GrpcPeers {
   readonly peers: Peers;
-  /** Where this node listens: useful after asking for port 0. */
+  /** The bound port, which the system chooses if port 0 was requested. */
   readonly port: number;
   readonly pullSnapshot: PullSnapshot;
 }
 
 /**
- * The streams between the nodes: gRPC over mutual TLS 1.3, one long-lived stream for each ordered pair. The *receiver* opens it
- * and says hello; messages flow from server to client, where HTTP/2's window can be set. Both sides must hold the key that is
- * pinned for them (`setPeers`), be of the same cluster and speak a common version; everything else is refused with an error and a log event.
+ * Opens the peer transport: gRPC over mutual TLS 1.3, with one long-lived stream per direction. The receiver opens the
+ * stream and sends a hello, because only a client can set its HTTP/2 window. Both sides must hold their pinned key (see
+ * `setPeers`), belong to the same cluster and share a protocol version. Other connections are refused and logged.
+ *
+ * @throws {LockstepError} `failed-precondition` if the port cannot be opened.
  */
 export async function openGrpcPeers(options: GrpcPeersOptions): Promise<GrpcPeers> {
   const links = new Links(options);
@@ -73,7 +75,7 @@ export async function openGrpcPeers(options: GrpcPeersOptions): Promise<GrpcPeer
 class Links {
   readonly refusals: RefusalLog;
   server: PeerServer | undefined;
-  /** Whose key is whose, of members and of nodes that were removed. Looked up anew for each connection and call. */
+  /** Key pins of current and removed members. Checked on every connection and call. */
   readonly pins: Map<NodeId, string> = new Map();
   readonly #options: GrpcPeersOptions;
   readonly #handshake: Handshake;
@@ -126,7 +128,7 @@ class Links {
     );
   }
 
-  /** Whose key has changed is cut off: the new one must be shown. */
+  /** Updates the key pins and disconnects nodes whose pin changed. */
   #setPins(known: readonly { readonly node: NodeId; readonly pin?: string }[]): void {
     const wanted = new Map(known.map(({ node, pin }) => [node, pin ?? '']));
     for (const [node, pin] of this.pins) {
@@ -137,11 +139,11 @@ class Links {
     for (const [node, pin] of wanted) if (pin !== '') this.pins.set(node, pin);
   }
 
-  /** A peer opened a stream on which it wants to receive: its hello must come first. */
+  /** Accepts a peer's stream, and starts sending once its hello is verified. */
   greeted(from: FromNode<FrameStream>): void {
     const { node, call } = from;
     const timer = setTimeout(
-      () => this.refuse(from, new LockstepError('unavailable', `node ${node} said no hello in time`)),
+      () => this.refuse(from, new LockstepError('unavailable', `timed out waiting for a hello from node ${node}`)),
       handshakeTimeoutMs,
     );
     let stream: SendingStream | undefined;
@@ -160,11 +162,11 @@ class Links {
     call.on('end', () => stream?.over('the peer ended the stream'));
     call.on('cancelled', () => {
       clearTimeout(timer);
-      stream?.over('the peer broke the stream');
+      stream?.over('the peer cancelled the stream');
     });
   }
 
-  /** Checks a peer's hello, and tells the host of its disk. */
+  /** Verifies a peer's hello and reports its incarnation. */
   greet(frame: Uint8Array, peer: PeerAddress): void {
     this.#options.events.onIncarnation?.(peer.node, this.#handshake.check(frame, peer));
   }
@@ -226,7 +228,7 @@ class Links {
     }, goodbyeMs).unref();
   }
 
-  /** Nothing was sent, but whoever asked must not wait for an answer until a deadline. */
+  /** Reports a disconnect for an unsent request, so that the caller need not wait for its deadline. */
   #reportUnreachable(node: NodeId): void {
     if (this.#unreachable.has(node) || this.#isClosed) return;
     this.#unreachable.add(node);

@@ -5,11 +5,11 @@ import { decodeHello, encodeHello, type Hello } from './hello.ts';
 import type { PeerAddress } from './peers.ts';
 import { StandingRefused } from './standing-refusal.ts';
 
-/** Who this node is to the others. */
+/** Identity that this node presents to its peers. */
 export interface PeerIdentity {
   readonly node: NodeId;
   readonly clusterId: string;
-  /** Drawn when the node's disk was formatted. */
+  /** Random disk id, generated when the disk was initialized. */
   readonly incarnation: number;
 }
 
@@ -19,8 +19,8 @@ export function helloFrame(self: PeerIdentity): Uint8Array {
 }
 
 /**
- * Checks the other side's hello against its certificate and against what is known of its disk: from the membership, or, as long as
- * that does not tell, from the first hello to this process.
+ * Validates a peer's hello against its certificate and expected incarnation. The incarnation comes from the membership,
+ * or else from the peer's first hello to this process.
  */
 export class Handshake {
   readonly #self: PeerIdentity;
@@ -31,8 +31,10 @@ export class Handshake {
   }
 
   /**
-   * `node` is whose key the certificate holds. Refuses with `denied` or, for another protocol, with `failed-precondition`.
-   * Returns its incarnation.
+   * Validates a hello from `node`, as identified by its certificate, and returns its incarnation.
+   *
+   * @throws {LockstepError} `denied` for an identity mismatch, or `failed-precondition` for an incompatible protocol
+   * version.
    */
   check(frame: Uint8Array, { node, incarnation }: Pick<PeerAddress, 'node' | 'incarnation'>): number {
     const hello = decodeHello(frame);
@@ -48,7 +50,7 @@ export class Handshake {
     if (hello.versionMin > protocolVersionMax || hello.versionMax < protocolVersionMin) {
       throw new LockstepError(
         'failed-precondition',
-        `node ${node} speaks peer protocol ${hello.versionMin} to ${hello.versionMax}, this one ${protocolVersionMin} to ${protocolVersionMax}: ${whoIsOld(hello)}`,
+        `node ${node} supports peer protocol ${hello.versionMin} to ${hello.versionMax}, this node ${protocolVersionMin} to ${protocolVersionMax}: ${whoIsOld(hello)}`,
       );
     }
     const known = incarnation ?? this.#incarnations.get(node);
@@ -65,5 +67,5 @@ export class Handshake {
 
 function whoIsOld({ versionMax }: Hello): string {
   const old = versionMax < protocolVersionMin ? 'that node' : 'this node';
-  return `${old} runs a build of Lockstep that is too old for the other, and stays out until it is updated`;
+  return `${old} runs a build of Lockstep that is too old and must be upgraded`;
 }

@@ -5,13 +5,13 @@ import { frameClusterIdBytesMax } from './limits.ts';
 /*
  *   hello := 0x48 magic:u32 versionMin:u16 versionMax:u16 clusterId:str node:u53 incarnation:u53
  *
- * as peer-codec.ts writes numbers and texts.
+ * See peer-codec.ts for the encoding of integers and strings.
  */
 
 const frameHello = 0x48;
 const helloMagic = 0x4b_4c_01_50;
 
-/** The first frame on a stream, from either side: who speaks, and which versions of the protocol. */
+/** First frame from each side of a stream: the sender's identity and supported protocol versions. */
 export interface Hello {
   readonly clusterId: string;
   readonly node: number;

@@ -4,34 +4,34 @@ import type { MembersView } from '../members/members-view.ts';
 import type { ChangeRefusal } from '../members/plan-change.ts';
 import type { MembershipChange } from '../raft/types.ts';
 
-/** What only the leader can decide or tell. A node that is asked for it passes it on. */
+/** A request that only the leader can handle. Followers forward it. */
 export type LeaderAsk =
   | {
       readonly kind: 'change';
       readonly change: MembershipChange;
-      /** 0: whatever membership is in force. */
+      /** Expected membership index, or 0 to skip the check. */
       readonly ifMembershipIndex: number;
       readonly votersMin: number;
     }
-  /** An unsealed control entry to be appended. */
+  /** Appends an unencrypted control entry. */
   | { readonly kind: 'control'; readonly data: Uint8Array }
-  /** Leadership is to move to this voter; 0: to the one that has most of the log. */
+  /** Transfers leadership to `to`, or to the most up-to-date voter if `to` is 0. */
   | { readonly kind: 'hand-over'; readonly to: NodeId }
   | { readonly kind: 'members' }
-  /** How its autopilot finds the members. */
+  /** Queries the autopilot state. */
   | { readonly kind: 'autopilot' }
-  /** For who hosts the leader: consensus does not read it. */
+  /** Carries an opaque request to the leader's host. */
   | { readonly kind: 'host'; readonly data: Uint8Array };
 
 export type LeaderAnswer =
-  /** The change is in force: the membership is that of entry `index`. */
+  /** The change has taken effect. `index` is the new membership index. */
   | { readonly kind: 'changed'; readonly index: number }
   | { readonly kind: 'appended'; readonly index: number; readonly term: number }
   | { readonly kind: 'handed-over'; readonly to: NodeId; readonly term: number }
   | { readonly kind: 'members'; readonly view: MembersView }
   | { readonly kind: 'autopilot'; readonly view: MembersView; readonly condition: MembersCondition }
   | { readonly kind: 'host'; readonly data: Uint8Array }
-  /** Nothing was changed. `text` says why, in lower case. */
+  /** The request had no effect. `text` is a lower-case explanation. */
   | { readonly kind: 'refused'; readonly reason: AskRefusal; readonly text: string };
 
 export type AskRefusal =
@@ -40,8 +40,8 @@ export type AskRefusal =
   | 'busy'
   | 'too-large'
   | 'disk-full'
-  /** Leadership is on its way to another node. */
+  /** A leadership transfer is in progress. */
   | 'transferring'
-  /** There is no voter that leadership could move to. */
+  /** No voter is available as a transfer target. */
   | 'no-target'
   | 'transfer-failed';

@@ -1,110 +1,130 @@
 const KiB = 1024;
 const MiB = 1024 * KiB;
 
-/** One frame on a stream, and so one gRPC message: two of Raft's largest appends, since a turn may merge several. */
+/** Maximum size of a frame (one gRPC message). Fits two of the largest appends, because appends are batched. */
 export const frameBytesMax: number = 8 * MiB;
 
-/** Memory that is kept for encoding frames. What a turn sends under full load fits; a larger frame is rare, and gets its own. */
+/**
+ * Maximum size of the reusable encoding buffer. Typical frames under full load fit; larger ones are allocated
+ * separately.
+ */
 export const frameScratchBytesMax: number = 1 * MiB;
 
-/** Messages in one frame: a turn answers each peer's few messages; a thousand proposals would already have been batched. */
+/** Maximum messages per frame. Typical frames hold only a few, because proposals are already batched. */
 export const frameMessagesMax = 4096;
 
-/** Entries in one append: as many empty ones as Raft counts for one of its largest appends (32 bytes each), twice over. */
+/** Maximum entries per append: twice the number of empty entries (32 bytes each) that fit the largest append. */
 export const appendEntriesMax = 65_536;
 
-/** Transactions in one `propose`: what a follower can gather in one turn under full load, many times over. */
+/** Maximum transactions per `propose` message, far above a follower's largest batch. */
 export const proposeTransactionsMax = 16_384;
 
-/** Ids in one list of a membership: far above any cluster that makes sense, small enough to refuse garbage early. */
+/** Maximum node ids per membership list. Exceeds any realistic cluster, but rejects malformed input early. */
 export const frameMembersMax = 256;
 
-/** Bytes of a snapshot's name. */
+/** Maximum length of a snapshot id. */
 export const frameSnapshotIdBytesMax = 256;
 
-/** Bytes of the words in which a leader refuses what it was asked for. */
+/** Maximum length of a leader's refusal message. */
 export const refusalTextBytesMax = 512;
 
-/** Bytes of a cluster's id. */
+/** Maximum length of a cluster id. */
 export const frameClusterIdBytesMax = 64;
 
 /**
- * An append's entry data is copied out of its frame when it fills less than 1/4 of the memory it would keep alive: entries
- * live long in the tail window, and a small one must not pin a large frame.
+ * Minimum fraction of a frame's buffer that entries must fill to share it. Smaller entries are copied, so that the log
+ * cache does not retain large frames.
  */
 export const pinnedShareMin = 0.25;
 
 /**
- * The oldest and newest version of the peer protocol that this build speaks. Before 3 a member's TLS key was enough to have the leader
- * write: nothing of that is taken any more.
+ * Range of supported peer protocol versions. Versions before 3 are rejected because they allowed writes with only a
+ * member's TLS key.
  */
 export const protocolVersionMin = 3;
 export const protocolVersionMax = 3;
 
-/** Bytes of one snapshot chunk: large enough that the call's cost vanishes, small enough not to stall an event loop. */
+/** Maximum size of a snapshot chunk. Amortizes per-message overhead without stalling the event loop. */
 export const snapshotChunkBytesMax: number = 256 * KiB;
 
-/** Queued bytes for one peer above which new entries for it are dropped: Raft sends them again, a queue only makes them old. */
+/**
+ * Send queue size per peer above which new entries are dropped. Raft retransmits them, so queueing would only add
+ * latency.
+ */
 export const appendQueueBytesMax: number = 16 * MiB;
 
-/** Queued bytes for one peer above which its stream is broken as stalled: all that is not an append must not be dropped unnoticed. */
+/**
+ * Send queue size per peer above which the stream is closed, because messages other than appends must not be dropped
+ * silently.
+ */
 export const peerQueueBytesMax: number = 32 * MiB;
 
-/** What a peer sends to a server is a hello or a snapshot request; everything large flows the other way. */
+/** Maximum size of a client-to-server message, which is always a hello or a snapshot request. */
 export const requestBytesMax = 1024;
 
-/** Streams on one connection: the messages', and snapshots that are pulled, with room for ones not yet closed. */
+/** Maximum streams per connection. Covers the message stream, snapshot transfers and streams that are still closing. */
 export const connectionStreamsMax = 8;
 
-/** Megabytes that one HTTP/2 session may hold on the server (grpc-js sets no limit by default): its queue twice over. */
+/** Maximum memory per HTTP/2 server session: twice the send queue limit. grpc-js has no default limit. */
 export const sessionMemoryMegabytesMax = 64;
 
-/** Connections of other nodes on the peer port: two for each of a large cluster, many times over. */
+/** Maximum authenticated connections on the peer port. Each peer needs two. */
 export const peerConnectionsMax = 256;
 
-/** Connections on the peer port that have not shown a known key yet. A node needs one of them for the moment of its handshake. */
+/** Maximum unauthenticated connections on the peer port. A member uses one only during its handshake. */
 export const strangerConnectionsMax = 128;
 
-/** How long a node counts who comes, and how busy it is, before it looks anew: short beside an election. */
+/** Window for counting handshakes and measuring load. It is much shorter than an election timeout. */
 export const newcomersWindowMs = 250;
 
-/** A node that has something to do for more than this share of the time is busy. */
+/** Event loop utilization above which a node is considered busy. */
 export const busyShareMax = 0.9;
 
-/** Handshakes in that time for each network, at 1.6 ms each: what comes at once keeps a node from all else, for less than half an election. */
+/**
+ * Maximum TLS handshakes per network and window. At 1.6 ms each, a burst blocks the node for less than half an election
+ * timeout.
+ */
 export const newcomersMax = 300;
 
-/** The same while the node is busy: a third of the time, and still more than anybody makes one after the other. */
+/**
+ * Maximum TLS handshakes per network and window on a busy node. They use a third of the window, which is enough for any
+ * sequential client.
+ */
 export const newcomersWhenBusyMax = 50;
 
-/** So long a network is let in freely where somebody has shown who he is: a program that asks anew each minute stays welcome. */
+/**
+ * Time for which a successful authentication exempts a network from the handshake limit. Covers clients that reconnect
+ * every minute.
+ */
 export const welcomeMs = 120_000;
 
-/** Networks that are remembered for it: some 100 bytes each. */
+/** Maximum networks exempt from the handshake limit. Each uses about 100 bytes. */
 export const welcomeNetworksMax = 10_000;
 
-/** A TLS handshake or a hello that takes longer is given up: half of what an election takes. */
+/** Timeout for a TLS handshake or a peer's hello. */
 export const handshakeTimeoutMs = 3000;
 
-/** From the end of a removed node's streams to the end of its connections: its last answer must still get through. */
+/** Delay before a removed node's connections are closed, so that its final response is delivered. */
 export const goodbyeMs = 1000;
 
-/** The client's HTTP/2 window, since a server's is fixed at 64 KiB: frames flow from server to client so that this one counts. */
+/**
+ * Client HTTP/2 flow-control window. Frames flow from server to client because the server's window is fixed at 64 KiB.
+ */
 export const flowControlWindowBytes: number = 8 * MiB;
 
-/** A ping each so often on each connection, and how long its answer may take: a dead peer's stream breaks within one election or two. */
+/** Keepalive ping interval and timeout. A dead peer is detected within one or two election timeouts. */
 export const keepaliveTimeMs = 2000;
 export const keepaliveTimeoutMs = 2000;
 
-/** The wait before a stream is opened again: from the least, doubled each time, to the most. Each is shortened by up to half at random. */
+/** Bounds of the exponential reconnect backoff. Jitter shortens each delay by up to half. */
 export const reconnectMsMin = 50;
 export const reconnectMsMax = 2000;
 
-/** Refusals logged in one second: whoever reaches the port can cause them. */
+/** Maximum refusals logged per second, because unauthenticated clients can trigger them. */
 export const refusalsLoggedPerSecondMax = 10;
 
-/** Bytes of the digest of a state: a 256-bit hash and the version of its key, twice over. */
+/** Maximum size of a state digest: twice the size of a 256-bit hash and its key version. */
 export const reportDigestBytesMax = 80;
 
-/** Bytes of a build's name: a version, with whatever is appended to one. */
+/** Maximum length of a build's version string, including suffixes. */
 export const programBytesMax = 64;

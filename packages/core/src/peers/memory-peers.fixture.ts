@@ -15,13 +15,16 @@ import {
   type SnapshotSource,
 } from './snapshot-transfer.ts';
 
-/** One frame on its way. */
+/** A frame in flight. */
 export interface MemoryDelivery {
   readonly from: NodeId;
   readonly to: NodeId;
   readonly kind: 'messages' | 'snapshot-request' | 'snapshot-chunk' | 'refusal';
   readonly bytes: number;
-  /** Hands the frame to its target, if that is still the one it was sent to. Never called: lost. Called twice: duplicated. */
+  /**
+   * Delivers the frame unless the target has restarted. Omit the call to simulate loss, or repeat it to simulate
+   * duplication.
+   */
   readonly arrive: () => void;
 }
 
@@ -32,27 +35,27 @@ export interface MemoryEndpoint {
 
 interface Member {
   readonly node: NodeId;
-  /** Counts the runs on this network. */
+  /** Sequence number of this node start, unique within the network. */
   readonly run: number;
   readonly events: PeerEvents;
   readonly snapshots: SnapshotSource;
-  /** Of its disk; undefined where it shows none. */
+  /** The node's disk id, if it presents one. */
   readonly incarnation: number | undefined;
   readonly pulls: Set<Pull>;
   peers: ReadonlyMap<NodeId, PeerAddress>;
   buried: Buried;
-  /** Those that have been sent what they hear first. */
+  /** Peers that have been sent this node's initial messages. */
   readonly greeted: WeakSet<Member>;
-  /** Those whose incarnation it has seen. */
+  /** Peers whose incarnation was reported to this node. */
   readonly seen: WeakSet<Member>;
-  /** The newest run of each node that it has heard. */
+  /** Highest `run` received from each peer. */
   readonly heard: Map<NodeId, number>;
 }
 
 interface Pull {
   readonly from: NodeId;
   readonly handlers: PullHandlers;
-  /** Where the next chunk must begin: a duplicated or late one is ignored, as on a stream. */
+  /** Expected offset of the next chunk. Duplicate and late chunks are ignored. */
   offset: number;
   isWaiting: boolean;
 }
@@ -65,7 +68,10 @@ function isOtherDisk(known: PeerAddress, member: Member): boolean {
   );
 }
 
-/** As on a real stream, which a node opens to a peer's next run only when the last one's is closed: then nothing of that one arrives. */
+/**
+ * Returns whether the target has received a frame from a later process of the sender. A real stream to the old process
+ * would be closed by then.
+ */
 function isOver(sender: Member, target: Member): boolean {
   return sender.run < (target.heard.get(sender.node) ?? 0);
 }
@@ -84,7 +90,7 @@ export class MemoryNetwork {
     this.#deliver = deliver;
   }
 
-  /** A node starts, and shows the incarnation of its disk. What was sent to an earlier run of it never reaches this one. */
+  /** Connects a node to the network. Frames sent before its restart are not delivered. */
   join(node: NodeId, events: PeerEvents, snapshots: SnapshotSource, incarnation?: number): MemoryEndpoint {
     assert(!this.#members.has(node), `node ${node} is already on the network`);
     const nothing = { pulls: new Set<Pull>(), peers: new Map(), buried: nobodyBuried };
@@ -105,7 +111,7 @@ export class MemoryNetwork {
     return { peers, pullSnapshot: (from, id, offset, handlers) => this.#pull(member, { from, id, offset, handlers }) };
   }
 
-  /** A node stops or crashes: the others see their streams to it break. */
+  /** Simulates a stop or crash. The node's peers observe a disconnect. */
   leave(node: NodeId): void {
     const gone = this.#members.get(node);
     if (gone === undefined) return;
@@ -114,7 +120,7 @@ export class MemoryNetwork {
     for (const other of this.#members.values()) this.#breakStream(other, node);
   }
 
-  /** The connection between two nodes breaks and is made again; what is on its way may still arrive. */
+  /** Simulates a disconnect and reconnect between two nodes. In-flight frames may still arrive. */
   disconnect(a: NodeId, b: NodeId): void {
     const [memberA, memberB] = [this.#members.get(a), this.#members.get(b)];
     if (memberA !== undefined) this.#breakStream(memberA, b);
@@ -135,7 +141,7 @@ export class MemoryNetwork {
     if (target === undefined) return;
     const first = sender.greeted.has(target) ? [] : (sender.events.greeting?.(to) ?? []);
     sender.greeted.add(target);
-    // A message too large for a frame is dropped, as on a real stream: Raft's and the driver's own limits lie far below.
+    // Drop oversized messages, as the real transport does. Raft's and the driver's limits are far lower.
     const frames = framesOf([...first, ...messages], () => undefined);
     for (const { messages: together } of frames) {
       const frame = encodeMessages(together);
@@ -149,7 +155,7 @@ export class MemoryNetwork {
     }
   }
 
-  /** As in the handshake of a real stream: both ends know each other, and each other's disks. */
+  /** Applies the membership and incarnation checks of the real handshake. */
   #isAdmitted(sender: Member, target: Member): boolean {
     if (target.buried.removed.some((removed) => removed.node === sender.node)) {
       const { epoch, index } = target.buried;
@@ -204,7 +210,7 @@ export class MemoryNetwork {
     member.pulls.add(pull);
     const source = this.#target(member, call.from);
     if (source !== undefined) this.#requestChunk(member, source, { pull, id: call.id });
-    // An unknown source is a lost request: the caller's own deadline ends it, as with a node that does not answer.
+    // A request to an unknown source is lost, and the caller times out.
     return { cancel: () => void member.pulls.delete(pull) };
   }
 

@@ -43,7 +43,7 @@ function network(): { net: MemoryNetwork; sent: MemoryDelivery[]; arriveAll: () 
 }
 
 describe('the memory network', () => {
-  test('hands over what arrives: late, never, or twice, as the caller decides', () => {
+  test('lets the caller delay, drop and duplicate frames', () => {
     const { net, sent } = network();
     const a = join(net, n1);
     const b = join(net, n2);
@@ -56,7 +56,7 @@ describe('the memory network', () => {
     expect(sent[0]).toMatchObject({ from: n1, to: n2, kind: 'messages', bytes: 46 });
   });
 
-  test('what was sent to an earlier run of a node never reaches a later one, and the others hear of the break', () => {
+  test('drops frames sent before the recipient restarted, and reports the disconnect', () => {
     const { net, sent } = network();
     const a = join(net, n1);
     const before = join(net, n2);
@@ -71,7 +71,7 @@ describe('the memory network', () => {
     expect(sent).toHaveLength(1);
   });
 
-  test('nothing of an earlier run of a node arrives once its next one was heard', () => {
+  test('drops frames from a sender’s old process once the new one has made contact', () => {
     const { net, sent } = network();
     const b = join(net, n2);
     const before = join(net, n1);
@@ -83,7 +83,7 @@ describe('the memory network', () => {
     expect(b.received).toEqual([1, 3].map((position) => heartbeat(n1, n2, position)));
   });
 
-  test('a broken connection is told to both ends; a node outside the membership gets nothing', async () => {
+  test('reports a disconnect to both ends and sends nothing to non-members', async () => {
     const { net, sent } = network();
     const a = join(net, n1);
     const b = join(net, n2);
@@ -97,7 +97,7 @@ describe('the memory network', () => {
     expect(sent).toEqual([]);
   });
 
-  test('a node that speaks for another is a broken program', () => {
+  test('throws on a spoofed sender', () => {
     const { net, sent } = network();
     const a = join(net, n1);
     join(net, n2);
@@ -138,7 +138,7 @@ describe('a snapshot over the memory network', () => {
     expect(ends).toEqual([undefined]);
   });
 
-  test('that is gone, that is cancelled, whose connection breaks', () => {
+  test('handles a missing snapshot, cancellation and a disconnect', () => {
     const { net, sent, arriveAll } = network();
     const a = join(net, n1);
     join(net, n2);

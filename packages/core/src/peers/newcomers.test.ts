@@ -9,7 +9,7 @@ import {
 } from './limits.ts';
 import { Newcomers } from './newcomers.ts';
 
-test('a busy node lets few of a network in at once, and a node with time more', () => {
+test('lowers the per-network limit while the node is busy', () => {
   let nowMs = newcomersWindowMs;
   let busyShare = busyShareMax + 0.01;
   const newcomers = new Newcomers({ nowMs: () => nowMs, busyShare: () => busyShare });
@@ -23,7 +23,7 @@ test('a busy node lets few of a network in at once, and a node with time more', 
   expect(entered('a')).toBe(newcomersMax);
 });
 
-test('a busy node lets all in that come whence somebody known came lately, and remembers so many networks', () => {
+test('exempts a bounded number of recently authenticated networks', () => {
   let nowMs = newcomersWindowMs;
   const newcomers = new Newcomers({ nowMs: () => nowMs, busyShare: () => 1 });
   const entered = (network: string): number =>

@@ -10,19 +10,18 @@ import {
 
 interface Loop {
   readonly nowMs: () => number;
-  /** The share of the time since it was last asked in which this process had something to do. */
+  /** Returns the event loop utilization (0 to 1) since the previous call. */
   readonly busyShare: () => number;
 }
 
 /**
- * Who may begin a TLS handshake. It costs a node more than a small request, and anybody may ask for one: a node grants each network
- * some at once, and few while it is busy, and closes the rest before they cost anything. Networks whence somebody known came lately are
- * granted all: a fleet behind one address is no crowd of strangers.
+ * Rate-limits TLS handshakes per source network, because they are expensive and need no authentication. The limit is
+ * lower while the node is busy. Recently authenticated networks are exempt, so that many clients can share one address.
  */
 export class Newcomers {
   readonly #loop: Loop;
   readonly #came = new Map<string, number>();
-  /** Until when, longest unseen first. */
+  /** Expiry time of each network's exemption, oldest first. */
   readonly #welcome = new Map<string, number>();
   #windowStartMs = 0;
   #isBusy = false;
@@ -44,7 +43,7 @@ export class Newcomers {
     return came <= most || (this.#welcome.get(network) ?? 0) > nowMs;
   }
 
-  /** Somebody there has shown who he is. */
+  /** Temporarily exempts a network after one of its clients authenticates. */
   welcome(network: string): void {
     this.#welcome.delete(network);
     this.#welcome.set(network, this.#loop.nowMs() + welcomeMs);

@@ -3,45 +3,50 @@ import { FrameReader } from './frame-reader.ts';
 import { FrameWriter } from './frame-writer.ts';
 import { programBytesMax, reportDigestBytesMax } from './limits.ts';
 
-/** `low` is a warning; at `full` clients' writes are refused; at `exhausted` nothing is stored that can wait. */
+/**
+ * Free-space level. `low` is a warning, `full` blocks client writes, and `exhausted` blocks all but essential writes.
+ */
 export type DiskLevel = 'ok' | 'low' | 'full' | 'exhausted';
 
-/** The state at one entry, as a digest that is the same on every node whose state is the same. */
+/** Digest of the state at a log index. Equal states have equal digests on every node. */
 export interface StateCheckpoint {
   readonly index: number;
   readonly digest: Uint8Array;
 }
 
-/** What a node runs. Its meaning is the state machine's: the cluster goes by one version, and who speaks none as late is too old for it. */
+/**
+ * A node's software version. `speaks` is the highest state machine version that it supports, and must be at least the
+ * cluster version.
+ */
 export interface Build {
   readonly speaks: number;
-  /** For people to read. */
+  /** Human-readable version string. */
   readonly program: string;
 }
 
-/** What a node tells the others about itself, each second and first of all on every new stream. */
+/** Status that a node sends to its peers every second and at the start of each stream. */
 export interface NodeReport {
-  /** Drawn when the process started. */
+  /** Random process id, generated at startup. */
   readonly run: number;
-  /** Counts up within a run. */
+  /** Report counter, which restarts with the process. */
   readonly sequence: number;
-  /** Durable here: this node never goes back to an earlier term. */
+  /** Durable term. It never decreases. */
   readonly term: number;
-  /** Durable here. */
+  /** Last durable log index. */
   readonly lastIndex: number;
-  /** Durable here and committed: this node's log never ends before it, whatever happens. */
+  /** Highest index that is both durable and committed. The log is never truncated below it. */
   readonly floor: number;
   readonly disk: DiskLevel;
   readonly freeBytes: number;
-  /** What must be free for clients' writes to be taken. */
+  /** Free space required to accept client writes. */
   readonly stopBytes: number;
   readonly build: Build;
-  /** The newest checkpoint; undefined on a node that is sealed, or that has reached none. */
+  /** Latest state checkpoint. Undefined if the node is sealed or has none yet. */
   readonly checkpoint: StateCheckpoint | undefined;
 }
 
 // report := run:u53 sequence:u53 term:u53 lastIndex:u53 floor:u53 disk:u8 freeBytes:u53 stopBytes:u53 build:bytes checkpoint
-// build := speaks:u53 program:str, and whatever a later build adds
+// build := speaks:u53 program:str, followed by fields that later builds may add
 // checkpoint := 0 | 1 index:u53 digest:bytes
 const levels = ['ok', 'low', 'full', 'exhausted'] as const satisfies readonly DiskLevel[];
 
@@ -81,7 +86,7 @@ export function readReport(reader: FrameReader): NodeReport {
 
 function readCheckpoint(reader: FrameReader): StateCheckpoint {
   const index = reader.u53('checkpoint');
-  // A copy: it outlives the frame.
+  // Copy the digest, because it outlives the frame.
   const digest = reader.blob('digest').slice();
   if (digest.length > reportDigestBytesMax)
     throw reader.refusal(`has ${digest.length} digest bytes, at most ${reportDigestBytesMax} are allowed`);

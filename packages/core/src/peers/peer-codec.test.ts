@@ -240,7 +240,7 @@ const peerMessage: fc.Arbitrary<PeerMessage> = fc.oneof(
   }),
 );
 
-/** Decodes or refuses with the one error that garbage may cause. */
+/** Returns the message of an `invalid-input` error from `decode`, if any. Rethrows other errors. */
 function refusalOf(decode: () => unknown): string | undefined {
   try {
     decode();
@@ -281,8 +281,8 @@ function entriesOf(messages: readonly PeerMessage[]): readonly Entry[] {
   return messages.flatMap((one) => (one.kind === 'raft' && one.message.type === 'append' ? one.message.entries : []));
 }
 
-describe('a frame is refused', () => {
-  test('whatever bytes it is made of: never another error, never a wrong value', () => {
+describe('frame validation', () => {
+  test('throws only invalid-input for arbitrary bytes', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), (garbage) => {
         for (const decode of [decodeMessages, decodeHello, decodeChunk, decodePullRequest])
@@ -292,7 +292,7 @@ describe('a frame is refused', () => {
     );
   });
 
-  test('when it is cut anywhere, or longer by a byte', () => {
+  test('rejects truncated frames and trailing bytes', () => {
     fc.assert(
       fc.property(fc.array(peerMessage, { minLength: 1, maxLength: 3 }), fc.nat(), (messages, at) => {
         const frame = encodeMessages(messages);
@@ -307,7 +307,7 @@ describe('a frame is refused', () => {
     );
   });
 
-  test('when a byte is changed, or what it then says is written as it is read', () => {
+  test('rejects a mutated frame or decodes it to messages that round-trip', () => {
     fc.assert(
       fc.property(
         fc.array(peerMessage, { minLength: 1, maxLength: 3 }),
@@ -318,7 +318,7 @@ describe('a frame is refused', () => {
           frame[at % frame.length] = (frame[at % frame.length] ?? 0) ^ flip;
           let decoded: readonly PeerMessage[] = [];
           if (refusalOf(() => (decoded = decodeMessages(frame))) !== undefined) return;
-          // Not by its bytes: what a later build adds to a report is skipped.
+          // Compare messages, not bytes, because the decoder skips unknown report fields.
           expect(decodeMessages(Uint8Array.from(encodeMessages(decoded)))).toEqual(decoded);
         },
       ),
@@ -328,7 +328,7 @@ describe('a frame is refused', () => {
   test.each([
     ['an unknown kind of frame', [0x4e], 'is not a frame of messages'],
     ['an unknown kind of message', [0x4d, 1, 0, 0, 0, 99], 'has a message of the unknown kind 99'],
-    ['a message of a version to come', [0x4d, 1, 0, 0, 0, 14], 'has a message of the unknown kind 14'],
+    ['a message from a future version', [0x4d, 1, 0, 0, 0, 14], 'has a message of the unknown kind 14'],
     ['kind 0', [0x4d, 1, 0, 0, 0, 0], 'has a message of the unknown kind 0'],
     [
       'more messages than a frame may hold',
@@ -341,7 +341,7 @@ describe('a frame is refused', () => {
       `id is above ${Number.MAX_SAFE_INTEGER}`,
     ],
     [
-      'a flag that is neither',
+      'a flag other than 0 or 1',
       [0x4d, 1, 0, 0, 0, 33, ...Array.from({ length: 8 }, () => 0), 2],
       'refused must be 0 or 1, is 2',
     ],
@@ -350,13 +350,13 @@ describe('a frame is refused', () => {
     expect(refusalOf(() => decodeMessages(Uint8Array.from(frame)))).toBe(`peer frame: ${message}`);
   });
 
-  test('with text that is not UTF-8', () => {
+  test('rejects invalid UTF-8', () => {
     const frame = Uint8Array.from(encodePullRequest({ id: 'ab', offset: 0 }));
     frame[3] = 0xff;
     expect(refusalOf(() => decodePullRequest(frame))).toBe('peer frame: snapshot id is not valid UTF-8');
   });
 
-  test('with a chunk that is changed, empty, too long, or past its end', () => {
+  test('rejects corrupt, empty, oversized and out-of-range chunks', () => {
     const data = Uint8Array.of(1, 2, 3);
     const frame = Uint8Array.from(encodeChunk({ offset: 5, total: 8, data }));
     expect(decodeChunk(frame)).toEqual({ offset: 5, total: 8, data });
@@ -375,7 +375,7 @@ describe('a frame is refused', () => {
   });
 });
 
-describe('limits hold at the bound and one past it, on both sides', () => {
+describe('encoder and decoder limits', () => {
   const proposal = (count: number): PeerMessage => ({
     kind: 'propose',
     from: NodeId(1),
@@ -459,7 +459,7 @@ describe('limits hold at the bound and one past it, on both sides', () => {
     expect(() => encodeHello({ ...hello, clusterId: `${hello.clusterId}c` })).toThrow(LockstepError);
   });
 
-  test('entries with a gap are a broken invariant of the sender', () => {
+  test('throws on non-contiguous entries', () => {
     const message = append(2, 1);
     const second = entriesOf([message])[1] ?? expect.unreachable();
     const gapped: PeerMessage = {
@@ -474,7 +474,7 @@ describe('limits hold at the bound and one past it, on both sides', () => {
 });
 
 describe('a frame', () => {
-  test('comes back as it was', () => {
+  test('round-trips', () => {
     fc.assert(
       fc.property(fc.array(peerMessage, { maxLength: 6 }), (messages) => {
         const frame = encodeMessages(messages);
@@ -484,7 +484,7 @@ describe('a frame', () => {
     );
   });
 
-  test('is cut into as few as its bounds allow, in order', () => {
+  test('is split only at the size limits, preserving order', () => {
     const half = append(1, Math.floor(frameBytesMax / 2));
     const tooLarge: number[] = [];
     const frames = framesOf([half, heartbeat(), half, append(1, frameBytesMax), heartbeat()], (_message, size) =>
@@ -498,7 +498,7 @@ describe('a frame', () => {
     expect(framesOf([], () => undefined)).toEqual([]);
   });
 
-  test('lends its memory to large entries, and not to small ones', () => {
+  test('shares its buffer with large entries only', () => {
     const lent = (messages: readonly PeerMessage[]): boolean => {
       const frame = encodeMessages(messages);
       return entriesOf(decodeMessages(frame)).every(({ data }) => data.buffer === frame.buffer);
@@ -512,7 +512,7 @@ describe('a frame', () => {
     expect(small.map(({ data }) => data)).toEqual([0, 1, 2].map((at) => new Uint8Array(100).fill(at)));
   });
 
-  test('in another node’s name, or for another node, is denied', () => {
+  test('is denied if the sender or recipient is wrong', () => {
     const link = { from: NodeId(1), to: NodeId(2) };
     requireSender([heartbeat(), { kind: 'proposed', id: 1, outcome: { kind: 'refused', reason: 'busy' } }], link);
     expect(() => requireSender([heartbeat(3)], link)).toThrow('node 1 sent a message in the name of node 3');
@@ -524,7 +524,7 @@ describe('a frame', () => {
   });
 });
 
-test('a snapshot source’s answer: bytes, the end, or gone', () => {
+test('maps a snapshot read to a chunk, end or gone', () => {
   const data = Uint8Array.of(1);
   expect(chunkAt(3, { data, total: 9 })).toEqual({ offset: 3, total: 9, data });
   expect(chunkAt(9, { data: new Uint8Array(), total: 9 })).toBe('end');

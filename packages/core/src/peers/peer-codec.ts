@@ -10,7 +10,7 @@ import type { PeerMessage, RefusedReason } from './peers.ts';
 import { readSnapshotMeta, writeSnapshotMeta } from './snapshot-meta-codec.ts';
 
 /*
- * The frame, all integers little-endian, u53 = 8 bytes that hold a safe integer:
+ * Peer frame format. Integers are little-endian, and u53 is a safe integer in 8 bytes.
  *
  *   messages := 0x4d count:u32 message*
  *
@@ -22,16 +22,16 @@ import { readSnapshotMeta, writeSnapshotMeta } from './snapshot-meta-codec.ts';
  *            |  36 from:u53 sequence:u53 about:u8 id:u53 bytes    sealed: a frame of one message
  *            |  40 from:u53 id:u53                       clock-ask
  *            |  41 from:u53 id:u53 wallMs:u53            clock
- *            |  42 from:u53 id:u53 ask                   ask, and its answer: ask-codec.ts
+ *            |  42 from:u53 id:u53 ask                   see leader-request-codec.ts
  *            |  43 id:u53 answer
- *            |  48..53                                   as in care-codec.ts
- *   11, 12 are a pre-vote-reply and a vote-reply that tell what is committed: rejected:u8 commit:u53 commitTerm:u53
+ *            |  48..53                                   see health-codec.ts
+ *   11, 12 are a pre-vote-reply and a vote-reply with a commit index: rejected:u8 commit:u53 commitTerm:u53
  *   13 is a snapshot with a roster: as a snapshot, and then its roster:bytes (roster-codec.ts)
  *   append's body := prevIndex:u53 prevTerm:u53 commit:u53 count:u32 (type:u8 term:u53 bytes)*
- *                    (an entry's index is its predecessor's plus one, so that a gap can't even be written)
+ *                    (entry indexes are implicit and consecutive, so a gap cannot be encoded)
  *   bytes    := length:u32 byte*       str := length:u16 utf8
  *
- * Numbers of kinds, types and reasons are for ever; a new version adds.
+ * Never change or reuse the number of a kind, type or reason.
  */
 
 const frameMessages = 0x4d;
@@ -57,7 +57,7 @@ const sealedAbout = [
   'rolled-back',
   'greeting',
 ] as const satisfies readonly Extract<PeerMessage, { kind: 'sealed' }>['about'][];
-/** By the kind: a reply that knows nothing of what is committed is written as version 1 wrote it. */
+/** Wire kinds of vote replies that carry a commit index. Other replies keep the version 1 encoding. */
 const knowingReplies = { 11: 'pre-vote-reply', 12: 'vote-reply' } as const;
 const snapshotRosterKind = 13;
 const proposeKind = 32;
@@ -70,10 +70,10 @@ const clockKind = 41;
 const askKind = 42;
 const answerKind = 43;
 
-/** Bytes of a frame of messages before its first message. */
+/** Size of the frame header that precedes the first message. */
 export const frameHeadBytes = 5;
 
-/** Encodes one frame. Refuses with `too-large` what `decodeMessages` would refuse. */
+/** Encodes one frame. Throws `too-large` if it exceeds the decoder's limits. */
 export function encodeMessages(messages: readonly PeerMessage[]): Uint8Array {
   let bytes = frameHeadBytes;
   for (const message of messages) bytes += encodedBytes(message);
@@ -85,7 +85,7 @@ export function encodeMessages(messages: readonly PeerMessage[]): Uint8Array {
   return frame;
 }
 
-/** Encodes one frame into bytes of exactly its length: `frameHeadBytes` and the `encodedBytes` of each message. */
+/** Encodes a frame into a buffer whose length is exactly `frameHeaderBytes` plus the encoded size of each message. */
 export function writeFrame(into: Buffer, messages: readonly PeerMessage[]): void {
   const writer = new FrameWriter(into);
   writeMessages(writer, messages);
@@ -94,8 +94,8 @@ export function writeFrame(into: Buffer, messages: readonly PeerMessage[]): void
 }
 
 /**
- * Decodes one frame in full or refuses it with `invalid-input`. Entry data and transactions are views of `frame`, except
- * where they would keep much more memory alive than they hold.
+ * Decodes a frame, or throws `invalid-input`. Entry data and transactions are views into `frame`, except that small
+ * entries are copied to avoid retaining a large buffer.
  */
 export function decodeMessages(frame: Uint8Array): readonly PeerMessage[] {
   const reader = new FrameReader(frame);
@@ -109,7 +109,7 @@ export function decodeMessages(frame: Uint8Array): readonly PeerMessage[] {
   return messages;
 }
 
-/** How many bytes of a frame `message` takes: what a queue counts. */
+/** Returns the encoded size of a message, in bytes. */
 export function encodedBytes(message: PeerMessage): number {
   const sizing = new FrameWriter(undefined);
   writeMessage(sizing, message);

@@ -10,7 +10,7 @@ import {
 import type { PeerAddress } from './peers.ts';
 import { peerContext, peerServerName, type PeerTls, PinnedCredentials } from './pinned-credentials.ts';
 
-/** A new connection each time: to exactly the node that is meant, by its pinned key. */
+/** Opens a new connection on each call and authenticates the peer by its pinned key. */
 export interface PeerDialer {
   readonly dial: (peer: PeerAddress) => Client;
 }

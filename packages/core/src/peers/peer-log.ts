@@ -1,7 +1,7 @@
 import type { NodeId } from '@lockstep/contract/ids';
 import { refusalsLoggedPerSecondMax } from './limits.ts';
 
-/** What the transport tells its host. `refused` is somebody at the door, with `node` where the certificate says who. */
+/** Log event of the peer transport. In a `refused` event, `node` is set if the certificate identified a known node. */
 export type PeerLogEvent =
   | { readonly kind: 'connected'; readonly node: NodeId; readonly direction: 'sending' | 'receiving' }
   | {
@@ -15,14 +15,14 @@ export type PeerLogEvent =
       readonly node: NodeId | undefined;
       readonly remote: string;
       readonly reason: string;
-      /** Refusals since the last one that was logged, dropped because there were too many. */
+      /** Number of refusals suppressed by the rate limit since the last logged one. */
       readonly unlogged: number;
     }
   | { readonly kind: 'dropping'; readonly node: NodeId; readonly reason: string };
 
 export type PeerLog = (event: PeerLogEvent) => void;
 
-/** Logs refusals, at most so many a second. */
+/** Logs refused connections and calls, with a per-second rate limit. */
 export class RefusalLog {
   readonly #log: PeerLog;
   readonly #now: () => number;

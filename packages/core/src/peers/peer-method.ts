@@ -1,17 +1,17 @@
-/** The peer service. Its messages are the frames of peer-codec.ts and snapshot-transfer.ts, passed through as they are. */
+/** gRPC path of the peer service. It carries raw frames (peer-codec.ts, snapshot-transfer.ts). */
 const service = '/lockstep.peer.v1.Peer';
 
-/** The caller says hello and then receives this node's messages for it. */
+/** Bidirectional RPC: the caller sends a hello, then receives the messages addressed to it. */
 export const receiveMethod: string = `${service}/Receive`;
 
-/** One request in, chunks out. */
+/** Server-streaming RPC that returns snapshot chunks. */
 export const pullSnapshotMethod: string = `${service}/PullSnapshot`;
 
 export function asIs(frame: Buffer): Buffer {
   return frame;
 }
 
-/** gRPC wants a Buffer. */
+/** Wraps bytes in a Buffer for gRPC, without copying. */
 export function toBuffer(frame: Uint8Array): Buffer {
   return Buffer.from(frame.buffer, frame.byteOffset, frame.byteLength);
 }

@@ -1,8 +1,8 @@
 import { createHash, X509Certificate } from 'node:crypto';
 
 /**
- * The pin of a certificate (PEM or DER): SHA-256 over its SubjectPublicKeyInfo (as in RFC 7469 §2.4), in lower-case hex. It
- * names the key and not the certificate, so that renewing the certificate for the same key changes nothing.
+ * Returns the SHA-256 hash of a PEM or DER certificate's SubjectPublicKeyInfo (RFC 7469 §2.4), in lower-case hex.
+ * Renewing a certificate with the same key preserves its pin.
  */
 export function pinOf(certificate: string | Uint8Array): string {
   const text = typeof certificate === 'string' ? certificate : toPem(certificate);

@@ -43,14 +43,14 @@ export interface PeerServerOptions {
 
 export interface PeerServer {
   readonly port: number;
-  /** Cuts every connection of a node. */
+  /** Closes all connections from a node. */
   readonly cut: (node: NodeId) => void;
   readonly close: () => Promise<void>;
 }
 
 /**
- * Listens for the other nodes. TLS is ended here and not by gRPC, so that whoever holds no pinned key is refused, and logged,
- * before a byte of HTTP/2 is read.
+ * Starts the peer listener. It terminates TLS itself, so that clients without a pinned key are refused and logged
+ * before any HTTP/2 is parsed.
  */
 export async function openPeerServer(options: PeerServerOptions): Promise<PeerServer> {
   const grpc = grpcServer(options);
@@ -62,7 +62,7 @@ export async function openPeerServer(options: PeerServerOptions): Promise<PeerSe
     cert: options.tls.certPem,
     key: options.tls.keyPem,
     requestCert: true,
-    // Whoever signed a certificate: what counts is that its key is a member's, which is looked at below.
+    // The issuer is irrelevant: peers are authenticated by key pin below.
     rejectUnauthorized: false,
     minVersion: 'TLSv1.3',
     ALPNProtocols: ['h2'],
@@ -80,7 +80,7 @@ export async function openPeerServer(options: PeerServerOptions): Promise<PeerSe
       socket.destroy();
       return;
     }
-    // By the pin, which says more than an authority could; gRPC gives a call's certificate only where this is set.
+    // The pin replaces CA validation. gRPC exposes a call's certificate only if `authorized` is set.
     socket.authorized = true;
     newcomers.welcome(networkOf(socket));
     strangers.remove(remoteOf(socket));
@@ -110,7 +110,7 @@ export async function openPeerServer(options: PeerServerOptions): Promise<PeerSe
   };
 }
 
-/** All are strangers until they have shown a key. */
+/** Rate-limits new connections and tracks them as unauthenticated until they present a pinned key. */
 function letIn(server: TlsServer, strangers: BoundedConnections<string>): Newcomers {
   const newcomers = new Newcomers();
   guardEntrance(server, (socket) => {
@@ -164,7 +164,7 @@ function grpcServer(options: PeerServerOptions): Server {
 
 type AnyCall = FrameStream | ServerWritableStream<Buffer, Buffer>;
 
-/** Finds out once more who calls; the pins may have changed since the connection was made. */
+/** Authenticates each call, because the pins may have changed since the connection was opened. */
 function forNode<Call extends AnyCall>(
   call: Call,
   options: PeerServerOptions,
@@ -187,17 +187,17 @@ const grpcCodes = new Map([
 
 const refuseFault = (fault: unknown, call: AnyCall): void => refuseCall(call, fault);
 
-/** Ends a call with an error's code and message, and with the standing that it tells the other side of. */
+/** Ends a call with the error's gRPC status and message. A fencing refusal is attached as metadata. */
 export function refuseCall(call: AnyCall, error: unknown, proof?: Uint8Array): void {
   const code = error instanceof LockstepError ? (grpcCodes.get(error.code) ?? status.INTERNAL) : status.INTERNAL;
   const metadata = error instanceof StandingRefused ? standingMetadata(error.refusal, proof) : new Metadata();
   call.emit('error', { code, details: error instanceof LockstepError ? error.message : 'internal error', metadata });
 }
 
-/** Or why it is nobody. */
+/** Returns the peer's node id, or an error message if its key is not pinned. */
 function nodeOf(socket: TLSSocket, pins: ReadonlyMap<NodeId, string>): NodeId | string {
   const { raw } = socket.getPeerCertificate();
-  if (raw === undefined) return 'no certificate was shown';
+  if (raw === undefined) return 'no certificate was presented';
   return pinned(raw, pins) ?? 'the certificate holds the key of no known node';
 }
 
@@ -207,7 +207,7 @@ function pinned(certificate: Uint8Array, pins: ReadonlyMap<NodeId, string>): Nod
   return undefined;
 }
 
-/** Node adds source lines to what OpenSSL says. */
+/** Returns OpenSSL's reason without the source location that Node.js adds. */
 function tlsReason(error: Error): string {
   return 'reason' in error && typeof error.reason === 'string' ? error.reason : error.message;
 }

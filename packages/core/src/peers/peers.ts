@@ -5,17 +5,17 @@ import type { NodeReport } from './node-report.ts';
 
 export type Append = Extract<Message, { type: 'append' }>;
 
-/** What travels between nodes in one frame: Raft messages, and the driver's own requests and answers. */
+/** A message between nodes: a Raft message, or a request or response of the driver. */
 export type PeerMessage =
   | { readonly kind: 'raft'; readonly message: Message }
-  /** Transactions from a node that decided them to the leader that orders them. `id` is the sender's. */
+  /** Forwards transactions to the leader. The sender chooses `id`. */
   | {
       readonly kind: 'propose';
       readonly from: NodeId;
       readonly id: number;
       readonly transactions: readonly Uint8Array[];
     }
-  /** Where the proposal's transactions stand (ordinal counts within the entry), or why nothing was appended. */
+  /** Response to `propose`: the transactions' log position and first offset within the entry, or a refusal. */
   | {
       readonly kind: 'proposed';
       readonly id: number;
@@ -31,38 +31,38 @@ export type PeerMessage =
         | { readonly kind: 'confirmed'; readonly index: number; readonly timeMs: number }
         | { readonly kind: 'refused'; readonly reason: RefusedReason };
     }
-  /** The leader asks what time it is by a voter's clock. */
+  /** The leader's request for a voter's wall clock. */
   | { readonly kind: 'clock-ask'; readonly from: NodeId; readonly id: number }
   | { readonly kind: 'clock'; readonly from: NodeId; readonly id: number; readonly wallMs: number }
   | { readonly kind: 'report'; readonly from: NodeId; readonly report: NodeReport }
-  /** The sender remembers that the receiver had told it of this term and floor: its disk has gone back. */
+  /** Notifies the receiver that its disk was rolled back below the term and commit index that it reported earlier. */
   | { readonly kind: 'rolled-back'; readonly from: NodeId; readonly term: number; readonly floor: number }
-  /** The sender's cluster goes by a version that the receiver's build does not speak: nothing that it says counts. */
+  /** Notifies the receiver that it is ignored because its build does not support the cluster version. */
   | { readonly kind: 'outdated'; readonly from: NodeId; readonly needed: number }
-  /** Who the members are, for one whose log does not tell yet. */
+  /** Announces the current members to a node whose log is behind. */
   | { readonly kind: 'roster'; readonly from: NodeId; readonly roster: Roster }
-  /** A node that was asked passes on what only the leader can decide. `id` is the sender's. */
+  /** Forwards an administrative request to the leader. The sender chooses `id`. */
   | { readonly kind: 'ask'; readonly from: NodeId; readonly id: number; readonly ask: LeaderAsk }
   /**
-   * Another message in a form that only a member that has the cluster's keys can make, or read. `sequence` counts up within a run of
-   * the sender. `about` and `id` say what to answer where a request does not open.
+   * Envelope for a message encrypted with the cluster keys. `sequence` increases within the sender's process. `about`
+   * and `id` let the receiver refuse a request that it cannot decrypt.
    */
   | {
       readonly kind: 'sealed';
       readonly from: NodeId;
       readonly sequence: number;
-      /** `greeting` says nothing but that the sender has the keys. */
+      /** Kind of the enclosed message. A `greeting` is empty and only proves possession of the keys. */
       readonly about: Sealable['kind'] | 'greeting';
       readonly id: number;
       readonly sealed: Uint8Array;
     }
   | { readonly kind: 'answer'; readonly id: number; readonly answer: LeaderAnswer }
-  /** The sender's state is damaged: it wants a snapshot from which its own log, which begins after `minIndex`, goes on. */
+  /** Requests a snapshot at `minIndex` or later to replace the sender's corrupt state. */
   | { readonly kind: 'state-ask'; readonly from: NodeId; readonly minIndex: LogIndex }
-  /** One that can be pulled from the sender; undefined where there is none now. */
+  /** Offers a snapshot to pull from the sender. `meta` is undefined if none is available. */
   | { readonly kind: 'state-offer'; readonly from: NodeId; readonly meta: SnapshotMeta | undefined };
 
-/** What travels sealed, but for refusals and for what founds a cluster. */
+/** Message kinds that are encrypted with the cluster keys, except for refusals and the bootstrap request. */
 export type Sealable = Extract<
   PeerMessage,
   { kind: 'propose' | 'ask' | 'proposed' | 'read-index-reply' | 'answer' | 'rolled-back' }
@@ -71,25 +71,25 @@ export type Sealable = Extract<
 export type RefusedReason = 'no-leader' | 'sealed' | 'busy' | 'too-large' | 'disk-full';
 
 /**
- * The streams to the other nodes. `send` never throws and never waits; it may drop (Raft repeats what matters), so a sender of
- * a `propose` learns of a broken stream through `onDisconnected` and treats the proposal's outcome as unknown.
+ * Transport to the other nodes. `send` never throws or blocks, but may drop messages. After `onDisconnected`, the
+ * outcome of any unanswered proposal is unknown.
  */
 export interface Peers {
   readonly send: (to: NodeId, messages: readonly PeerMessage[]) => void;
-  /** Whom to hear and talk to from now on, and whom to tell that they are members no more. */
+  /** Replaces the set of peers. Nodes in `removedNodes` are notified of their removal when they connect. */
   readonly setPeers: (peers: readonly PeerAddress[], buried?: Buried) => void;
   readonly close: () => Promise<void>;
 }
 
 export interface PeerEvents {
-  /** What that node shall hear first on a new stream, before anything that is sent on it. */
+  /** Returns the messages to send first on a new stream. */
   readonly greeting?: (to: NodeId) => readonly PeerMessage[];
   readonly onMessages: (from: NodeId, messages: readonly PeerMessage[]) => void;
-  /** The stream to that node broke: what was sent on it and not answered may or may not have arrived. */
+  /** Called when a stream breaks. Unanswered messages may or may not have arrived. */
   readonly onDisconnected: (from: NodeId) => void;
-  /** A peer has shown the incarnation of its disk. */
+  /** Called when a peer presents its incarnation (disk id). */
   readonly onIncarnation?: (node: NodeId, incarnation: number) => void;
-  /** A peer refuses this node for what it has become. */
+  /** Called when a peer rejects this node as removed or as having a different disk. */
   readonly onRefused?: (by: NodeId, refusal: StandingRefusal, proof: Uint8Array | undefined) => void;
   /** Returns the proof of the cluster's keys to send with a refusal, if this node can make one. */
   readonly proveRefusal?: (to: NodeId, refusal: StandingRefusal) => Uint8Array | undefined;
@@ -97,22 +97,22 @@ export interface PeerEvents {
 
 export interface PeerAddress {
   readonly node: NodeId;
-  /** host:port */
+  /** Address in `host:port` form. */
   readonly address: string;
-  /** The pin (see `pinOf`) of its key; without it no connection is made. */
+  /** Pin of the peer's TLS key (see `computeKeyPin`). Required to connect. */
   readonly pin?: string;
-  /** Of its disk, where it is known: another one is refused. */
+  /** Expected disk id, if known. A peer that presents a different one is refused. */
   readonly incarnation?: number;
 }
 
-/** Nodes that were removed, by the membership of this epoch and entry. */
+/** Removed nodes, as of the membership at `epoch` and `index`. */
 export interface Buried {
   readonly epoch: number;
   readonly index: number;
   readonly removed: readonly { readonly node: NodeId; readonly pin: string }[];
 }
 
-/** What a peer says that this node has become: a member no more, or one whose disk was lost. */
+/** A peer's claim that this node was removed or that its disk was replaced. */
 export type StandingRefusal =
   | { readonly kind: 'removed'; readonly epoch: number; readonly index: number }
   /** `incarnation` identifies the refused disk. It is 0 from a build that sends no proofs. */

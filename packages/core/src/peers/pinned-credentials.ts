@@ -3,13 +3,13 @@ import { connect, createSecureContext, type SecureContext } from 'node:tls';
 import { CallCredentials, ChannelCredentials } from '@grpc/grpc-js';
 import { presentedPin } from './peer-pin.ts';
 
-/** This node's key, and a certificate for it. Who signed it means nothing: the key is known. */
+/** This node's TLS key and certificate. Peers verify the key pin and ignore the issuer. */
 export interface PeerTls {
   readonly certPem: string;
   readonly keyPem: string;
 }
 
-/** Names the protocol in the TLS handshake. No certificate is checked against it: the pin says more than a name can. */
+/** SNI name for peer connections. Certificates are verified by key pin, not against this name. */
 export const peerServerName = 'lockstep-peer';
 
 export function peerContext(tls: PeerTls): SecureContext {
@@ -17,8 +17,8 @@ export function peerContext(tls: PeerTls): SecureContext {
 }
 
 /**
- * TLS 1.3 to exactly one node: the server must prove that it holds the key with this pin, before a byte is sent to it. grpc-js's own
- * credentials ask for a certificate authority first, and don't look at the pin of a certificate that no authority vouches for.
+ * TLS 1.3 channel credentials that verify the server's key pin before sending data. The built-in grpc-js credentials
+ * cannot check a pin without first validating against a CA.
  */
 export class PinnedCredentials extends ChannelCredentials {
   readonly #context: SecureContext;
@@ -28,7 +28,7 @@ export class PinnedCredentials extends ChannelCredentials {
   constructor(options: {
     readonly context: SecureContext;
     readonly isKnown: (pin: string) => boolean;
-    /** What is said of a server with another key. */
+    /** Error message for a pin mismatch. */
     readonly refusal: string;
   }) {
     super();

@@ -18,7 +18,7 @@ export interface ReceivingStreamOptions {
   readonly greet: (frame: Uint8Array) => void;
   readonly events: PeerEvents;
   readonly log: PeerLog;
-  /** An integer in [0, below). */
+  /** Returns a random integer in [0, below). */
   readonly random: (below: number) => number;
 }
 
@@ -33,7 +33,7 @@ interface Attempt {
   readonly helloTimer: NodeJS.Timeout;
 }
 
-/** One peer's messages to this node, on a stream that this node keeps open: opened again, with growing waits, whenever it breaks. */
+/** Receives one peer's messages, and reconnects with exponential backoff when the stream breaks. */
 export class ReceivingStream {
   readonly #options: ReceivingStreamOptions;
   #state: State = { step: 'stopped' };
@@ -61,7 +61,7 @@ export class ReceivingStream {
     const { self, peer, dialer } = this.#options;
     const client = dialer.dial(peer);
     const call = client.makeBidiStreamRequest(receiveMethod, asIs, asIs);
-    const helloTimer = setTimeout(() => this.#broke(attempt, 'no hello in time'), handshakeTimeoutMs);
+    const helloTimer = setTimeout(() => this.#broke(attempt, 'timed out waiting for a hello'), handshakeTimeoutMs);
     const attempt: Attempt = { call, close: () => client.close(), helloTimer };
     this.#state = { step: 'greeting', attempt };
     call.on('data', (frame: Buffer) => this.#took(attempt, frame));
@@ -88,7 +88,7 @@ export class ReceivingStream {
       messages = decodeMessages(frame);
       requireSender(messages, { from: this.#node, to: self.node });
     } catch (error) {
-      // What such a peer sends next is not worth a quick look.
+      // Use the maximum backoff after a protocol violation.
       this.#attempts = Number.MAX_SAFE_INTEGER;
       this.#broke(attempt, error instanceof Error ? error.message : String(error));
       return;
@@ -99,7 +99,7 @@ export class ReceivingStream {
   #refused(attempt: Attempt, error: ServiceError): void {
     const standing = standingOf(error.metadata);
     if (standing !== undefined) {
-      // It will be refused again and again: no hurry.
+      // The refusal is permanent, so use the maximum backoff.
       this.#attempts = Number.MAX_SAFE_INTEGER;
       this.#options.events.onRefused?.(this.#node, standing, readProof(error.metadata));
     }
@@ -112,7 +112,7 @@ export class ReceivingStream {
     const { events, log } = this.#options;
     this.#end(attempt);
     this.#state = { step: 'waiting', timer: setTimeout(() => this.#open(), this.#waitMs()) };
-    // A peer that is down for an hour is one line, not thousands.
+    // Log only when the reason changes, so that a long outage produces one line.
     if (reason !== this.#lastReason) log({ kind: 'disconnected', node: this.#node, direction: 'receiving', reason });
     this.#lastReason = reason;
     if (state.step === 'live') events.onDisconnected(this.#node);

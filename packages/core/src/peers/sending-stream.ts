@@ -5,11 +5,11 @@ import { appendQueueBytesMax, peerQueueBytesMax } from './limits.ts';
 import type { PeerLog } from './peer-log.ts';
 import type { PeerMessage } from './peers.ts';
 
-/** What leaves on a stream: a frame that is still to be encoded, or the hello. */
+/** A frame that is not yet encoded, or an encoded hello. */
 export type Outgoing = Frame | Uint8Array;
 export type FrameStream = ServerDuplexStream<Buffer, Outgoing>;
 
-/** This node's messages to one peer, on the stream that the peer opened and said hello on. */
+/** Sends messages to one peer over the stream that the peer opened. */
 export class SendingStream {
   readonly node: NodeId;
   readonly #call: FrameStream;
@@ -32,7 +32,10 @@ export class SendingStream {
     this.#log({ kind: 'connected', node: this.node, direction: 'sending' });
   }
 
-  /** One frame, unless the messages need several. While too much is queued, entries are dropped; far beyond that the stream breaks. */
+  /**
+   * Sends messages in as few frames as possible. Drops entries above `appendQueueBytesMax`, and closes the stream above
+   * `peerQueueBytesMax`.
+   */
   send(messages: readonly PeerMessage[]): void {
     const kept = this.#queuedBytes > appendQueueBytesMax ? this.#withoutEntries(messages) : messages;
     const tooLarge = (message: PeerMessage, bytes: number): void => {
@@ -45,7 +48,7 @@ export class SendingStream {
     for (const frame of framesOf(kept, tooLarge)) this.#write(frame, frame.bytes);
   }
 
-  /** The first frame. */
+  /** Sends the hello, which must be the first frame. */
   hello(frame: Uint8Array): void {
     this.#write(frame, frame.length);
   }

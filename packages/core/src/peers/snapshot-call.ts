@@ -16,7 +16,7 @@ import {
   type SnapshotSource,
 } from './snapshot-transfer.ts';
 
-/** Answers one pull: reads and sends one chunk after the other, no faster than they leave. Refuses what is no request. */
+/** Streams a snapshot to a peer, with backpressure. Throws `invalid-input` for a malformed request. */
 export function serveSnapshot(call: ServerWritableStream<Buffer, Buffer>, source: SnapshotSource): void {
   const { id, offset } = decodePullRequest(call.request);
   sendFrom({ call, source, id }, offset);
@@ -41,12 +41,12 @@ function sendFrom(serving: Serving, offset: number): void {
       call.end();
       return;
     }
-    // The next one is read when this one has left: the pull goes as fast as the connection and holds one chunk.
+    // Read the next chunk only after this one is sent, so that one chunk is buffered at a time.
     call.write(toBuffer(encodeChunk(chunk)), () => sendFrom(serving, offset + chunk.data.length));
   });
 }
 
-/** Asks a peer for a snapshot's bytes, on a connection of its own, so that heartbeats don't queue behind them. */
+/** Downloads a snapshot over a dedicated connection, so that it does not delay heartbeats. */
 export function pullFrom(
   dialer: PeerDialer,
   peer: PeerAddress,
@@ -96,7 +96,7 @@ class Pull {
     }
     if (chunk.offset !== this.#offset || (this.#total !== undefined && chunk.total !== this.#total)) {
       this.failed(
-        `chunk ${chunk.offset} of ${chunk.total} bytes came where ${this.#offset} of ${this.#total ?? 'any'} was due`,
+        `received offset ${chunk.offset} of ${chunk.total} bytes, expected ${this.#offset} of ${this.#total ?? 'any'}`,
       );
       return;
     }
@@ -108,7 +108,7 @@ class Pull {
     });
   }
 
-  /** A stream that ends before the last byte is followed by its error. Without a chunk, all was received before. */
+  /** Fails if the stream ended early. A stream without chunks means that the snapshot was already complete. */
   ended(): void {
     if (this.#offset === (this.#total ?? this.#offset)) this.#end(undefined);
     else this.failed(`the peer ended the snapshot at ${this.#offset} of ${this.#total} bytes`);

@@ -31,7 +31,7 @@ export function writeMembership(writer: FrameWriter, membership: Membership): vo
   writer.flag(membership.autoLeave);
 }
 
-/** Without the roster, which stands beside it. */
+/** Decodes a membership without its roster, which is encoded separately. */
 export function readMembership(reader: FrameReader): Membership {
   return {
     voters: reader.nodes('voters', frameMembersMax),

@@ -5,7 +5,7 @@ import { FrameWriter } from './frame-writer.ts';
 import { frameSnapshotIdBytesMax, snapshotChunkBytesMax } from './limits.ts';
 
 /*
- * What the snapshot call carries, in the terms of peer-codec.ts:
+ * Wire format of the snapshot RPC, in the notation of peer-codec.ts:
  *
  *   request := 0x50 id:str offset:u53
  *   chunk   := 0x43 offset:u53 total:u53 crc32:u32 bytes
@@ -14,7 +14,10 @@ import { frameSnapshotIdBytesMax, snapshotChunkBytesMax } from './limits.ts';
 const requestFrame = 0x50;
 const chunkFrame = 0x43;
 
-/** Reads the snapshots that this node took; `undefined` when the named one is gone. `total` is its length in bytes. */
+/**
+ * Reads chunks of local snapshots. Yields undefined if the snapshot no longer exists. `total` is the snapshot's size in
+ * bytes.
+ */
 export interface SnapshotSource {
   readonly read: (
     id: string,
@@ -24,15 +27,18 @@ export interface SnapshotSource {
   ) => void;
 }
 
-/** What a pull tells its caller: chunks in order without gaps, then `onEnd` once. Nothing comes after `onEnd` or `cancel`. */
+/**
+ * Callbacks of a snapshot download: contiguous chunks in order, then one `onEnd`. No callback runs after `onEnd` or
+ * `cancel`.
+ */
 export interface PullHandlers {
-  /** The chunk's checksum held. No further chunk comes before `next` is called. */
+  /** Receives a chunk with a verified checksum. Call `next` to receive the following chunk. */
   readonly onChunk: (data: Uint8Array, offset: number, total: number, next: () => void) => void;
-  /** Without an error: the snapshot's last byte has been handed over. */
+  /** Called when the download ends. No error means that all bytes were delivered. */
   readonly onEnd: (error?: Error) => void;
 }
 
-/** Pulls the bytes of snapshot `id` from `offset` on, out of another node. */
+/** Downloads snapshot `id` from a peer, starting at byte `offset`. */
 export type PullSnapshot = (
   from: NodeId,
   id: string,
@@ -79,7 +85,7 @@ export function encodeChunk(chunk: SnapshotChunk): Uint8Array {
   return written(write);
 }
 
-/** Refuses a chunk that is empty or too long, that ends past `total`, or whose checksum differs. */
+/** Decodes a chunk. Throws `invalid-input` if it is empty, oversized, extends past `total` or fails its checksum. */
 export function decodeChunk(frame: Uint8Array): SnapshotChunk {
   const reader = new FrameReader(frame);
   if (reader.u8('kind') !== chunkFrame) throw reader.refusal('is not a snapshot chunk');
@@ -97,7 +103,7 @@ export function decodeChunk(frame: Uint8Array): SnapshotChunk {
   return { offset, total, data };
 }
 
-/** What a source's answer means to a pull at `offset`: the next bytes, that there are none left, or that it can't go on. */
+/** Converts a read result to a chunk, `end` if the snapshot is complete, or `gone` if the data is unavailable. */
 export function chunkAt(
   offset: number,
   read: { readonly data: Uint8Array; readonly total: number } | undefined,

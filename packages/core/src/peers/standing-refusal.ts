@@ -2,7 +2,7 @@ import { Metadata } from '@grpc/grpc-js';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { StandingRefusal } from './peers.ts';
 
-/** A known node is refused for what it has become: it is told so in a form that it can act on. */
+/** Rejects a known node that was removed or has a different disk. The structured refusal is sent to that node. */
 export class StandingRefused extends LockstepError {
   readonly refusal: StandingRefusal;
 
@@ -29,7 +29,7 @@ export function standingMetadata(refusal: StandingRefusal, proof: Uint8Array | u
   return metadata;
 }
 
-/** Undefined where a call ended for another reason. */
+/** Returns the fencing refusal in a call's metadata, or undefined if the call ended for another reason. */
 export function standingOf(metadata: Metadata | undefined): StandingRefusal | undefined {
   const [kind] = metadata?.get(kindKey) ?? [];
   if (kind === 'other-disk') return { kind, incarnation: numberIn(metadata, incarnationKey) ?? 0 };

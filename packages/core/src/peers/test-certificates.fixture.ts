@@ -4,14 +4,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { PeerTls } from './pinned-credentials.ts';
 
-/** Tests that need certificates skip without the `openssl` command: core has no writer of certificates. */
+/** Whether `openssl` is installed. Tests that need certificates are skipped without it. */
 export const hasOpenssl: boolean = spawnSync('openssl', ['version']).status === 0;
 
 export interface TestTls extends PeerTls {
   readonly caPem: string;
 }
 
-/** A certificate authority and one certificate below it for each name. */
+/** Generates a CA and issues one certificate per name. */
 export function certificatesFor(...names: readonly string[]): ReadonlyMap<string, TestTls> {
   const directory = mkdtempSync(join(tmpdir(), 'certificates-'));
   const file = (name: string): string => join(directory, name);

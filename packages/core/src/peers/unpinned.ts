@@ -2,7 +2,10 @@ import type { Entry } from '../raft/types.ts';
 import type { FrameReader } from './frame-reader.ts';
 import { pinnedShareMin } from './limits.ts';
 
-/** One copy of the whole run of entries, and not one each, where they fill too little of the memory that they keep alive. */
+/**
+ * Copies the entries into one new buffer if they fill only a small part of the frame, so that the frame can be garbage
+ * collected.
+ */
 export function unpinned(reader: FrameReader, start: number, entries: readonly Entry[]): readonly Entry[] {
   const { frame, offset } = reader;
   if (entries.length === 0 || offset - start >= frame.buffer.byteLength * pinnedShareMin) return entries;

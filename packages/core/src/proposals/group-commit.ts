@@ -8,16 +8,16 @@ interface Owed {
   readonly messages: Message[];
 }
 
-/** What became durable, and what may be said now that it is. */
+/** Sequence number of the last durable batch, and the messages that may now be sent. */
 export interface Durable {
   readonly sequence: number;
   readonly messages: readonly Message[];
 }
 
 /**
- * At most one store write is under way; everything that comes meanwhile is the next one. A message that promises durability
- * leaves only after its batch and all before it are durable. A batch that only moves the commit index owes no fsync: it rides
- * with the next one that does, or goes when `flush` asks.
+ * Merges batches into log writes, with at most one write in flight. A message that requires durability is released only
+ * after its batch and all earlier ones are durable. A batch that only advances the commit index needs no fsync, and
+ * waits for the next write or flush.
  */
 export class GroupCommit {
   readonly #store: LogStore;
@@ -25,13 +25,13 @@ export class GroupCommit {
   #waiting: Owed[] = [];
   #writing: readonly Owed[] = [];
 
-  /** `whenDurable` is called from the store's callback. */
+  /** @param onDurable - Called from the store's write callback. */
   constructor(store: LogStore, whenDurable: (durable: Durable) => void) {
     this.#store = store;
     this.#whenDurable = whenDurable;
   }
 
-  /** Takes a batch and what may be sent only after it. The messages that wait for nothing come back, to be sent at once. */
+  /** Queues a batch and the messages that depend on it. Returns the messages that can be sent immediately. */
   add(batch: PersistBatch | undefined, messages: readonly Message[]): readonly Message[] {
     if (batch !== undefined) {
       assert(batch.mustSync || owesNothing(batch), `batch ${batch.sequence} changes the log and asks for no fsync`);
@@ -43,7 +43,9 @@ export class GroupCommit {
     return [];
   }
 
-  /** Begins the next write if none is under way and something owes an fsync; with `flush` also for a mere commit index. */
+  /**
+   * Starts a write if none is in flight and a batch needs an fsync. With `flush`, commit-only batches are written too.
+   */
   start(flush: boolean): void {
     if (this.#writing.length > 0 || this.#waiting.length === 0) return;
     if (!flush && !this.#waiting.some(mustSync)) return;

@@ -7,7 +7,7 @@ import { defaultTimings } from '../clocks/timings.ts';
 
 const [self, other] = [NodeId(1), NodeId(2)];
 
-/** A follower that asks its leader, node 2, which never answers. */
+/** Creates a client on a follower whose leader, node 2, never responds. */
 function asking(): { readonly calls: LeaderCalls; readonly sent: PeerMessage[]; readonly clock: { ms: number } } {
   const cluster = new TestCluster([1, 2, 3]);
   cluster.elect(2);
@@ -39,7 +39,7 @@ function outcomeOf(
   return outcomes;
 }
 
-test('a node that hears that it was removed tells so whoever asked it for just that', () => {
+test('completes a self-removal request when the node learns of its removal', () => {
   const { calls, sent } = asking();
   const outcomes = outcomeOf(calls, [{ kind: 'remove', node: self }]);
   calls.drain();
@@ -48,7 +48,7 @@ test('a node that hears that it was removed tells so whoever asked it for just t
   expect(outcomes).toEqual([{ kind: 'changed', index: 7 }]);
 });
 
-test('of a change with other steps that word tells nothing: its outcome is unknown', () => {
+test('reports an unknown outcome if the self-removal has additional steps', () => {
   const { calls, clock } = asking();
   const outcomes = outcomeOf(calls, [
     { kind: 'remove', node: self },

@@ -12,11 +12,11 @@ interface Waiting {
   readonly ask: LeaderAsk;
   readonly done: Done;
   readonly deadlineMs: number;
-  /** Why it was not taken so far. */
+  /** Latest refusal, which is returned if the deadline passes. */
   readonly refused: LeaderAnswer & { readonly kind: 'refused' };
 }
 
-/** Given to a leader, which may be this node. */
+/** A request sent to a leader, which may be this node. */
 interface Given {
   readonly waiting: Waiting;
   readonly leader: NodeId;
@@ -28,29 +28,29 @@ export interface LeaderCallsOptions {
   readonly core: Raft;
   readonly clock: Clock;
   readonly timings: Timings;
-  /** Does it, on the leader. `done` is called once. */
+  /** Executes a request on the leader and calls `done` once. */
   readonly handle: (ask: LeaderAsk, done: (answer: LeaderAnswer) => void) => void;
   readonly send: (to: NodeId, message: PeerMessage) => void;
   readonly wake: () => void;
 }
 
-/** Nothing happened, and it may go better with the next leader, or a moment later. */
+/** Refusals that had no effect and may succeed later or on the next leader. */
 const worthAnotherTry: ReadonlySet<AskRefusal> = new Set(['no-leader', 'transferring', 'not-ready']);
 
 const noLeader = { kind: 'refused', reason: 'no-leader', text: 'the cluster has no leader at the moment' } as const;
 
 /**
- * Brings to the leader what only the leader can decide. An ask is sent to one leader at a time, and again only when that one has
- * certainly done nothing; a leader never passes it on. An ask whose answer is lost is `unknown`, but for one that changes nothing.
+ * Sends administrative requests to the leader. A request is retried only if it certainly had no effect, and the
+ * recipient never forwards it. A lost response yields `unknown`, except that read-only requests are retried.
  */
 export class LeaderCalls {
   readonly #options: LeaderCallsOptions;
   #waiting: Waiting[] = [];
   readonly #given = new Map<number, Given>();
-  /** This node is to leave, and who was asked for it was lost: that it is removed will be said by any member. */
+  /** Self-removal requests whose response was lost. Any peer can still confirm the removal. */
   #leaving: { readonly done: Done; readonly deadlineMs: number }[] = [];
   #nextId: number;
-  /** Who has refused for not being able to: asked again only at the next tick, not at the speed of the network. */
+  /** Node that last returned a retryable refusal. Retries to it wait for the next tick, to avoid a busy loop. */
   #refusedBy: NodeId | undefined;
   #isClosed = false;
 
@@ -63,11 +63,11 @@ export class LeaderCalls {
     return this.#waiting.length > 0;
   }
 
-  /** `done` is called once, within the waits for a leader and for its answer. */
+  /** Queues a request. Calls `done` once, within the leader wait and forward timeouts. */
   ask(ask: LeaderAsk, done: Done): void {
     if (this.#isClosed) return done(noLeader);
     if ('data' in ask && ask.data.length > transactionBytesMax)
-      return done({ kind: 'refused', reason: 'too-large', text: 'what the leader is asked is too large' });
+      return done({ kind: 'refused', reason: 'too-large', text: 'the request to the leader is too large' });
     if (this.#waiting.length + this.#given.size + this.#leaving.length >= asksWaitingMax)
       return done({ kind: 'refused', reason: 'busy', text: 'too many requests wait for the leader' });
     const { clock, timings } = this.#options;
@@ -76,9 +76,9 @@ export class LeaderCalls {
   }
 
   receive(from: NodeId, id: number, ask: LeaderAsk): void {
-    const answer = (given: LeaderAnswer): void => this.#options.send(from, { kind: 'answer', id, answer: given });
-    if (this.#options.core.role !== 'leader') return answer(noLeader);
-    this.#options.handle(ask, answer);
+    const respond = (given: LeaderAnswer): void => this.#options.send(from, { kind: 'answer', id, answer: given });
+    if (this.#options.core.role !== 'leader') return respond(noLeader);
+    this.#options.handle(ask, respond);
   }
 
   answered(from: NodeId, id: number, answer: LeaderAnswer): void {
@@ -88,12 +88,12 @@ export class LeaderCalls {
     this.#settle(given.waiting, answer, from);
   }
 
-  /** The stream broke: what was sent on it may or may not have been done. */
+  /** Handles a broken stream. Requests sent on it may or may not have been executed. */
   disconnected(node: NodeId): void {
     for (const [id, given] of this.#given) if (given.leader === node) this.#lose(id, given);
   }
 
-  /** Once for each turn. */
+  /** Sends queued requests to the leader. Call once per loop iteration. */
   drain(): void {
     if (this.#waiting.length === 0) return;
     const { leader } = this.#options.core;
@@ -101,7 +101,7 @@ export class LeaderCalls {
     for (const waiting of this.#takeAll()) this.#give(leader, waiting);
   }
 
-  /** Once for each tick. */
+  /** Fails requests that are past their deadline. Call once per tick. */
   expire(): void {
     this.#refusedBy = undefined;
     const nowMs = this.#options.clock.nowMs();
@@ -115,11 +115,11 @@ export class LeaderCalls {
     for (const { done } of late) done({ kind: 'unknown' });
   }
 
-  /** This node was removed, by the membership of that entry: the answer to who asked for it. */
+  /** Completes pending self-removal requests, after the membership at `index` removed this node. */
   removed(index: number): void {
     const changed = { kind: 'changed', index } as const;
     for (const { done } of this.#leaving.splice(0)) done(changed);
-    // Whoever was asked need not answer any more: its word may be lost after this one.
+    // Do not wait for the leader's response, which may never arrive after the removal.
     for (const [id, { waiting }] of this.#given) {
       if (!this.#isOwnRemoval(waiting.ask)) continue;
       this.#given.delete(id);
@@ -164,7 +164,7 @@ export class LeaderCalls {
     else done({ kind: 'unknown' });
   }
 
-  /** And nothing besides: of its other steps the word that this node is gone does not tell. */
+  /** Returns whether removing this node is the only step. A removal notice cannot confirm other steps. */
   #isOwnRemoval(ask: LeaderAsk): boolean {
     if (ask.kind !== 'change') return false;
     const [step, ...others] = ask.change.steps;

@@ -26,9 +26,9 @@ export interface LeaderRequestsOptions
   extends Omit<LeaderCallsOptions, 'handle'>,
     Omit<MembershipChangesOptions, 'heardMs'> {
   readonly proposals: Proposals;
-  /** Of this node's own disk, where it has one. */
+  /** Incarnation (disk id) of this node, if it has one. */
   readonly incarnation?: number;
-  /** An integer in [0, below). */
+  /** Returns a random integer in [0, below). */
   readonly random: (below: number) => number;
   readonly autopilot?: AutopilotHost;
   readonly onHostAsked?: NodeOptions['onHostAsked'];
@@ -36,7 +36,7 @@ export interface LeaderRequestsOptions
   readonly enter: (run: () => void) => void;
 }
 
-/** Everything besides transactions and reads that a node is asked for and its leader decides: both sides of it. */
+/** Sends and serves all leader requests other than transactions and reads. */
 export class LeaderRequests {
   readonly calls: LeaderCalls;
   readonly #options: LeaderRequestsOptions;
@@ -56,7 +56,7 @@ export class LeaderRequests {
     this.calls = new LeaderCalls({ ...options, handle }, firstRequestId(options.random));
   }
 
-  /** What of the consensus port it answers. */
+  /** The `Consensus` methods that this class implements. */
   get port(): Pick<
     Consensus,
     'changeMembership' | 'handOver' | 'members' | 'autopilot' | 'proposeControl' | 'askLeadersHost'
@@ -72,32 +72,32 @@ export class LeaderRequests {
     };
   }
 
-  /** As this node's autopilot sees it while it leads. */
+  /** Cluster health according to autopilot. Undefined on followers. */
   get clusterHealth(): ClusterHealth | undefined {
     return this.#autopilot?.health;
   }
 
-  /** Something has come from that peer. */
+  /** Updates a peer's last contact time. */
   heard(from: NodeId): void {
     this.#heardMs.set(from, this.#options.clock.nowMs());
   }
 
-  /** A peer has shown the incarnation of its disk. */
+  /** Records the incarnation (disk id) that a peer presented. */
   shown(node: NodeId, incarnation: number): void {
     this.#incarnations.shown(node, incarnation);
   }
 
-  /** A membership entry has taken effect here. */
+  /** Called when a membership entry is applied locally. */
   applied(entry: Entry, membership: Membership): void {
     this.#changes.applied(entry, membership);
   }
 
-  /** What took effect with that entry is durable here. */
+  /** Called when the membership at `index` is durable. */
   saved(index: LogIndex): void {
     this.#changes.saved(index);
   }
 
-  /** Once for each tick. */
+  /** Runs periodic work and expires pending requests. Call once per tick. */
   expire(): void {
     this.#incarnations.record();
     this.#handOvers.expire();
@@ -108,12 +108,12 @@ export class LeaderRequests {
 
   #changeMembership(request: MembershipRequest, done: (outcome: MembershipOutcome) => void): void {
     const { ifMembershipIndex = LogIndex(0), votersMin = 1 } = request;
-    // Whatever can't be written is refused here, by an error, and not by the leader.
+    // Round-trip the change, so that encoding errors are thrown to the caller before it reaches the leader.
     const change = decodeMembershipChange(encodeMembershipChange(changeOf(request)));
     this.calls.ask({ kind: 'change', change, ifMembershipIndex, votersMin }, (answer) => done(changeOutcome(answer)));
   }
 
-  /** On the leader it is appended, or not, before this returns. */
+  /** Proposes a control entry. On the leader, `done` is called synchronously. */
   #proposeControl(data: Uint8Array, done: (outcome: ProposeOutcome) => void): void {
     const { core, proposals } = this.#options;
     const answered = (answer: Parameters<typeof controlOutcome>[0]): void => done(controlOutcome(answer));
@@ -145,7 +145,7 @@ export class LeaderRequests {
   #askHost(asked: Uint8Array, done: (answer: LeaderAnswer) => void): void {
     const { onHostAsked, enter } = this.#options;
     if (onHostAsked === undefined)
-      return done({ kind: 'refused', reason: 'invalid', text: "the leader's host takes no questions" });
+      return done({ kind: 'refused', reason: 'invalid', text: 'the leader\'s host does not accept requests' });
     onHostAsked(asked, (data) => enter(() => done({ kind: 'host', data })));
   }
 

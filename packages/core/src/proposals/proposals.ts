@@ -21,7 +21,7 @@ import type { Clock, Timings } from '../clocks/timings.ts';
 type Done = (outcome: ProposeOutcome) => void;
 type PeerOutcome = Extract<PeerMessage, { kind: 'proposed' }>['outcome'];
 
-/** What waits to be ordered: a transaction from here, or a peer's batch, which stays together in one entry. */
+/** A queued local transaction, or a peer's batch. A batch is never split across entries. */
 type Waiting = { readonly bytes: number; readonly deadlineMs: number } & (
   | { readonly from: 'here'; readonly transaction: Uint8Array; readonly done: Done }
   | { readonly from: 'peer'; readonly node: NodeId; readonly id: number; readonly transactions: readonly Uint8Array[] }
@@ -48,8 +48,8 @@ export interface ProposalsOptions {
 }
 
 /**
- * Brings transactions to the leader and into the log. On the leader, all that wait become one entry for each turn. A
- * transaction is sent to a leader once and never forwarded by it; `refused` is said only of what was certainly not appended.
+ * Forwards transactions to the leader, which appends them as one entry per loop iteration. The recipient never forwards
+ * them again. `refused` is reported only if a transaction was certainly not appended.
  */
 export class Proposals {
   readonly #options: ProposalsOptions;
@@ -58,11 +58,11 @@ export class Proposals {
   #waitingBytes = 0;
   #forwarded = new Map<number, Forwarded>();
   #forwardedCount = 0;
-  /** Begins at random, so that an answer meant for an earlier run of this node finds nothing. */
+  /** Next request id. It starts at a random value, so that responses from before a restart match nothing. */
   #nextId: number;
-  /** The core had no room at this commit index: encoding again before it moves would be wasted. */
+  /** Commit index at which the core last dropped a proposal. Avoids encoding again before the index advances. */
   #fullAt: LogIndex | undefined;
-  /** Who refused for not being the leader: asked again only at the next tick, not at the speed of the network. */
+  /** Node that last refused to act as leader. Retries to it wait for the next tick, to avoid a busy loop. */
   #refusedBy: NodeId | undefined;
   #isClosed = false;
   unknownCount = 0;
@@ -77,7 +77,7 @@ export class Proposals {
     return this.#waitingCount;
   }
 
-  /** Relief (what deletes or revokes) is taken from a client even while others' writes are refused for want of room. */
+  /** Queues a transaction. `allowedWhenDiskFull` admits deletions and revocations while other writes are refused. */
   propose(transaction: Uint8Array, done: Done, allowedWhenDiskFull: boolean = false): void {
     if (!allowedWhenDiskFull && this.#options.disk.refusesWrites) return done(refused('disk-full'));
     if (transaction.length > transactionBytesMax) return done(refused('too-large'));
@@ -88,7 +88,7 @@ export class Proposals {
     this.#options.wake();
   }
 
-  /** One unsealed entry by itself. Only the leader takes it; it need not be unsealed. */
+  /** Appends an unencrypted control entry. This node must be the leader, but may be sealed. */
   appendControl(data: Uint8Array, done: (answer: LeaderAnswer) => void): void {
     const refuse = (reason: AskRefusal, text: string): void => done({ kind: 'refused', reason, text });
     if (data.length > transactionBytesMax) return refuse('too-large', 'a control entry is too large');
@@ -98,11 +98,11 @@ export class Proposals {
     if (proposed.kind === 'appended')
       return done({ kind: 'appended', index: proposed.firstIndex, term: proposed.term });
     if (proposed.reason === 'uncommitted-limit')
-      return refuse('busy', 'the leader has too much that is not committed yet');
-    return refuse('no-leader', 'this node does not order entries now');
+      return refuse('busy', 'the leader has too many uncommitted entries');
+    return refuse('no-leader', 'this node is not accepting proposals');
   }
 
-  /** A peer's batch. What this node can't order now is refused at once, except that a new leader's first commit is waited for. */
+  /** Queues a peer's batch, or refuses it immediately. A new leader holds the batch until its first commit. */
   receive(node: NodeId, id: number, transactions: readonly Uint8Array[]): void {
     const bytes = transactions.reduce((sum, transaction) => sum + transaction.length, 0);
     const fits = bytes <= entryBytesMax && transactions.length <= transactionsPerEntryMax;
@@ -118,7 +118,7 @@ export class Proposals {
     }
   }
 
-  /** The leader's answer to a batch that was sent from here. */
+  /** Handles the leader's response to a forwarded batch. */
   answered(id: number, outcome: PeerOutcome): void {
     const forwarded = this.#takeForwarded(id);
     if (forwarded === undefined) return;
@@ -126,7 +126,7 @@ export class Proposals {
       const { index, term, firstOrdinal } = outcome;
       for (const [position, own] of forwarded.sent.entries()) own.done(appended(index, term, firstOrdinal + position));
     } else if (outcome.reason === 'no-leader' || outcome.reason === 'sealed') {
-      // Certainly not appended: it waits for the next leader, within its first deadline.
+      // The batch was not appended, so requeue it with its original deadline.
       this.#refusedBy = forwarded.leader;
       for (const own of forwarded.sent) this.#push(own);
     } else {
@@ -134,18 +134,18 @@ export class Proposals {
     }
   }
 
-  /** The stream broke: what was sent on it may or may not have been appended. */
+  /** Reports an unknown outcome for transactions forwarded on a broken stream. */
   disconnected(node: NodeId): void {
     for (const [id, forwarded] of this.#forwarded) if (forwarded.leader === node) this.#giveUp(id);
   }
 
-  /** Once for each turn: orders what waits, or sends it to the leader. */
+  /** Appends queued transactions or forwards them to the leader. Called in every loop iteration. */
   drain(): void {
     if (this.#waiting.length === 0) return;
     const { core, leadership, id } = this.#options;
     if (leadership.isLeader()) {
       if (this.#options.disk.isExhausted) this.#refuseAll('disk-full');
-      // What were appended now would only wait behind the write that hangs.
+      // New entries would only queue behind the stalled write.
       else if (this.#options.disk.isStalled) return;
       else if (this.#options.machine.encoder() === undefined) this.#refuseAll('sealed');
       else if (leadership.isReady()) this.#append();
@@ -156,7 +156,7 @@ export class Proposals {
     if (leader !== 0 && leader !== id && leader !== this.#refusedBy) this.#forward(leader);
   }
 
-  /** Once for each tick. */
+  /** Fails proposals that are past their deadline. Call once per tick. */
   expire(): void {
     const nowMs = this.#options.clock.nowMs();
     this.#fullAt = undefined;
@@ -190,7 +190,7 @@ export class Proposals {
     if (proposed.kind === 'dropped') return this.#putBack(taken, proposed);
     assert(
       proposed.firstIndex === place.index && proposed.term === place.term,
-      'an entry landed elsewhere than sealed for',
+      'an entry was appended at a different position than it was encrypted for',
     );
     this.#tellPlaces(taken, place);
     if (this.#waiting.length > 0) this.#options.wake();
@@ -212,7 +212,7 @@ export class Proposals {
   #putBack(taken: readonly Waiting[], dropped: Extract<Proposed, { kind: 'dropped' }>): void {
     const later = this.#takeAll();
     for (const waiting of [...taken, ...later]) this.#push(waiting);
-    // Its turn comes when something commits, a transfer ends, or its deadline passes.
+    // The proposals stay queued until an entry commits, a transfer ends or their deadline passes.
     if (dropped.reason === 'not-member') this.#refuseAll('no-leader');
     else this.#fullAt = this.#options.core.commit;
   }
@@ -245,7 +245,7 @@ export class Proposals {
     return forwarded;
   }
 
-  /** As many from the front as one entry may hold. */
+  /** Dequeues as many proposals as fit in one entry. */
   #takeForEntry(): Waiting[] {
     let bytes = 0;
     let transactions = 0;
@@ -317,7 +317,7 @@ function appended(index: number, term: number, ordinal: number): ProposeOutcome 
   return { kind: 'appended', index: LogIndex(index), term: Term(term), ordinal };
 }
 
-/** Requests are numbered from a random place on, so that an answer to an earlier run of this node finds no request. */
+/** Returns a random initial request id, so that responses from before a restart match no request. */
 export function firstRequestId(random: (below: number) => number): number {
   return random(2 ** 30) * 2 ** 20 + 1;
 }

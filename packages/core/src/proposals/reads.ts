@@ -21,7 +21,10 @@ interface PeerRead {
   readonly deadlineMs: number;
 }
 
-/** One ReadIndex under way: as leader with the core, as follower with the leader. All reads of a turn share it. */
+/**
+ * An in-flight ReadIndex request shared by a batch of reads. A leader sends it to its Raft core, and a follower to the
+ * leader.
+ */
 type Round =
   | { readonly with: 'core'; readonly reads: readonly Read[]; readonly peerReads: readonly PeerRead[] }
   | { readonly with: 'leader'; readonly leader: NodeId; readonly reads: readonly Read[]; readonly resendMs: number };
@@ -39,8 +42,8 @@ export interface ReadsOptions {
 }
 
 /**
- * Linearizable reads by ReadIndex (Ongaro's thesis §6.4). A read joins a round that begins after it, never one under way; a
- * round that is lost or dropped is repeated under a fresh id, so that a late confirmation can't answer for it (etcd #20418).
+ * Implements linearizable reads with ReadIndex (Ongaro's thesis §6.4). A read never joins a round that is already in
+ * flight. A lost round is retried with a new id, so that a late confirmation cannot satisfy it (etcd #20418).
  */
 export class Reads {
   readonly #options: ReadsOptions;
@@ -48,10 +51,10 @@ export class Reads {
   #peerWaiting: PeerRead[] = [];
   readonly #rounds = new Map<number, Round>();
   #readsUnderWay = 0;
-  /** Begins at random, so that an answer meant for an earlier run of this node finds nothing. */
+  /** Next request id. It starts at a random value, so that responses from before a restart match nothing. */
   #nextId: number;
   #refusedBy: NodeId | undefined;
-  /** The core takes no reads (it hands leadership over): asked again at the next tick. */
+  /** Whether the core is dropping reads during a leadership transfer. Reset on each tick. */
   #isDeclined = false;
   #isClosed = false;
 
@@ -71,7 +74,7 @@ export class Reads {
     this.#options.wake();
   }
 
-  /** A peer asks this node as leader. */
+  /** Handles a follower's ReadIndex request. */
   receive(node: NodeId, id: number): void {
     if (!this.#options.leadership.isLeader()) return this.#answer(node, id, { kind: 'refused', reason: 'no-leader' });
     if (this.#peerWaiting.length >= peerReadsWaitingMax) {
@@ -81,7 +84,7 @@ export class Reads {
     this.#peerWaiting.push({ node, id, deadlineMs });
   }
 
-  /** The core has confirmed a round with a quorum. */
+  /** Completes a round that a quorum has confirmed. */
   confirmed({ id, index }: ReadConfirmed): void {
     const round = this.#takeRound(id);
     if (round?.with !== 'core') return;
@@ -90,7 +93,7 @@ export class Reads {
     for (const peer of round.peerReads) this.#answer(peer.node, peer.id, { kind: 'confirmed', index, timeMs });
   }
 
-  /** The core can't confirm a round any more. */
+  /** Requeues the reads of a round that the core dropped. */
   dropped(id: number): void {
     const round = this.#takeRound(id);
     if (round?.with !== 'core') return;
@@ -99,7 +102,7 @@ export class Reads {
     this.#peerWaiting.push(...round.peerReads);
   }
 
-  /** The leader's answer to a round that was sent from here. */
+  /** Handles the leader's response to a ReadIndex request. */
   answered(id: number, outcome: PeerOutcome): void {
     const round = this.#takeRound(id);
     if (round?.with !== 'leader') return;
@@ -120,13 +123,13 @@ export class Reads {
     }
   }
 
-  /** Once for each turn: begins a round for all that wait. */
+  /** Starts one round for all queued reads. Call once per loop iteration. */
   drain(): void {
     if (this.#waiting.length === 0 && this.#peerWaiting.length === 0) return;
     const { core, leadership, machine, id } = this.#options;
     if (leadership.isLeader()) {
       if (leadership.isReady()) this.#beginWithCore();
-      // Its time can't be known: entries are opaque to a node without the keys.
+      // A sealed leader cannot decrypt entries, so it does not know the log time.
       else if (machine.encoder() === undefined) this.#refuseAll('sealed');
       return;
     }
@@ -136,7 +139,7 @@ export class Reads {
     if (leader !== 0 && leader !== id && leader !== this.#refusedBy) this.#beginWithLeader(leader);
   }
 
-  /** Once for each tick. */
+  /** Retries unanswered rounds and fails expired reads. Call once per tick. */
   expire(): void {
     const nowMs = this.#options.clock.nowMs();
     this.#refusedBy = undefined;
@@ -150,7 +153,7 @@ export class Reads {
       this.#waiting = this.#waiting.filter((read) => !isLate(read));
       for (const read of late) read.done(refused('no-leader'));
     }
-    // The asker has given up or asked again.
+    // No response is needed: the peer has timed out or retried.
     if (this.#peerWaiting.some(isLate)) this.#peerWaiting = this.#peerWaiting.filter((peer) => !isLate(peer));
   }
 

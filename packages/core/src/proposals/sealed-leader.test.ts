@@ -5,7 +5,8 @@ import type { ProposeOutcome, ReadOutcome } from '../port.ts';
 import { type TestNode, TestNodes } from '../test-nodes.fixture.ts';
 import { defaultTimings } from '../clocks/timings.ts';
 
-// A sealed node stores and votes. Where nobody else can lead it leads, orders nothing for clients, and hands over as soon as it can.
+// A sealed node stores entries and votes. It leads only as a last resort, refuses client transactions, and transfers
+// leadership as soon as possible.
 const electionMs = defaultTimings.tickMs * defaultTimings.electionTicks;
 
 function propose(at: TestNode, text: string): { outcome: ProposeOutcome | undefined } {
@@ -27,17 +28,17 @@ function read(at: TestNode): { outcome: ReadOutcome | undefined } {
 const roles = (nodes: TestNodes): readonly string[] => nodes.nodes.map(({ node }) => node.status().raft.role);
 const leads = (nodes: TestNodes, id: number): boolean => nodes.get(id).node.status().raft.role === 'leader';
 
-/** Passes time until it is so; fails after a minute of it. */
+/** Advances time until the condition holds and returns the elapsed milliseconds. Throws after one minute. */
 function passUntil(nodes: TestNodes, isSo: () => boolean): number {
   const startMs = nodes.time.nowMs;
   while (!isSo()) {
     nodes.time.pass(10);
-    if (nodes.time.nowMs - startMs > 60_000) throw new Error(`not within a minute: ${roles(nodes).join(', ')}`);
+    if (nodes.time.nowMs - startMs > 60_000) throw new Error(`timed out after a minute: ${roles(nodes).join(', ')}`);
   }
   return nodes.time.nowMs - startMs;
 }
 
-/** Node 1 led unsealed, and was cut off; the other two are sealed, and one of them leads by now. */
+/** Seals nodes 2 and 3, partitions node 1, and waits until a sealed node is elected. */
 function ledBySealed(): { readonly nodes: TestNodes; readonly leader: TestNode; readonly leaderlessMs: number } {
   const nodes = new TestNodes(3);
   nodes.get(1).node.campaign();
@@ -56,7 +57,7 @@ test('a sealed voter campaigns only after three leaderless timeouts', () => {
   expect(leaderlessMs).toBeGreaterThan(unfitTimeoutsMax * electionMs);
 });
 
-test('as leader it commits its no-op, and orders no transaction', () => {
+test('a sealed leader commits its no-op and refuses transactions', () => {
   const { nodes, leader } = ledBySealed();
   nodes.time.pass(200);
   const { term, commit, lastIndex } = leader.node.status().raft;
@@ -67,7 +68,7 @@ test('as leader it commits its no-op, and orders no transaction', () => {
   expect(leader.node.status().raft).toMatchObject({ role: 'leader', term, lastIndex });
 });
 
-test('it catches an unsealed voter up, with what only a sealed leader ordered, and hands over without an election timeout', () => {
+test('a sealed leader catches up an unsealed voter and transfers leadership promptly', () => {
   const { nodes, leader } = ledBySealed();
   for (let n = 0; n < 20; n++) leader.node.proposeControl(Buffer.from(`seal configuration ${n}`), () => undefined);
   nodes.time.pass(500);
@@ -75,7 +76,7 @@ test('it catches an unsealed voter up, with what only a sealed leader ordered, a
   const unsealed = nodes.get(1);
   expect(unsealed.node.status().raft.lastIndex).toBeLessThan(lastIndex);
   nodes.cutOff.clear();
-  // A client of the unsealed node asks for as long as it is refused.
+  // Retry on the unsealed node after each refusal, as a client would.
   let asked = propose(unsealed, 'after');
   const handedOverMs = passUntil(nodes, () => {
     if (asked.outcome?.kind === 'refused') asked = propose(unsealed, 'after');
@@ -87,7 +88,7 @@ test('it catches an unsealed voter up, with what only a sealed leader ordered, a
   nodes.time.pass(200);
   expect(unsealed.machine.texts.map((text) => text.replace(/^\d+:/, ''))).toEqual(['before', 'after']);
   expect(unsealed.machine.controls).toHaveLength(20);
-  // The sealed ones hold it all, and take it once they are unsealed.
+  // The sealed nodes have stored all entries and apply them after unseal.
   for (const id of [2, 3]) {
     nodes.get(id).machine.isSealed = false;
     nodes.get(id).node.resumeApply();
@@ -96,7 +97,7 @@ test('it catches an unsealed voter up, with what only a sealed leader ordered, a
   for (const id of [2, 3]) expect(nodes.get(id).machine.texts).toEqual(unsealed.machine.texts);
 });
 
-test('a leader that is sealed while it leads hands over to one that is not, and the transaction goes on there', () => {
+test('a leader that becomes sealed transfers leadership, and the transaction completes', () => {
   const nodes = new TestNodes(3);
   nodes.get(1).node.campaign();
   nodes.time.pass(200);
@@ -111,7 +112,7 @@ test('a leader that is sealed while it leads hands over to one that is not, and 
   expect(nodes.get(2).machine.texts.map((text) => text.replace(/^\d+:/, ''))).toEqual(['a']);
 });
 
-test('after all were restarted sealed, the first that is unsealed comes to lead, though it never saw the keys of another', () => {
+test('the first node unsealed after a full restart becomes leader without a peer’s key proof', () => {
   const nodes = new TestNodes(3, { incarnation: 7 });
   nodes.get(1).node.campaign();
   nodes.time.pass(1_000);

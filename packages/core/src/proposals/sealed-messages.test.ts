@@ -18,7 +18,7 @@ interface End {
   readonly logged: string[];
 }
 
-/** One node's end, as it is when these runs are known. */
+/** Creates an endpoint that knows the given process ids. */
 function endOf(id: NodeId, runs: ReadonlyMap<NodeId, number>): End {
   const machine = new TestMachine(id);
   const [sent, heard, handedTo, logged]: [PeerMessage[], PeerMessage[], NodeId[], string[]] = [[], [], [], []];
@@ -41,16 +41,16 @@ const runs = new Map([
   [other, 33],
 ]);
 
-/** The request as it travels from the asker to the leader. */
+/** Returns the encrypted request as sent to the leader. */
 function sealed(): PeerMessage {
   const from = endOf(asker, runs);
   from.messages.send(leader, [request]);
   const [message] = from.sent;
-  if (message?.kind !== 'sealed') throw new Error('it left as it was');
+  if (message?.kind !== 'sealed') throw new Error('the request was not encrypted');
   return message;
 }
 
-test('a request opens at the leader that it is for, once: what comes again is neither done nor refused', () => {
+test('decrypts a request once and silently drops replays', () => {
   const { messages, sent } = endOf(leader, runs);
   const message = sealed();
   expect(messages.opened(asker, message)).toEqual(request);
@@ -60,20 +60,20 @@ test('a request opens at the leader that it is for, once: what comes again is ne
 
 test.each<readonly [string, NodeId, NodeId, ReadonlyMap<NodeId, number>]>([
   ['to another leader', other, asker, runs],
-  ['to a later run of the leader', leader, asker, new Map([...runs, [leader, 23]])],
-  ['from a later run of the asker', leader, asker, new Map([...runs, [asker, 12]])],
-  ['in the name of another member', leader, other, runs],
-  ['before the asker has told of its run', leader, asker, new Map([[leader, 22]])],
-])('it opens nowhere else: %s', (_, at, from, known) => {
+  ['after the leader restarts', leader, asker, new Map([...runs, [leader, 23]])],
+  ['after the sender restarts', leader, asker, new Map([...runs, [asker, 12]])],
+  ['with a spoofed sender', leader, other, runs],
+  ['before the sender’s first status report', leader, asker, new Map([[leader, 22]])],
+])('rejects a request delivered %s', (_, at, from, known) => {
   const { messages, sent, logged } = endOf(at, known);
   expect(messages.opened(from, sealed())).toBeUndefined();
   expect(sent).toEqual([refusal]);
-  // Once, however often it is tried.
+  // Repeated attempts are logged only once.
   messages.opened(from, sealed());
   expect(logged).toEqual(['unproven-request']);
 });
 
-test('a sealed leader refuses it, so that it is sent again, and hands over to who asked', () => {
+test('a sealed leader refuses the request and transfers leadership to the sender', () => {
   const { messages, machine, sent, handedTo } = endOf(leader, runs);
   machine.isSealed = true;
   expect(messages.opened(asker, sealed())).toBeUndefined();
@@ -82,7 +82,7 @@ test('a sealed leader refuses it, so that it is sent again, and hands over to wh
   expect(messages.opened(asker, sealed())).toEqual(request);
 });
 
-test('a sealed node sends no request, nor does one that does not know the leader yet: it hears a refusal instead', () => {
+test('refuses a request locally if the node is sealed or lacks the leader’s run id', () => {
   const isSealed = endOf(asker, runs);
   isSealed.machine.isSealed = true;
   const isNew = endOf(asker, new Map([[asker, 11]]));
@@ -97,19 +97,19 @@ const answers: readonly PeerMessage[] = [
   { kind: 'read-index-reply', id: 6, outcome: { kind: 'confirmed', index: 7, timeMs: 1 } },
 ];
 
-test.each(answers)('of a leader without the keys no $kind is believed that tells more than a refusal', (answer) => {
+test.each(answers)('ignores an unencrypted $kind unless it is a refusal', (answer) => {
   const thief = endOf(leader, runs);
   thief.machine.isSealed = true;
   thief.messages.send(asker, [answer, refusal]);
   const { messages, machine, sent } = endOf(asker, runs);
   expect(thief.sent.map((message) => messages.opened(leader, message))).toEqual([undefined, refusal]);
   expect(sent).toEqual([]);
-  // A sealed node can't tell: it founds a cluster, or asks for nothing.
+  // A sealed node cannot verify responses, but its only possible request is the bootstrap entry.
   machine.isSealed = true;
   expect(messages.opened(leader, answer)).toEqual(answer);
 });
 
-test.each(answers)('a $kind of one that has them comes sealed, and opens', (answer) => {
+test.each(answers)('round-trips an encrypted $kind', (answer) => {
   const from = endOf(leader, runs);
   from.messages.send(asker, [answer]);
   expect(from.sent).toMatchObject([{ kind: 'sealed', about: answer.kind }]);

@@ -12,38 +12,39 @@ export interface SealedMessagesOptions extends Pick<NodeOptions, 'id' | 'machine
   readonly forgeries: Forgeries;
   readonly reports: () => Reports;
   readonly send: (to: NodeId, messages: readonly PeerMessage[]) => void;
-  /** Takes a message as if that node had sent it, in the next turn. */
+  /** Delivers a message in the next loop iteration, as if `from` had sent it. */
   readonly hear: (from: NodeId, message: PeerMessage) => void;
-  /** That node has the keys, by all appearance, and this one has not. */
+  /** Called when this node is sealed and receives an encrypted request, which suggests that the sender is unsealed. */
   readonly sealedHere: (asked: NodeId) => void;
 }
 
-/** What the nodes tell of themselves. */
+/** Information derived from the nodes' status reports. */
 export interface Reports {
-  /** The run of a node's process, as it has told on its stream; undefined before it has. */
+  /** Returns the random id of a node's current process, or undefined before its first report. */
   readonly runOf: (node: NodeId) => number | undefined;
-  /** Whether it holds all that is remembered of it. */
+  /** Returns false if the node's disk was rolled back or its build is outdated. */
   readonly isTrusted: (node: NodeId) => boolean;
 }
 
 const unproven: LeaderAnswer = {
   kind: 'refused',
   reason: 'no-leader',
-  text: 'the leader is sealed, or the node that asked it did not show that it has the keys of the cluster',
+  text: 'the leader is sealed, or the requesting node did not prove that it has the cluster keys',
 };
 
 /**
- * What has a leader order or change something, and what a leader says of writes and reads, travels sealed with the cluster's keys: from
- * one run of a node to one run of another, once. So whoever has a member's disk can have nothing written; and should he
- * lead, he can neither read what others write nor have them take an old state for the newest. Raft's own messages, which a
- * sealed member must be able to send, go as they are, and so do refusals.
+ * Encrypts leader requests and responses with the cluster keys. Each message is bound to both processes and is accepted
+ * once.
+ *
+ * An attacker with a member's disk therefore cannot write, and even as leader cannot read proposals or cause stale
+ * reads. Raft messages and refusals rely on TLS alone, because sealed members must be able to send them.
  */
 export class SealedMessages {
   readonly #options: SealedMessagesOptions;
-  /** The last of each sender's run. */
+  /** Last process id and sequence number from each sender, for replay protection. */
   readonly #heard = new Map<NodeId, { readonly run: number; readonly sequence: number }>();
   readonly #shown = new Set<NodeId>();
-  /** Who has said, with the keys, that this run's disk holds all that it remembers. */
+  /** Peers that have confirmed, using the cluster keys, that the local disk was not rolled back. */
   readonly #vouched = new Set<NodeId>();
   #sequence = 0;
 
@@ -53,17 +54,23 @@ export class SealedMessages {
 
   send(to: NodeId, messages: readonly PeerMessage[]): void {
     const sent = messages.flatMap((message) => (this.#needsKeys(message) ? this.#seal(to, message) : [message]));
-    // Once more with each report: this node may have been sealed, or the other have had older keys.
+    // Repeat the key proof with each report: this node may have been sealed, or the peer's keys outdated.
     const greeting = sent.some(({ kind }) => kind === 'report') ? [...this.greeting(to), ...this.#vouch(to)] : [];
     if (sent.length > 0) this.#options.send(to, [...sent, ...greeting]);
   }
 
-  /** Shows the keys, and says nothing. To be heard after this node's report, and before all else that it sends. */
+  /**
+   * Returns an empty encrypted message that proves possession of the cluster keys. Send it directly after the status
+   * report.
+   */
   greeting(to: NodeId): readonly PeerMessage[] {
     return this.#greet(to, 0);
   }
 
-  /** A greeting that is bound to the other's run as well: its disk has not gone back. Earlier builds don't understand it, nor mind. */
+  /**
+   * Returns a key proof bound to the peer's process id, which confirms that its disk was not rolled back. Earlier
+   * builds ignore it.
+   */
   #vouch(to: NodeId): readonly PeerMessage[] {
     const reports = this.#options.reports();
     const run = reports.runOf(to);
@@ -79,23 +86,29 @@ export class SealedMessages {
     return sealed === undefined ? [] : [{ kind: 'sealed', from, sequence, about: 'greeting', id: 0, sealed }];
   }
 
-  /** What a peer's message says, to be acted upon; undefined where it is refused, can't be believed, or has come before. */
+  /** Returns a peer's message, decrypted if necessary, or undefined if it is refused, unauthenticated or replayed. */
   opened(from: NodeId, message: PeerMessage): PeerMessage | undefined {
     if (message.kind === 'sealed') return this.#open(from, message);
-    // Sealed members say it, and are heard by sealed ones. What comes of it depends on who said it.
+    // Sealed nodes must exchange rollback claims too. `Quarantine` decides how far to trust them.
     if (message.kind === 'rolled-back') return message;
     if (!this.#needsKeys(message)) return message;
     if (isRequest(message.kind)) return this.#refuse(from, message.kind, message.id);
-    // Who has no keys can't ask for more; who has them may have been answered by somebody who has none.
+    // Only a sealed node accepts an unencrypted response. An unsealed node treats it as possibly forged.
     return this.#options.machine.memberSealer() === undefined ? message : undefined;
   }
 
-  /** Whether that node has shown the cluster's keys since it was connected: somebody else may speak in its name by the next time. */
+  /**
+   * Returns whether the peer has proven the cluster keys on its current connection. A later connection could be an
+   * impostor's.
+   */
   hasShownKeys(node: NodeId): boolean {
     return this.#shown.has(node);
   }
 
-  /** Whether it has said, with the keys, that this node's disk had not gone back when this run began. For the whole run: that can't change. */
+  /**
+   * Returns whether the peer has confirmed that the local disk was intact at startup. This stays valid until the
+   * process exits.
+   */
   hasVouched(node: NodeId): boolean {
     return this.#vouched.has(node);
   }
@@ -104,7 +117,7 @@ export class SealedMessages {
     this.#shown.delete(node);
   }
 
-  /** A request that can't be sealed now is refused from here: it was certainly not sent. */
+  /** Encrypts a message. A request that cannot be encrypted is refused locally and never sent. */
   #seal(to: NodeId, message: Sealable): readonly PeerMessage[] {
     const { id: from, machine, hear } = this.#options;
     const { kind: about } = message;
@@ -113,7 +126,7 @@ export class SealedMessages {
     const place = this.#place({ from, to, sequence }, this.#options.reports().runOf(to));
     const sealed = place && machine.memberSealer()?.seal(place, encodeMessages([message]));
     const proven = sealed === undefined ? [] : [{ kind: 'sealed', from, sequence, about, id, sealed } as const];
-    // Who has no keys must hear it too.
+    // Also send an unencrypted copy, in case the recipient is sealed.
     if (about === 'rolled-back') return [...proven, message];
     if (sealed !== undefined) return proven;
     if (!isRequest(about)) return [message];
@@ -143,7 +156,7 @@ export class SealedMessages {
       return this.#refuse(from, about, id);
     const run = reports.runOf(from) ?? 0;
     const last = this.#heard.get(from);
-    // Its first coming was answered, or will be: a refusal now would be a lie.
+    // Drop replays silently. A refusal would wrongly imply that the original had no effect.
     if (last?.run === run && last.sequence >= sequence) return undefined;
     this.#heard.set(from, { run, sequence });
     this.#shown.add(from);
@@ -159,8 +172,8 @@ export class SealedMessages {
   }
 
   /**
-   * Bound to both ends, and to what each has drawn for its run: nothing of before, and nothing said to another, opens here. A greeting comes
-   * before the other's run is known.
+   * Builds associated data from both node ids, both process ids and the sequence number, to prevent replay across nodes
+   * or restarts. `toRun` is 0 in the initial key proof.
    */
   #place(
     of: { readonly from: NodeId; readonly to: NodeId; readonly sequence: number },
@@ -205,7 +218,7 @@ function messageIn(words: Uint8Array): PeerMessage | undefined {
   }
 }
 
-/** Says that certainly nothing came of it, so that it may be sent again, to whoever leads next. */
+/** Builds a refusal that allows a safe retry on the next leader. */
 function refusalOf(about: 'propose' | 'ask', id: number): PeerMessage {
   return about === 'propose'
     ? { kind: 'proposed', id, outcome: { kind: 'refused', reason: 'sealed' } }

@@ -7,11 +7,11 @@ import { encodeMembershipChange } from '../raft/membership-codec.ts';
 import type { Entry } from '../raft/types.ts';
 import { type TestNode, TestNodes } from '../test-nodes.fixture.ts';
 
-// Whoever has a member's disk has its TLS key, and so speaks in its name. He has not got the cluster's keys.
+// An attacker with a member's disk can impersonate it with its TLS key, but does not have the cluster keys.
 
 const [thief, member] = [NodeId(3), NodeId(2)];
 
-/** Node 3 is stopped, and somebody else speaks in its name. */
+/** Stops node 3 and connects an attacker with its identity. */
 function stolen({ afterMs = 0 } = {}): {
   readonly nodes: TestNodes;
   readonly leader: TestNode;
@@ -36,11 +36,11 @@ function stolen({ afterMs = 0 } = {}): {
 const change = { transition: 'auto', steps: [{ kind: 'remove', node: member }], context: new Uint8Array(0) } as const;
 const asks: readonly (readonly [string, LeaderAsk])[] = [
   ['removes a member', { kind: 'change', change, ifMembershipIndex: 0, votersMin: 1 }],
-  ['appends a control entry: a seal, a restore', { kind: 'control', data: Buffer.from('restore') }],
-  ['moves leadership', { kind: 'hand-over', to: thief }],
+  ['appends a control entry', { kind: 'control', data: Buffer.from('restore') }],
+  ['transfers leadership', { kind: 'hand-over', to: thief }],
 ];
 
-test('a stolen TLS key has the leader append no transaction', () => {
+test('a stolen TLS key cannot append a transaction', () => {
   const { nodes, leader, heard, say } = stolen();
   const { lastIndex } = leader.node.status().raft;
   say({ kind: 'propose', from: thief, id: 7, transactions: [Buffer.from('all may read')] });
@@ -51,7 +51,7 @@ test('a stolen TLS key has the leader append no transaction', () => {
   expect(heard).toContainEqual(refusal);
 });
 
-test.each(asks)('nor is it enough for what %s', (_, ask) => {
+test.each(asks)('a stolen TLS key cannot authorize a request that %s', (_, ask) => {
   const { nodes, leader, heard, say } = stolen();
   const { lastIndex } = leader.node.status().raft;
   say({ kind: 'ask', from: thief, id: 8, ask });
@@ -62,7 +62,7 @@ test.each(asks)('nor is it enough for what %s', (_, ask) => {
   expect(heard).toContainEqual(expect.objectContaining({ kind: 'answer', id: 8 }));
 });
 
-test('of a cluster that has no keys yet any member has the founding entry appended, and nothing else', () => {
+test('a cluster without keys accepts only the bootstrap entry', () => {
   const { nodes, leader, say } = stolen();
   leader.machine.mayFound = true;
   const control = (id: number, text: string): PeerMessage => ({
@@ -72,17 +72,17 @@ test('of a cluster that has no keys yet any member has the founding entry append
     ask: { kind: 'control', data: Buffer.from(text) },
   });
   say(control(1, 'restore'));
-  say(control(2, 'founding'));
+  say(control(2, 'bootstrap'));
   nodes.time.pass(500);
   expect(leader.machine.controls.map(({ index, data }) => [index, Buffer.from(data).toString()])).toEqual([
-    [LogIndex(2), 'founding'],
+    [LogIndex(2), 'bootstrap'],
   ]);
 });
 
 const words: readonly (readonly [string, PeerMessage])[] = [
-  ['that a node once held more', { kind: 'rolled-back', from: thief, term: 5, floor: 1_000 }],
+  ['rollback claim', { kind: 'rolled-back', from: thief, term: 5, floor: 1_000 }],
   [
-    'as leader, of entries that it acknowledged',
+    'heartbeat commit index',
     {
       kind: 'raft',
       message: {
@@ -97,7 +97,7 @@ const words: readonly (readonly [string, PeerMessage])[] = [
   ],
 ];
 
-test.each(words)('one word %s shuts no node that its owner had found whole', (_, word) => {
+test.each(words)('ignores a forged %s if the real member confirmed the disk', (_, word) => {
   const { nodes, leader, say } = stolen({ afterMs: 3 * reportMs });
   say(word);
   nodes.time.pass(5 * reportMs);
@@ -112,12 +112,12 @@ test.each(words)('one word %s shuts no node that its owner had found whole', (_,
   });
 });
 
-test.each(words)('one word %s keeps no node out after its next start', (_, word) => {
+test.each(words)('a quarantine caused by a forged %s ends at restart', (_, word) => {
   const { nodes, leader, say } = stolen();
   say(word);
   nodes.until(() => leader.node.quarantine() !== undefined);
   expect(leader.events.filter((event) => event.startsWith('must be kept'))).toEqual([]);
-  // The thief is gone; the nodes are started again.
+  // Disconnect the attacker and restart the quarantined node.
   nodes.network.leave(thief);
   nodes.start(leader.id, [1, 2, 3].map(NodeId), nodes.crash(leader.id));
   nodes.until(() => nodes.leader().node.quarantine() === undefined);
@@ -131,12 +131,12 @@ test.each(words)('one word %s keeps no node out after its next start', (_, word)
 });
 
 const forged: readonly (readonly [string, Entry['type'], Uint8Array])[] = [
-  ['a transaction that opens nowhere', 'transactions', Buffer.from('nothing')],
-  ['a control entry: a seal, a restore', 'control', Buffer.from('restore')],
-  ['a change that throws the others out', 'membership', encodeMembershipChange(change)],
+  ['an undecryptable transaction', 'transactions', Buffer.from('nothing')],
+  ['a control entry', 'control', Buffer.from('restore')],
+  ['a member removal', 'membership', encodeMembershipChange(change)],
 ];
 
-test.each(forged)('who wins an election with it has no unsealed node take %s', (_, type, data) => {
+test.each(forged)('an unsealed node rejects %s from a leader with a stolen TLS key', (_, type, data) => {
   const { nodes, leader, heard, say } = stolen();
   const { lastIndex, lastTerm } = leader.node.status().raft;
   const head = { from: thief, to: leader.id, term: Term(9) };
@@ -147,7 +147,7 @@ test.each(forged)('who wins an election with it has no unsealed node take %s', (
   say({ kind: 'raft', message: { ...head, ...append, entries: [entry] } });
   nodes.time.pass(100);
   expect(leader.node.status()).toMatchObject({ forgeries: 1, raft: { role: 'follower', lastIndex } });
-  // The opening of its term, as a sealed member may: it does no harm.
+  // A no-op is harmless and is accepted, as from any sealed leader.
   say({
     kind: 'raft',
     message: { ...head, ...append, entries: [{ ...entry, type: 'noop', data: new Uint8Array(0) }] },

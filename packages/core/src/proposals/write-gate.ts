@@ -13,14 +13,14 @@ export interface WriteGateOptions {
   readonly clock: Clock;
   readonly voters: () => Voters;
   readonly reports: MemberReports;
-  /** Of this node's disk. */
+  /** Returns the free-space level of the local disk. */
   readonly ownLevel: () => DiskLevel;
   readonly transferLeader: (to: NodeId) => void;
 }
 
 /**
- * Keeps clients' writes from meeting a disk that is full: they are refused while the leader's disk, or those of so many voters
- * that the rest are no quorum, have less free than they need. A leader whose disk is full hands over to a voter that has room.
+ * Refuses client writes while the leader's disk is full or no quorum has free space. A leader with a full disk
+ * transfers leadership to a voter that has space.
  */
 export class WriteGate {
   readonly #options: WriteGateOptions;
@@ -31,7 +31,7 @@ export class WriteGate {
     this.#options = options;
   }
 
-  /** Nothing is stored here that can wait, not even what frees space. */
+  /** Whether free space is so low that even deletions are refused. */
   get isExhausted(): boolean {
     return this.#options.ownLevel() === 'exhausted';
   }
@@ -40,12 +40,15 @@ export class WriteGate {
     return isFull(this.#options.ownLevel());
   }
 
-  /** Whether clients' writes are refused, as of the last tick: a request asks for no more than that. Without a leader they wait for one. */
+  /**
+   * Whether client writes are refused, as of the last tick. False without a leader, so that writes wait for an
+   * election.
+   */
   get refusesWrites(): boolean {
     return this.#refusesWrites;
   }
 
-  /** Once for each tick. */
+  /** Re-evaluates free space across the voters. Call once per tick. */
   tick(): void {
     const { core, voters } = this.#options;
     const isLeaderFull = core.leader !== 0 && isFull(this.#level(core.leader));
@@ -54,7 +57,7 @@ export class WriteGate {
     this.#maybeHandOver();
   }
 
-  /** Whether that node has said lately that clients' writes find room there. */
+  /** Returns whether a node recently reported enough space for client writes. */
   hasRoom(node: NodeId): boolean {
     const level = this.#level(node);
     return level !== undefined && !isFull(level);
@@ -71,7 +74,7 @@ export class WriteGate {
     transferLeader(target);
   }
 
-  /** Undefined for a node that is silent: it may have room. */
+  /** Returns a node's free-space level, or undefined without a recent report. */
   #level(node: NodeId): DiskLevel | undefined {
     const { id, reports, ownLevel } = this.#options;
     return node === id ? ownLevel() : reports.of(node)?.disk;

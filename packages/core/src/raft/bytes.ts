@@ -3,7 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 const encoder = new TextEncoder();
 const decoder = new TextDecoder('utf-8', { fatal: true });
 
-/** Writes big-endian numbers and short texts into a buffer that grows. For records that are written rarely. */
+/** Writes big-endian integers and short strings into a growing buffer. Intended for rarely written records. */
 export class ByteWriter {
   #bytes = new Uint8Array(256);
   #length = 0;
@@ -45,7 +45,7 @@ export class ByteWriter {
   }
 }
 
-/** Reads what a `ByteWriter` wrote, and refuses everything else with `invalid-input`. */
+/** Reads the output of a `ByteWriter`. Throws `invalid-input` on malformed data. */
 export class ByteReader {
   readonly #what: string;
   readonly #bytes: Uint8Array;
@@ -68,7 +68,7 @@ export class ByteReader {
 
   u53(what: string): number {
     const value = this.#view.getBigUint64(this.#take(8));
-    if (value > BigInt(Number.MAX_SAFE_INTEGER)) throw this.refusal(`has ${what} ${value}, not a number of 53 bits`);
+    if (value > BigInt(Number.MAX_SAFE_INTEGER)) throw this.refusal(`has ${what} ${value}, which exceeds 53 bits`);
     return Number(value);
   }
 
@@ -91,7 +91,7 @@ export class ByteReader {
 
   end(): void {
     const left = this.#bytes.length - this.#offset;
-    if (left > 0) throw this.refusal(`has ${left} bytes after its end`);
+    if (left > 0) throw this.refusal(`has ${left} trailing bytes`);
   }
 
   refusal(rule: string): LockstepError {
@@ -100,7 +100,7 @@ export class ByteReader {
 
   #take(length: number): number {
     const at = this.#offset;
-    if (length > this.#bytes.length - at) throw this.refusal('is cut short');
+    if (length > this.#bytes.length - at) throw this.refusal('is truncated');
     this.#offset = at + length;
     return at;
   }

@@ -7,15 +7,15 @@ import type { Entry, Membership, MembershipChange, MembershipStep, Message } fro
 const seeds = 80;
 const stepsPerSeed = 500;
 const leaseSeeds = 40;
-/** Leases need leaders that last a while. */
+/** Lease tests run longer because they need long-lived leaders. */
 const stepsPerLeaseSeed = 1500;
 const electionTicks = 10;
-/** A step is a millisecond; no node's clock ticks faster than this. */
+/** Minimum interval between a node's ticks. One simulation step is 1 ms. */
 const tickMs = 8;
-/** A node that has just ticked when a leader is heard counts `electionTicks` ticks no sooner than this. */
+/** Shortest possible election timeout: the first tick may come immediately after a message from the leader. */
 const shortestTimeoutMs = tickMs * (electionTicks - 1);
 
-describe('whatever the network, the disks and the operators do', () => {
+describe('with random network, disk and operator faults', () => {
   for (let seed = 1; seed <= seeds; seed += 1) {
     test(`safety and recovery hold (seed ${seed})`, () => {
       const world = new World(seed);
@@ -28,15 +28,15 @@ describe('whatever the network, the disks and the operators do', () => {
   }
 });
 
-describe('with leases as well', () => {
+describe('with random faults and leader leases', () => {
   for (let seed = 1; seed <= leaseSeeds; seed += 1) {
-    test(`no leader that holds a lease lacks what another has committed (seed ${seed})`, () => {
+    test(`a lease holder has every committed entry (seed ${seed})`, () => {
       const { leasesHeld } = runWithLeases(seed, shortestTimeoutMs);
       expect(leasesHeld).toBeGreaterThan(0);
     });
   }
 
-  test('and this would be seen: a lease that outlasts the others’ promises serves stale reads', () => {
+  test('detects stale reads if the lease outlasts the election timeout', () => {
     const isSeen = (seed: number): boolean => {
       try {
         runWithLeases(seed, 8 * shortestTimeoutMs);
@@ -45,7 +45,7 @@ describe('with leases as well', () => {
         return String(error).includes('stale lease');
       }
     };
-    // One seed in twenty shows it.
+    // About one seed in twenty produces a stale read.
     expect(Array.from({ length: 120 }, (_, at) => leaseSeeds + at).some(isSeen)).toBe(true);
   });
 });
@@ -61,13 +61,13 @@ function runWithLeases(seed: number, leaseMs: number): World {
 
 const pool = [1, 2, 3, 4, 5];
 
-/** A cluster to which everything bad happens, and what must hold all the same. */
+/** Injects random faults into a cluster and checks Raft's safety invariants. */
 class World {
   readonly cluster: TestCluster;
   readonly random: (below: number) => number;
-  /** index → what was first committed there. */
+  /** Maps each index to the first entry committed at it. */
   readonly committed = new Map<number, string>();
-  /** term/index → what was first written there. */
+  /** Maps `term/index` to the first entry written at that position. */
   readonly written = new Map<string, string>();
   readonly leaders = new Map<number, number>();
   readonly votes = new Map<string, number>();
@@ -99,7 +99,7 @@ class World {
     for (const id of pool.slice(3)) this.cluster.add(id, { ...options, membership: membershipOf([]) });
   }
 
-  /** Every node does some of its work, some of the wire arrives, and perhaps something happens. */
+  /** Advances by 1 ms: runs random node work, delivers some messages and possibly injects an event. */
   step(): void {
     const { cluster, random } = this;
     this.nowMs += 1;
@@ -134,7 +134,7 @@ class World {
     else this.#partition(node);
   }
 
-  /** One of those who think that they lead. */
+  /** Returns a random running node in the leader role, which may be a stale leader. */
   #anyLeader(): TestNode | undefined {
     const leaders = [...this.cluster.nodes.values()].filter((node) => node.isUp && node.raft.role === 'leader');
     return leaders[this.random(leaders.length)];
@@ -156,7 +156,7 @@ class World {
   #deliverOne(): void {
     const { cluster, random } = this;
     if (cluster.wire.length === 0) return;
-    // Mostly in order, sometimes not; sometimes twice, sometimes never.
+    // Messages usually arrive in order, but some are reordered, duplicated or dropped.
     const at = random(3) === 0 ? random(cluster.wire.length) : 0;
     const message = cluster.wire[at];
     const fate = random(20);
@@ -190,7 +190,7 @@ class World {
     this.highest.delete(node.id);
   }
 
-  /** Cuts `node` off, or the cluster in two. */
+  /** Isolates `node` or splits the cluster into two random groups. */
   #partition(node: TestNode): void {
     const side = this.random(2) === 0 ? [Number(node.id)] : pool.filter(() => this.random(2) === 0);
     this.cluster.partition(
@@ -238,7 +238,7 @@ class World {
     this.#checkVotes();
   }
 
-  /** Same term and index: same entry, on every node, for ever. */
+  /** Checks Log Matching: entries with the same term and index are identical on all nodes. */
   #checkBatches(node: TestNode): void {
     for (const batch of node.batches.slice(this.batchesSeen.get(node) ?? 0)) {
       for (const entry of batch.entries) expectSame(this.written, `${entry.term}/${entry.index}`, contentOf(entry));
@@ -281,7 +281,7 @@ class World {
     }
   }
 
-  /** A new leader has every entry that was ever committed. */
+  /** Checks Leader Completeness: a new leader has every committed entry. */
   #checkComplete({ core, id }: TestNode): void {
     for (let index = core.log.firstIndex; index <= this.committedTo; index = LogIndex(index + 1)) {
       const content = this.committed.get(index);
@@ -292,7 +292,7 @@ class World {
     }
   }
 
-  /** What a leader commits is on the disks of a quorum of the membership that it counts over: to be asked before that changes. */
+  /** Checks that the leader's commit index is durable on a quorum. Must run before the membership changes. */
   #checkDurable({ core }: TestNode): void {
     const { commit } = core.log;
     if (core.role !== 'leader' || commit <= this.committedTo) return;
@@ -322,7 +322,7 @@ class World {
       throw new Error(`stale lease: node ${id} at ${index}, committed to ${this.committedTo}`);
   }
 
-  /** One vote for each node and term, over all restarts. */
+  /** Checks that each node votes for at most one candidate per term, even across restarts. */
   #checkVotes(): void {
     for (const message of this.cluster.sent.splice(0)) {
       if (message.type === 'vote-reply' && !message.rejected) {
@@ -334,7 +334,7 @@ class World {
     }
   }
 
-  /** When the world is well again, so is the cluster. */
+  /** Removes all faults and checks that the cluster converges. */
   recover(): void {
     const { cluster } = this;
     cluster.heal();
@@ -346,7 +346,7 @@ class World {
       for (const node of cluster.nodes.values()) for (const message of node.sync()) cluster.send(message);
       cluster.tick();
       this.check();
-      // The host gives up on a snapshot that is not answered.
+      // Simulate the driver timing out unacknowledged snapshots.
       if (tick % 10 === 9)
         for (const node of cluster.nodes.values()) for (const id of pool) node.raft.snapshotFailed(NodeId(id));
       const leader = [...cluster.nodes.values()].find((node) => node.raft.role === 'leader');
@@ -385,7 +385,7 @@ function expectSame<Key>(known: Map<Key, string>, key: Key, content: string): vo
   else if (first !== content) throw new Error(`${String(key)} held "${first}" and now holds "${content}"`);
 }
 
-/** Deterministic: mulberry32. */
+/** Returns a seeded mulberry32 random number generator. */
 function randomFrom(seed: number): (below: number) => number {
   let state = seed;
   return (below) => {

@@ -11,41 +11,50 @@ import { UncommittedBytes } from './uncommitted-bytes.ts';
 
 export interface RaftOptions {
   readonly id: NodeId;
-  /** A follower campaigns after this many to twice as many ticks without a leader, drawn anew at every change of role. */
+  /**
+   * Base election timeout in ticks. The actual timeout is random, between one and two times this value, and is chosen
+   * again on every role change.
+   */
   readonly electionTicks: number;
   readonly heartbeatTicks: number;
-  /** An integer in [0, below). */
+  /** Returns a random integer in [0, below). */
   readonly random: (below: number) => number;
   readonly hardState: HardState;
-  /** The log begins after it. */
+  /** The snapshot that precedes the log's first entry. */
   readonly snapshot: SnapshotMeta;
-  /** In force now: all membership entries up to `membershipIndex` have taken effect. */
+  /** The current membership, including all changes up to `membershipIndex`. */
   readonly membership: Membership;
-  /** Defaults to `applied`. Larger where control entries took effect before the state machine applied them: those are not applied twice. */
+  /**
+   * Index through which membership changes have been applied, so that none is applied twice. Defaults to `applied`; it
+   * is higher if changes took effect ahead of the state machine.
+   */
   readonly membershipIndex?: LogIndex;
-  /** The state machine has applied up to here (≥ snapshot.index); committed entries are handed out from the next one on. */
+  /**
+   * Last index applied by the state machine, at least `snapshot.index`. `ready()` returns committed entries after this
+   * index.
+   */
   readonly applied: LogIndex;
   readonly stored: StoredEntries;
   readonly limits: RaftLimits;
-  /** Default true. It can be turned off for etcd's test cases only. */
+  /** Enables pre-vote. Defaults to true; disable it only for etcd's test cases. */
   readonly preVote?: boolean;
-  /** Default true. It can be turned off for etcd's test cases only. */
+  /** Makes a leader step down if a quorum is inactive. Defaults to true; disable it only for etcd's test cases. */
   readonly checkQuorum?: boolean;
-  /** Default true: a leader that a change removed or demoted gives up leadership when it applies that change. */
+  /** Makes a leader step down when it applies its own removal or demotion. Defaults to true. */
   readonly stepDownOnRemoval?: boolean;
-  /** The host's veto on campaigning (sealed, low disk). */
+  /** Returns false to prevent the node from campaigning, for example while it is sealed or low on disk space. */
   readonly isElectable?: () => boolean;
-  /** Lease reads (`Raft.leaseIndex`), which trust clocks: all members have them, or none. Default none. */
+  /**
+   * Enables lease-based reads (`Raft.leaseIndex`), which depend on clocks. Must be set on all members or none. Disabled
+   * by default.
+   */
   readonly lease?: LeaseOptions;
 }
 
-/** Nobody: no leader, no vote, no transfer. */
+/** Placeholder node ID that means no leader, no vote or no transferee. */
 export const noNode: NodeId = NodeId(0);
 
-/**
- * All that one Raft node knows, for the files of this folder to change: election.ts, replication.ts, following.ts,
- * reconfiguration.ts. Only `Raft` owns one.
- */
+/** The mutable state of one Raft node. It is owned by `Raft` and modified only by the modules in this folder. */
 export interface Core {
   readonly id: NodeId;
   readonly electionTicks: number;
@@ -64,42 +73,42 @@ export interface Core {
   role: Role;
   leader: NodeId;
 
-  /** Ticks since a leader of any term was heard, or since the start. Only leases ask for it. */
+  /** Ticks since the last message from a leader of any term, or since startup. Used only for leases. */
   leaderElapsed: number;
   electionElapsed: number;
   heartbeatElapsed: number;
-  /** Ticks without a leader until this node campaigns, as last drawn. */
+  /** The randomized election timeout, in ticks. */
   electionTimeout: number;
 
   membership: Membership;
   voters: Voters;
-  /** All membership entries up to here have taken effect. */
+  /** Index through which membership changes have been applied. */
   membershipIndex: LogIndex;
-  /** The last membership entry that was handed out. */
+  /** Index of the last committed membership entry returned by `ready()`. */
   membershipHandedOut: LogIndex;
-  /** Leader: no membership entry is proposed until this one has taken effect. */
+  /** The leader accepts no membership change until the entry at this index has been applied. */
   pendingMembershipIndex: LogIndex;
-  /** The state machine's cursor, as the host reports it. */
+  /** Last index applied by the state machine, as reported through `appliedTo`. */
   applied: LogIndex;
 
-  /** Answers to this candidate's requests, its own included once it counts. */
+  /** Votes received in the current campaign. A candidate's own vote is added once it is durable. */
   readonly votes: Map<NodeId, boolean>;
-  /** The batch that makes this candidate's own vote durable; 0 when it isn't given out yet. */
+  /** Sequence number of the batch that persists the candidate's own vote; 0 until `ready()` returns that batch. */
   voteSequence: number;
 
-  /** Leader: what it knows of every member, itself included, in the order of their ids. */
+  /** Replication progress of every member, including this node, sorted by ID. Leader only. */
   progress: Map<NodeId, Progress>;
-  /** Leader: some progress has `appendWanted`. */
+  /** True if any peer has `appendWanted` set. Leader only. */
   isAppendWanted: boolean;
-  /** Leader: whom it is handing leadership to. */
+  /** Target of the leadership transfer in progress, or `noNodeId`. */
   transferee: NodeId;
   readonly uncommitted: UncommittedBytes;
   readonly reads: Reads;
 
-  /** The number of the last batch given to the host. */
+  /** Sequence number of the last batch returned by `ready()`. */
   sequence: number;
   persistedSequence: number;
-  /** What the host was last given to persist. */
+  /** The last hard state returned by `ready()` for persisting. */
   handedHardState: HardState;
   handedRole: Role;
   handedLeader: NodeId;
@@ -109,16 +118,16 @@ export interface Core {
   fetches: EntryFetch[];
   snapshotsWanted: { readonly to: NodeId; readonly minIndex: LogIndex }[];
   lastFetchId: number;
-  /** The fetch of committed entries that this node needs for itself; 0 for none. */
+  /** ID of the pending fetch of committed entries to apply locally; 0 if none. */
   ownFetchId: number;
-  /** Committed entries that were fetched and follow `log.handedOut`. */
+  /** Committed entries fetched from the store, starting after `log.handedOut`. */
   fetchedCommitted: readonly Entry[];
 }
 
 export function createCore(options: RaftOptions): Core {
   const { hardState, snapshot, applied } = options;
   const log = new RaftLog({ snapshot, stored: options.stored, commit: hardState.commit, applied });
-  // The store may keep more at hand than this core keeps in memory.
+  // The tail loaded by the store may exceed the in-memory limit.
   log.evict(options.limits.tailBytesMax);
   const membershipIndex = options.membershipIndex ?? applied;
   const lease = options.lease === undefined ? undefined : new Lease(options.lease);
@@ -178,12 +187,15 @@ export function inflightsMax(core: Core): InflightsMax {
   return { messages: core.limits.inflightMessagesMax, bytes: core.limits.inflightBytesMax };
 }
 
-/** With leases: it may have promised a leader, of whatever term, not to vote for another before an election timeout has passed. */
+/**
+ * Returns true if leases are enabled and a leader of any term may still hold one. The node must not vote until an
+ * election timeout has passed.
+ */
 export function isBoundByLease(core: Core): boolean {
   return core.lease !== undefined && core.leaderElapsed < core.electionTicks;
 }
 
-/** Only a voter campaigns or counts: a learner, a removed node and one that is being restored from a snapshot don't. */
+/** Returns true if this node may become leader: it is a voter and is not restoring a snapshot. */
 export function isPromotable(core: Core): boolean {
   return isVoter(core.voters, core.id) && !core.log.isRestoring;
 }

@@ -8,16 +8,22 @@ import type { KnownCommit, Message } from './types.ts';
 
 type MessageOf<Type extends Message['type']> = Extract<Message, { type: Type }>;
 
-/** How a campaign begins: with a pre-vote, at once, or at once on a leader's behalf, which others grant though they hear from that leader. */
+/**
+ * How a campaign starts: with a pre-vote, with a direct election, or as a leadership transfer, for which nodes vote
+ * even if they have an active leader.
+ */
 export type CampaignKind = 'pre-vote' | 'vote' | 'transfer';
 
-/** Campaigns, if this node may: it leads already, is no voter, must install a snapshot, or has a committed membership change before it otherwise. */
+/**
+ * Starts a campaign, unless the node is already leader, is not eligible to lead, has an unapplied membership change or
+ * is bound by a lease.
+ */
 export function campaign(core: Core, kind: CampaignKind): void {
   if (core.role === 'leader' || !isPromotable(core) || hasUnappliedMembership(core) || !core.isElectable()) return;
   if (kind !== 'transfer' && isBoundByLease(core)) return;
   if (kind === 'pre-vote') {
     becomePreCandidate(core);
-    // A pre-vote promises nothing, so its own yes needs no disk.
+    // Pre-votes are not binding, so the node counts its own without persisting it.
     core.votes.set(core.id, true);
     requestVotes(core, kind);
     countVotes(core);
@@ -36,7 +42,7 @@ function requestVotes(core: Core, kind: CampaignKind): void {
   const term = kind === 'pre-vote' ? Term(core.term + 1) : core.term;
   const { id: from, log } = core;
   const { lastIndex, lastTerm } = log;
-  // A learner has no vote, but may be the only one left that heard how far the log is committed, and tells it.
+  // Learners' votes do not count, but their replies carry the commit index, which no remaining voter may know.
   const learners = kind === 'pre-vote' ? core.membership.learners : [];
   for (const to of new Set([...core.voters.incoming, ...core.voters.outgoing, ...learners])) {
     if (to !== from) core.messages.push({ type, from, to, term, lastIndex, lastTerm, transfer: kind === 'transfer' });
@@ -44,8 +50,8 @@ function requestVotes(core: Core, kind: CampaignKind): void {
 }
 
 /**
- * A committed membership change that has not taken effect here yet: the votes would be counted over the wrong members.
- * Entries that aren't in memory might be such changes, until they are handed out.
+ * Returns true if a committed membership change may be unapplied, in which case an election would use the wrong voters.
+ * Unapplied entries that are not in memory are assumed to be membership changes.
  */
 function hasUnappliedMembership(core: Core): boolean {
   const { log } = core;
@@ -58,7 +64,10 @@ function hasUnappliedMembership(core: Core): boolean {
   return false;
 }
 
-/** Grants a vote if the candidate's log is at least as good and this node is free to (Raft §5.2, §5.4.1). The reply waits for the disk. */
+/**
+ * Grants the vote if this node can still vote and the candidate's log is at least as up to date (Raft §5.2, §5.4.1).
+ * The reply is sent after the vote is durable.
+ */
 export function handleVote(core: Core, request: MessageOf<'vote' | 'pre-vote'>): void {
   const isFree =
     core.vote === request.from ||
@@ -66,7 +75,7 @@ export function handleVote(core: Core, request: MessageOf<'vote' | 'pre-vote'>):
     (request.type === 'pre-vote' && request.term > core.term);
   const isGranted = isFree && core.log.isUpToDate(request.lastIndex, request.lastTerm);
   const type = request.type === 'vote' ? 'vote-reply' : 'pre-vote-reply';
-  // A grant answers in the term that was asked about, which for a pre-vote isn't this node's; a refusal tells this node's.
+  // A grant carries the request's term, which for a pre-vote is a future term. A rejection carries this node's term.
   const term = isGranted ? request.term : core.term;
   const known = { commit: core.log.commit, commitTerm: core.log.termAt(core.log.commit) ?? Term(0) };
   core.messagesAfterPersist.push({ type, from: core.id, to: request.from, term, rejected: !isGranted, ...known });
@@ -76,7 +85,7 @@ export function handleVote(core: Core, request: MessageOf<'vote' | 'pre-vote'>):
   }
 }
 
-/** Counts an answer to this node's own request; the first answer of each node counts. */
+/** Records a vote or pre-vote reply. Only the first reply from each node counts. */
 export function handleVoteReply(core: Core, reply: MessageOf<'vote-reply' | 'pre-vote-reply'>): void {
   learnCommit(core, reply);
   const awaited = {
@@ -90,13 +99,16 @@ export function handleVoteReply(core: Core, reply: MessageOf<'vote-reply' | 'pre
   countVotes(core);
 }
 
-/** An entry that is committed there is committed here too, if this log holds it: then all before it is the same (Raft §5.3). */
+/**
+ * Adopts a peer's commit index if the local log contains that entry. By Log Matching, all earlier entries also match
+ * (Raft §5.3).
+ */
 function learnCommit(core: Core, { commit, commitTerm }: KnownCommit): void {
   if (commit !== undefined && commitTerm !== undefined && core.log.matches(commit, commitTerm))
     core.log.commitTo(commit);
 }
 
-/** Batches up to `sequence` are durable: with them, perhaps, this candidate's vote for itself. */
+/** Counts the candidate's own vote if it is in a batch up to `sequence`, which is now durable. */
 export function ownVotePersisted(core: Core, sequence: number): void {
   if (core.role !== 'candidate' || core.voteSequence === 0 || core.voteSequence > sequence) return;
   core.voteSequence = 0;
@@ -111,8 +123,8 @@ function countVotes(core: Core): void {
   } else if (result === 'won' && core.role === 'pre-candidate') {
     startElection(core, 'vote');
   } else if (result === 'won' && core.votes.has(core.id)) {
-    // Its own vote must be durable even if the others' suffice: a node that led a term, crashed and forgot it could be elected
-    // by the same voters again, and would give other entries the places that it had given away in its first life.
+    // The candidate's own vote must be durable even if the others form a quorum. Otherwise it could crash, win the same
+    // term again, and write different entries at the same indexes.
     becomeLeader(core);
   }
 }
@@ -123,15 +135,16 @@ function becomeLeader(core: Core): void {
   core.leader = core.id;
   const next = LogIndex(core.log.lastIndex + 1);
   core.progress = progressOf(core.membership, { known: new Map(), next, max: inflightsMax(core) });
-  // Until these have taken effect here, no membership change is proposed: one of them may be one.
+  // Any existing entry may be a membership change, so block new changes until all are applied.
   core.pendingMembershipIndex = core.log.lastIndex;
   acknowledgeOwn(core);
   core.progress.get(core.id)?.becomeReplicate();
-  // Only an entry of its own term shows a leader what is committed (Raft §5.4.2, §8). Empty, so that no limit can refuse it.
+  // A leader learns the commit index by committing an entry in its own term (Raft §5.4.2, §8). The entry is empty so
+  // that no size limit rejects it.
   appendOwn(core, [new Uint8Array(0)], 'noop');
 }
 
-/** Every election timeout: a leader that a quorum was not heard from since the last time steps down. */
+/** Makes the leader step down unless a quorum has been active since the last check. Runs once per election timeout. */
 export function checkQuorum(core: Core): void {
   const isHeard = (node: NodeId): boolean => node === core.id || (core.progress.get(node)?.isRecentlyActive ?? false);
   if (voteResult(core.voters, isHeard) !== 'won') {

@@ -10,7 +10,7 @@ const sentBy = (cluster: TestCluster, id: number, type: Message['type']): readon
   cluster.sent.filter((message) => message.from === id && message.type === type);
 
 describe('an election', () => {
-  test('gives one leader, whom all know', () => {
+  test('elects one leader that all nodes recognize', () => {
     const cluster = new TestCluster([1, 2, 3]);
     cluster.tick(40);
     const [leader, ...others] = leadersOf(cluster);
@@ -18,7 +18,7 @@ describe('an election', () => {
     expect([1, 2, 3].map((id) => cluster.raft(id).leader)).toEqual([leader, leader, leader]);
   });
 
-  test('of a single node needs only its own disk', () => {
+  test('in a single-node cluster waits only for the local disk', () => {
     const cluster = new TestCluster([1]);
     cluster.node(1).isDiskSlow = true;
     cluster.raft(1).campaign();
@@ -32,7 +32,7 @@ describe('an election', () => {
     expect(cluster.raft(1).commit).toBe(1);
   });
 
-  test('is not won by the others’ votes before its own is durable', () => {
+  test('is not won until the candidate’s own vote is durable', () => {
     const cluster = new TestCluster([1, 2, 3]);
     cluster.node(1).isDiskSlow = true;
     cluster.raft(1).campaign();
@@ -42,7 +42,7 @@ describe('an election', () => {
     expect(cluster.raft(1).role).toBe('leader');
   });
 
-  test('is not won by one voter’s answer given three times', () => {
+  test('ignores duplicate votes from one voter', () => {
     const cluster = new TestCluster([1, 2, 3, 4, 5], { preVote: false });
     cluster.raft(1).campaign();
     cluster.turn(1);
@@ -51,7 +51,7 @@ describe('an election', () => {
     expect(cluster.raft(1).role).toBe('candidate');
   });
 
-  test('is not won by an answer of an earlier term', () => {
+  test('ignores votes from an earlier term', () => {
     const cluster = new TestCluster([1, 2, 3], { preVote: false });
     for (let times = 0; times < 2; times += 1) {
       cluster.raft(1).campaign();
@@ -61,7 +61,7 @@ describe('an election', () => {
     expect(cluster.raft(1)).toMatchObject({ role: 'candidate', term: 2 });
   });
 
-  test('that ties is decided by the timeouts, drawn anew', () => {
+  test('resolves a split vote through randomized timeouts', () => {
     const cluster = new TestCluster([1, 2]);
     cluster.tick(200);
     expect(leadersOf(cluster)).toHaveLength(1);
@@ -92,7 +92,7 @@ describe('a vote', () => {
     expect(cluster.node(2).disk.hardState).toMatchObject({ term: 1, vote: 1 });
   });
 
-  test('is given once in a term, over a restart too', () => {
+  test('is granted once per term, even across a restart', () => {
     const cluster = new TestCluster([1, 2, 3], { preVote: false });
     cluster.partition([1, 2], [3]);
     cluster.drops = (message) => message.type === 'vote-reply';
@@ -112,7 +112,7 @@ describe('a vote', () => {
     expect(sentBy(cluster, 2, 'vote-reply').at(-1)).toMatchObject({ to: 3, rejected: true });
   });
 
-  test('is refused while a leader is heard from, without an answer', () => {
+  test('request is ignored while the leader is active', () => {
     const cluster = new TestCluster([1, 2, 3], { preVote: false });
     cluster.elect(1);
     cluster.raft(3).campaign();
@@ -121,7 +121,7 @@ describe('a vote', () => {
     expect(cluster.raft(2).term).toBe(1);
   });
 
-  test('is given by a learner that is asked: it may have been promoted without knowing yet', () => {
+  test('is granted by a learner, which may not know yet that it was promoted', () => {
     const cluster = new TestCluster([]);
     cluster.add(1, { membership: membershipOf([1, 2]) });
     cluster.add(2, { membership: membershipOf([1], [2]) });
@@ -130,7 +130,7 @@ describe('a vote', () => {
 });
 
 describe('a pre-vote', () => {
-  test('changes nobody’s term, vote or timer', () => {
+  test('does not change any term, vote or election timer', () => {
     const cluster = new TestCluster([1, 2, 3]);
     cluster.partition([1]);
     for (let times = 0; times < 5; times += 1) {
@@ -153,7 +153,7 @@ describe('a pre-vote', () => {
     expect(ticked).toMatchObject({ term: 0, vote: 0, electionElapsed: 7 });
   });
 
-  test('keeps a node that was cut off from disturbing the leader', () => {
+  test('prevents a rejoining node from disrupting the leader', () => {
     const cluster = new TestCluster([1, 2, 3]);
     cluster.elect(1);
     cluster.partition([1, 2], [3]);
@@ -164,7 +164,7 @@ describe('a pre-vote', () => {
     expect(cluster.raft(3)).toMatchObject({ role: 'follower', term: 1, leader: 1 });
   });
 
-  test('that is refused in a later term makes the asker enter that term', () => {
+  test('rejection with a higher term advances the pre-candidate’s term', () => {
     const cluster = new TestCluster([1, 2]);
     cluster.raft(1).campaign();
     cluster.raft(1).step({ type: 'pre-vote-reply', from: NodeId(2), to: NodeId(1), term: Term(5), rejected: true });
@@ -173,7 +173,7 @@ describe('a pre-vote', () => {
 });
 
 describe('check-quorum', () => {
-  test('a leader that hears from nobody steps down within two timeouts', () => {
+  test('an isolated leader steps down within two election timeouts', () => {
     const cluster = new TestCluster([1, 2, 3]);
     cluster.elect(1);
     cluster.partition([1]);
@@ -181,7 +181,7 @@ describe('check-quorum', () => {
     expect(cluster.raft(1)).toMatchObject({ role: 'follower', leader: 0 });
   });
 
-  test('a leader that can send but not hear makes way for another', () => {
+  test('a leader that can send but not receive is replaced', () => {
     const cluster = new TestCluster([1, 2, 3]);
     cluster.elect(1);
     cluster.drops = (message) => message.to === 1;
@@ -190,7 +190,7 @@ describe('check-quorum', () => {
     expect(cluster.raft(1).role).not.toBe('leader');
   });
 
-  test('nodes 4 and 5 that each reach one other do not unseat anybody', () => {
+  test('partially connected nodes do not disrupt the leader', () => {
     const cluster = new TestCluster([1, 2, 3, 4, 5]);
     const links = ['1-2', '1-3', '2-3', '2-4', '3-5'];
     cluster.drops = ({ from, to }) => !links.includes(from < to ? `${from}-${to}` : `${to}-${from}`);
@@ -203,8 +203,8 @@ describe('check-quorum', () => {
   });
 });
 
-describe('a node stuck in a later term', () => {
-  test('is taken in: the leader learns of the term and is elected again', () => {
+describe('a node stuck in a higher term', () => {
+  test('rejoins after the leader learns its term and a new election is held', () => {
     const cluster = new TestCluster([]);
     for (const id of [1, 2]) cluster.add(id, { membership: membershipOf([1, 2, 3]) });
     cluster.add(3, {
@@ -221,8 +221,8 @@ describe('a node stuck in a later term', () => {
   });
 });
 
-describe('a node that may not lead', () => {
-  test('asks its host once for each timeout, and stops following a silent leader', () => {
+describe('a node that is not electable', () => {
+  test('calls isElectable once per timeout and forgets an unresponsive leader', () => {
     let asked = 0;
     const cluster = new TestCluster([1, 2, 3]);
     const vetoed = cluster.add(3, { membership: membershipOf([1, 2, 3]), isElectable: () => (asked += 1) === 0 });
@@ -238,7 +238,7 @@ describe('a node that may not lead', () => {
     expect(asked).toBe(2);
   });
 
-  test('gives its vote to those who may, however long it was vetoed', () => {
+  test('still votes for other nodes', () => {
     const cluster = new TestCluster([1, 2]);
     cluster.add(3, { membership: membershipOf([1, 2, 3]), isElectable: () => false });
     for (const id of [1, 2]) cluster.add(id, { membership: membershipOf([1, 2, 3]) });
@@ -257,8 +257,8 @@ describe('a node that may not lead', () => {
   });
 });
 
-describe('a transfer of leadership', () => {
-  test('moves it at once to a voter that has the whole log, without a pre-vote', () => {
+describe('a leadership transfer', () => {
+  test('to an up-to-date voter completes immediately, without a pre-vote', () => {
     const cluster = new TestCluster([1, 2, 3]);
     cluster.elect(1);
     cluster.raft(1).transferLeader(NodeId(3));
@@ -283,7 +283,7 @@ describe('a transfer of leadership', () => {
     expect(cluster.node(3).values).toEqual(['x', 'y']);
   });
 
-  test('is given up after an election timeout, and proposals are taken again', () => {
+  test('is aborted after an election timeout, and proposals resume', () => {
     const cluster = new TestCluster([1, 2, 3]);
     cluster.elect(1);
     cluster.drops = (message) => message.to === 3;
@@ -294,7 +294,7 @@ describe('a transfer of leadership', () => {
     expect(cluster.raft(1).propose([dataOf('x')]).kind).toBe('appended');
   });
 
-  test('to itself, a learner, a stranger, or from a follower does nothing', () => {
+  test('is ignored on a follower or if the target is the leader, a learner or a non-member', () => {
     const cluster = new TestCluster([]);
     for (const id of [1, 2, 3]) cluster.add(id, { membership: membershipOf([1, 2], [3]) });
     cluster.elect(1);
@@ -316,7 +316,7 @@ describe('messages', () => {
     expect(cluster.raft(1).hasReady()).toBe(false);
   });
 
-  test('from a node that is no member are not counted', () => {
+  test('from non-members do not count as votes', () => {
     const cluster = new TestCluster([1, 2, 3], { preVote: false });
     cluster.raft(1).campaign();
     cluster.settle([1]);

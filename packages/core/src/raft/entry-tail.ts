@@ -2,7 +2,7 @@ import { LogIndex } from '@lockstep/contract/ids';
 import { entryOverheadBytes } from './limits.ts';
 import type { Entry } from './types.ts';
 
-/** Evicted slots at the front of the array are given back once there are this many: moving the rest is then rare. */
+/** Minimum number of evicted slots before the array is shrunk, to amortize the cost of copying. */
 const compactSlotsMin = 1024;
 
 export interface Slice {
@@ -13,7 +13,7 @@ export interface Slice {
 /** The newest entries of the log, held in memory: everything from `firstIndex` to the log's last index. */
 export class EntryTail {
   #entries: (Entry | undefined)[] = [];
-  /** Slots before it are evicted, and empty. */
+  /** Array position of the first entry. Earlier slots have been evicted. */
   #head = 0;
   #firstIndex: LogIndex;
   #bytes = 0;
@@ -23,7 +23,7 @@ export class EntryTail {
     this.#firstIndex = nextIndex;
   }
 
-  /** The first index held; one past the log's last index when none is. */
+  /** Index of the first entry in memory, or the log's last index + 1 if there is none. */
   get firstIndex(): LogIndex {
     return this.#firstIndex;
   }
@@ -48,7 +48,10 @@ export class EntryTail {
     return index < this.#firstIndex ? undefined : this.#entries[this.#head + index - this.#firstIndex];
   }
 
-  /** Entries from `from` (held) to before `until`, cut at `bytesMax` but never fewer than one. */
+  /**
+   * Returns the entries in [from, until), limited to `bytesMax` but always including the first. `from` must be in
+   * memory.
+   */
   slice(range: { readonly from: LogIndex; readonly until: LogIndex; readonly bytesMax: number }): Slice {
     const entries: Entry[] = [];
     let bytes = 0;
@@ -70,17 +73,17 @@ export class EntryTail {
       const entry = this.#entries.pop();
       if (entry !== undefined) this.#bytes -= sizeOf(entry);
     }
-    // Everything held was after `index`: what comes next takes its place.
+    // The truncation point precedes all entries in memory, so restart the tail at `index`.
     if (this.nextIndex > index) this.reset(index);
   }
 
-  /** Evicts the oldest entries up to `limit`, as long as more than `bytesMax` are held. */
+  /** Evicts the oldest entries until at most `bytesMax` bytes remain, but none after index `limit`. */
   evict(limit: LogIndex, bytesMax: number): void {
     while (this.#bytes > bytesMax && this.#firstIndex <= limit && this.#head < this.#entries.length) this.#evictFirst();
     this.#giveBack();
   }
 
-  /** Forgets everything up to and including `index`. */
+  /** Discards all entries up to and including `index`. */
   dropThrough(index: LogIndex): void {
     while (this.#firstIndex <= index && this.#head < this.#entries.length) this.#evictFirst();
     if (this.#firstIndex <= index) this.reset(LogIndex(index + 1));

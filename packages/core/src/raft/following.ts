@@ -7,12 +7,15 @@ type MessageOf<Type extends Message['type']> = Extract<Message, { type: Type }>;
 
 const noHint = { hintIndex: LogIndex(0), hintTerm: Term(0) };
 
-/** Takes the leader's entries, or says where the logs can agree at the latest. The reply waits until the entries are durable. */
+/**
+ * Appends the leader's entries, or rejects them with a hint at the last index that may match. The reply is sent after
+ * the entries are durable.
+ */
 export function handleAppend(core: Core, append: MessageOf<'append'>): void {
   const { log } = core;
   const { prevIndex, prevTerm, entries } = append;
   if (prevIndex < log.commit) {
-    // An old message: what is committed matches, without looking.
+    // The message is stale. Committed entries always match the leader's, so acknowledge the commit index.
     replyAppended(core, append, log.commit);
     return;
   }
@@ -26,13 +29,17 @@ export function handleAppend(core: Core, append: MessageOf<'append'>): void {
   }
   requireContiguous(append);
   log.merge(entries);
-  // Never more than this message has shown to match: the rest of the log may be another leader's (Raft figure 2, receiver's rule 5).
+  // Commit only entries that this message proved to match. Later ones may come from another leader (Raft figure 2,
+  // AppendEntries rule 5).
   const matched = LogIndex(prevIndex + entries.length);
   log.commitTo(append.commit < matched ? append.commit : matched);
   replyAppended(core, append, matched);
 }
 
-/** Hints at the last place where the logs can agree, so that the leader need not try every index (etcd's two-sided search). */
+/**
+ * Rejects an append with a hint at the last index that may match, so that the leader need not probe every index (etcd's
+ * `findConflictByTerm`).
+ */
 function refuseAppend(core: Core, { from: to, prevIndex: index, prevTerm }: MessageOf<'append'>): void {
   const { id: from, term, log } = core;
   const hint = log.lastAtMost(index < log.lastIndex ? index : log.lastIndex, prevTerm);
@@ -41,8 +48,8 @@ function refuseAppend(core: Core, { from: to, prevIndex: index, prevTerm }: Mess
 }
 
 /**
- * Knows of no voter: it has joined a cluster whose founding membership is in no entry. It can't take the log from its beginning,
- * since every change in it would be made to nothing: the leader sees the refusal at 0, and sends a snapshot.
+ * Returns true if this node has no membership yet. The initial membership is not in the log, so a joining node cannot
+ * replay the log from the start. It rejects the append at index 0, which makes the leader send a snapshot.
  */
 function isNewcomer(core: Core): boolean {
   return core.membership.voters.length === 0;
@@ -55,8 +62,10 @@ export function handleHeartbeat(core: Core, heartbeat: MessageOf<'heartbeat'>): 
 }
 
 /**
- * The host has the contents of this snapshot: the log begins after it from now on, and everything that was not committed is
- * forgotten. Never one at or before the commit index, nor one whose membership leaves this node out; one whose position is in the log already only moves the commit index.
+ * Replaces the log with a snapshot whose contents the driver has already received.
+ *
+ * The snapshot is ignored if it is at or before the commit index, or if its membership excludes this node. If the log
+ * already contains its last entry, only the commit index advances.
  */
 export function handleSnapshot(core: Core, snapshot: MessageOf<'snapshot'>): void {
   const { log } = core;

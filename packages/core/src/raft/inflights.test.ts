@@ -2,8 +2,8 @@ import { LogIndex } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
 import { Inflights } from './inflights.ts';
 
-describe('messages in flight', () => {
-  test('one more than the bound is refused', () => {
+describe('Inflights', () => {
+  test('throws when the message limit is exceeded', () => {
     const inflights = new Inflights({ messages: 2, bytes: 1000 });
     inflights.add(LogIndex(1), 1);
     expect(inflights.isFull).toBe(false);
@@ -12,7 +12,7 @@ describe('messages in flight', () => {
     expect(() => inflights.add(LogIndex(3), 1)).toThrow('full');
   });
 
-  test('bytes at the bound are full, and the last message may pass it', () => {
+  test('lets only the last message exceed the byte limit', () => {
     const inflights = new Inflights({ messages: 100, bytes: 10 });
     inflights.add(LogIndex(1), 9);
     expect(inflights.isFull).toBe(false);
@@ -22,7 +22,7 @@ describe('messages in flight', () => {
     expect(inflights).toMatchObject({ isFull: false, bytes: 0, count: 0 });
   });
 
-  test('an acknowledgement frees what it covers, and nothing after', () => {
+  test('frees only messages up to the acknowledged index', () => {
     const inflights = new Inflights({ messages: 20, bytes: 1000 });
     for (let index = 1; index <= 20; index += 1) inflights.add(LogIndex(index * 10), 1);
     inflights.freeUpTo(LogIndex(55));
@@ -31,7 +31,7 @@ describe('messages in flight', () => {
     expect(inflights.count).toBe(15);
   });
 
-  test('the ring goes round for ever', () => {
+  test('wraps around its ring buffer', () => {
     const inflights = new Inflights({ messages: 3, bytes: 1000 });
     for (let index = 1; index <= 100; index += 1) {
       inflights.add(LogIndex(index), 2);

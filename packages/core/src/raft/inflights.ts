@@ -6,8 +6,8 @@ export interface InflightsMax {
 }
 
 /**
- * The append messages with entries that one peer still owes an answer for, in the order they were sent: a ring that grows
- * up to its bound. `bytes` may be passed by the last message added, never by more than one.
+ * Tracks the unacknowledged non-empty appends to one peer, in send order, in a ring buffer that grows up to the message
+ * limit. Only the last message added may exceed the byte limit.
  */
 export class Inflights {
   readonly #max: InflightsMax;
@@ -33,7 +33,7 @@ export class Inflights {
     return this.#count >= this.#max.messages || this.#bytes >= this.#max.bytes;
   }
 
-  /** Records a message whose last entry is `lastIndex`. Indexes only go up; adding to a full ring is a fault of the caller. */
+  /** Records a message whose last entry is `lastIndex`. Indexes must increase. Throws if the window is full. */
   add(lastIndex: LogIndex, bytes: number): void {
     if (this.isFull) throw new Error('inflights are full: no more entries may be sent to this peer');
     if (this.#count === this.#lastIndexes.length) this.#grow();
@@ -44,7 +44,7 @@ export class Inflights {
     this.#bytes += bytes;
   }
 
-  /** Forgets every message whose last entry is at or before `index`. */
+  /** Frees every message whose last entry is at or before `index`. */
   freeUpTo(index: LogIndex): void {
     while (this.#count > 0) {
       const last = this.#lastIndexes[this.#start];

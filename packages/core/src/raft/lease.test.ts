@@ -7,7 +7,7 @@ import type { Message } from './types.ts';
 const electionTicks = 10;
 const lengthMs = 90;
 
-/** Ticks are ten milliseconds apart here. */
+/** A test cluster with a clock that advances 10 ms per tick. */
 class Timed {
   nowMs = 0;
   readonly cluster: TestCluster;
@@ -33,7 +33,7 @@ class Timed {
   }
 }
 
-/** A cluster that has elected somebody and runs for a while. */
+/** Creates a cluster and runs it long enough to elect a leader. */
 function running(voters: readonly number[]): Timed & { readonly first: number } {
   const timed = new Timed(voters);
   timed.tick(4 * electionTicks);
@@ -42,7 +42,7 @@ function running(voters: readonly number[]): Timed & { readonly first: number } 
 }
 
 describe('there is no lease', () => {
-  test('where it was not asked for', () => {
+  test('unless leases are enabled', () => {
     const cluster = new TestCluster([1, 2, 3]);
     cluster.elect(1);
     cluster.tick(5);
@@ -54,7 +54,7 @@ describe('there is no lease', () => {
     for (const id of [1, 2, 3]) if (id !== timed.first) expect(timed.leaseOf(id)).toBeUndefined();
   });
 
-  test('once a quorum has been silent for its length, counted from the sending', () => {
+  test('once the lease duration has passed since the last acknowledged heartbeat was sent', () => {
     const timed = running([1, 2, 3]);
     timed.cluster.partition([timed.first]);
     timed.nowMs += lengthMs - 1;
@@ -63,7 +63,7 @@ describe('there is no lease', () => {
     expect(timed.leaseOf(timed.first)).toBeUndefined();
   });
 
-  test('by an answer that came late: the lease counts from when its heartbeat was sent', () => {
+  test('from a heartbeat reply that arrives after the lease duration', () => {
     const timed = running([1, 2, 3]);
     const held: Message[] = [];
     timed.cluster.drops = (message) => message.type === 'heartbeat-reply' && held.push(message) > 0;
@@ -78,7 +78,7 @@ describe('there is no lease', () => {
     expect(timed.leaseOf(timed.first)).toBeUndefined();
   });
 
-  test('before an entry of its own term is committed', () => {
+  test('before the leader commits an entry in its term', () => {
     const timed = new Timed([1, 2, 3]);
     timed.cluster.drops = (message) => message.type === 'append';
     timed.tick(4 * electionTicks);
@@ -86,7 +86,7 @@ describe('there is no lease', () => {
     expect(timed.leaseOf(timed.leader)).toBeUndefined();
   });
 
-  test('once leadership is being handed over, and not again in this term: the other may be told late', () => {
+  test('for the rest of the term after a leadership transfer starts', () => {
     const timed = running([1, 2, 3]);
     const to = [1, 2, 3].find((id) => id !== timed.first) ?? 0;
     timed.cluster.drops = (message) => message.type === 'timeout-now';
@@ -117,23 +117,23 @@ describe('there is no lease', () => {
 });
 
 describe('a lease', () => {
-  test('is at the commit index', () => {
+  test('allows reads at the commit index', () => {
     const timed = running([1, 2, 3]);
     timed.cluster.raft(timed.first).propose([dataOf('a')]);
     timed.cluster.settle();
     expect(timed.leaseOf(timed.first)).toBe(2);
   });
 
-  test('is held by a lone voter', () => {
+  test('is held by a single voter', () => {
     const timed = running([1]);
     expect(timed.leaseOf(1)).toBe(1);
   });
 
-  test('lasts longer than any member is free to vote: one that restarts waits an election timeout first', () => {
+  test('expires before a restarted member votes', () => {
     const timed = running([1, 2, 3]);
     const { cluster, first } = timed;
     const [near = 0, far = 0] = [1, 2, 3].filter((id) => id !== first);
-    // `far` is cut off and its timer has run out; `near`, which has just heard the leader, restarts and remembers nothing of it.
+    // `far` is isolated and has timed out. `near` restarts right after a heartbeat and loses track of the leader.
     cluster.partition([first, near]);
     timed.tick(3 * electionTicks);
     cluster.node(near).crash();
@@ -151,12 +151,12 @@ describe('a lease', () => {
     expect([near, far]).toContain(timed.leader);
   });
 
-  test('holds against a later term that a member met on its way: its promise is to any leader', () => {
+  test('still prevents a member from voting after it moves to a higher term', () => {
     const timed = running([1, 2, 3]);
     const { cluster, first } = timed;
     const [near = 0, far = 0] = [1, 2, 3].filter((id) => id !== first);
     const term = cluster.raft(first).term;
-    // An old answer of a later term makes `near` forget its leader at once.
+    // A delayed reply with a higher term makes `near` forget its leader immediately.
     cluster.node(near).raft.forgetLeader();
     cluster.send({
       type: 'append-reply',
@@ -186,8 +186,8 @@ describe('a lease', () => {
   });
 });
 
-describe('the record of what was sent', () => {
-  test('keeps no more than what can still be of use', () => {
+describe('lease heartbeat tracking', () => {
+  test('discards expired heartbeats', () => {
     let nowMs = 0;
     const lease = new Lease({ nowMs: () => nowMs, lengthMs: 10 });
     for (let position = 1; position <= 1000; position += 1) {

@@ -1,9 +1,11 @@
 export interface LeaseOptions {
-  /** A monotonic clock, of which only differences mean anything. It must not stand still while the machine does: no lease on machines that are suspended. */
+  /**
+   * Monotonic clock, in milliseconds. Leases are unsafe if it can pause, for example while the machine is suspended.
+   */
   readonly nowMs: () => number;
   /**
-   * How long a lease lasts from the instant at which its heartbeat was sent. Less than the shortest time in which any member's clock
-   * counts `electionTicks - 1` ticks: a member that has just ticked when a leader is heard refuses others its vote for that long.
+   * Lease duration, measured from when the heartbeat was sent. Must be shorter than `electionTicks - 1` ticks on the
+   * fastest member's clock, which is the minimum time that a member withholds its vote after a heartbeat.
    */
   readonly lengthMs: number;
 }
@@ -14,15 +16,18 @@ interface Sent {
 }
 
 /**
- * A leader's lease (Ongaro's thesis §6.4.1): while it is held, no other leader can have been elected, so reads need no quorum. It is
- * counted from when the heartbeats were *sent* that a quorum echoed. It holds only if every member keeps a lease too: then each of
- * them refuses its vote, in whatever term, for a whole election timeout after it heard a leader, or after it started (it can't know
- * what it heard before). Once the leader has asked another to take over, there is no lease until the term ends: that candidate is
- * granted votes all the same, and the request may arrive late.
+ * A leader lease (Raft thesis §6.4.1). While it is held, no other leader can exist, so reads need no quorum. It runs
+ * from the send time of the latest heartbeat that a quorum acknowledged.
+ *
+ * All members must enable leases. Each then withholds its vote, in any term, for an election timeout after startup or a
+ * message from a leader.
+ *
+ * A leadership transfer disables the lease for the rest of the term, because the transferee bypasses that rule and the
+ * request may reach it late.
  */
 export class Lease {
   readonly #options: LeaseOptions;
-  /** At most one for each millisecond of a lease's length. */
+  /** Unacknowledged heartbeats, at most one per millisecond of the lease duration. */
   #sent: Sent[] = [];
   #untilMs = Number.NEGATIVE_INFINITY;
   #isGivenUp = false;
@@ -35,11 +40,11 @@ export class Lease {
     return !this.#isGivenUp && this.#options.nowMs() < this.#untilMs;
   }
 
-  /** Heartbeats with `position`, a new one, are about to leave. */
+  /** Records the send time of the heartbeats that carry the new `position`. */
   sending(position: number): void {
     const sentMs = this.#options.nowMs();
     const last = this.#sent.at(-1);
-    // Counted as if they had left with the ones just before.
+    // Heartbeats sent within 1 ms of the previous ones share their timestamp.
     if (last !== undefined && sentMs - last.sentMs < 1) return;
     const isFresh = (sent: Sent): boolean => sent.sentMs + this.#options.lengthMs > sentMs;
     const stale = this.#sent.findIndex(isFresh);
@@ -47,7 +52,7 @@ export class Lease {
     this.#sent.push({ position, sentMs });
   }
 
-  /** A quorum has echoed `position`, or a later one. */
+  /** Extends the lease after a quorum has acknowledged the heartbeat at `position` or a later one. */
   echoed(position: number): void {
     const at = this.#sent.findLastIndex((sent) => sent.position <= position);
     const sent = this.#sent[at];
@@ -56,18 +61,18 @@ export class Lease {
     this.#sent.splice(0, at + 1);
   }
 
-  /** What was echoed before counts no more: the voters have changed. */
+  /** Ends the current lease and discards pending heartbeats. Called when the voters change. */
   drop(): void {
     this.#sent = [];
     this.#untilMs = Number.NEGATIVE_INFINITY;
   }
 
-  /** For the rest of this term. */
+  /** Disables the lease for the rest of the term. */
   giveUp(): void {
     this.#isGivenUp = true;
   }
 
-  /** Another term or role begins. */
+  /** Resets the lease for a new term or role. */
   reset(): void {
     this.drop();
     this.#isGivenUp = false;

@@ -1,61 +1,73 @@
 const KiB = 1024;
 const MiB = 1024 * KiB;
 
-/** What every bound of the pure core is, for one node. The defaults below suit a cluster of up to nine nodes. */
+/** Resource limits of one Raft node. The defaults suit clusters of up to nine nodes. */
 export interface RaftLimits {
-  /** Entries of one append message, in bytes of data and `entryOverheadBytes` each. One entry is always sent, whatever its size. */
+  /**
+   * Maximum size of the entries in one append, including `entryOverheadBytes` for each. A single entry may exceed it.
+   */
   readonly appendBytesMax: number;
-  /** Append messages with entries that one peer may owe an answer for. */
+  /** Maximum unacknowledged non-empty appends per peer. */
   readonly inflightMessagesMax: number;
-  /** Bytes of entries that one peer may owe an answer for. */
+  /** Maximum bytes of unacknowledged entries per peer. */
   readonly inflightBytesMax: number;
-  /** Data of a leader's entries that are not yet applied; one proposal is always let through when nothing waits. */
+  /** Maximum data size of the leader's unapplied proposals. A proposal of any size is accepted if none is pending. */
   readonly uncommittedBytesMax: number;
-  /** Committed entries that one `ready()` hands out, in bytes; one entry is always handed out. */
+  /** Maximum bytes of committed entries returned by one `ready()` call. A single entry may exceed it. */
   readonly committedBytesPerReadyMax: number;
-  /** Reads that wait for a quorum; one more is dropped at once. */
+  /** Maximum reads waiting for quorum confirmation. Further reads are dropped. */
   readonly readsWaitingMax: number;
-  /** Entries kept in memory once they are durable and handed out, so that peers that are nearly caught up need no disk. */
+  /**
+   * Maximum bytes of durable, committed entries cached in memory, so that slightly lagging peers cause no disk reads.
+   */
   readonly tailBytesMax: number;
 }
 
 export const defaultRaftLimits: RaftLimits = {
-  /** One append must fit twice into a 4 MiB gRPC message. */
+  /** Two appends must fit in a 4 MiB gRPC message. */
   appendBytesMax: 1 * MiB,
-  /** Throughput is at most the window over the round trip: 256 messages hide 25 ms at ten thousand messages a second. */
+  /** A window of 256 messages sustains 10,000 messages per second at a round-trip time of 25 ms. */
   inflightMessagesMax: 256,
-  /** A peer that stops reading must not hold more of the leader's memory than this. */
+  /** Limits the leader memory that a stalled peer can consume. */
   inflightBytesMax: 16 * MiB,
-  /** Beyond it the disk or the quorum is slower than the clients: they are told to wait instead of filling memory. */
+  /** Applies backpressure to clients when the disk or the quorum cannot keep up. */
   uncommittedBytesMax: 64 * MiB,
-  /** The state machine takes this much in one turn before messages and ticks have theirs. */
+  /** Limits how long applying entries can delay messages and ticks. */
   committedBytesPerReadyMax: 4 * MiB,
-  /** Reads are a few words each; more waiting than this means that the quorum is gone. */
+  /** Pending reads use little memory. A backlog of this size means that the quorum is lost. */
   readsWaitingMax: 65_536,
   /** A follower that lags for a second at 16 MiB/s is still served from memory. */
   tailBytesMax: 16 * MiB,
 };
 
-/** Counted for each entry besides its data, so that empty entries are not free: index, term, type and length on the wire, and the object in memory. */
+/**
+ * Bytes added to each entry's size for its wire header and in-memory object, so that empty entries also count toward
+ * limits.
+ */
 export const entryOverheadBytes: number = 32;
 
-/** Voters and learners that one change may touch. Nine voters are the most that are of use; learners come one at a time. */
+/**
+ * Maximum steps in one membership change. Practical clusters have at most nine voters and add learners one at a time.
+ */
 export const membershipStepsMax: number = 32;
 
-/** Addresses and key pins of the nodes that one change touches. */
+/** Maximum size of a membership change's context, which holds the addresses and key pins of the affected nodes. */
 export const membershipContextBytesMax: number = 64 * KiB;
 
-/** Members in one roster: what a frame and the log hold in one list. */
+/** Maximum members in a roster. Matches the list limits of peer frames and the log store. */
 export const rosterMembersMax: number = 256;
 
-/** Removed nodes that are remembered; of more, the ones removed longest ago are forgotten: they hold no known key then, and are refused as strangers. */
+/**
+ * Maximum tombstones of removed nodes. The oldest are dropped first, and those nodes are then rejected as unknown
+ * peers.
+ */
 export const tombstonesMax: number = 256;
 
-/** Bytes of a member's name. */
+/** Maximum length of a member's name. */
 export const memberNameBytesMax: number = 64;
 
-/** Bytes of an address: a host name has at most 253, with room for a scheme and a port. */
+/** Maximum length of a member's address: a 253-byte host name plus scheme and port. */
 export const memberAddressBytesMax: number = 320;
 
-/** A pin is 64 hexadecimal digits. */
+/** Maximum length of a public key pin: a SHA-256 hash in hexadecimal. */
 export const memberPinBytesMax: number = 64;

@@ -16,17 +16,17 @@ const withContext = (bytes: number): MembershipChange => ({
   context: new Uint8Array(bytes),
 });
 
-describe('a membership entry is refused', () => {
+describe('rejects a membership entry', () => {
   const node7 = [0, 0, 0, 0, 0, 0, 0, 7];
   const cases: readonly (readonly [string, readonly number[], string])[] = [
-    ['that is empty', [], 'cut short'],
-    ['that ends in its head', [1, 0], 'cut short'],
-    ['that ends in a step', [1, 0, 1, 0, 0], 'cut short'],
-    ['of a later format', [2, 0, 0], 'format 2'],
+    ['that is empty', [], 'truncated'],
+    ['with a truncated header', [1, 0], 'truncated'],
+    ['with a truncated step', [1, 0, 1, 0, 0], 'truncated'],
+    ['in a newer format', [2, 0, 0], 'format 2'],
     ['with an unknown transition', [1, 3, 0], 'unknown transition 3'],
     ['with an unknown step', [1, 0, 1, 4, ...node7], 'unknown step 4'],
-    ['that names node 0', [1, 0, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0], 'node 0'],
-    ['that names a node of more than 53 bits', [1, 0, 1, 0, 0, 0x20, 0, 0, 0, 0, 0, 0], '53 bits'],
+    ['with node ID 0', [1, 0, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0], 'node 0'],
+    ['with a node ID above 53 bits', [1, 0, 1, 0, 0, 0x20, 0, 0, 0, 0, 0, 0], '53 bits'],
   ];
   for (const [claim, bytes, rule] of cases) {
     test(claim, () => {
@@ -37,7 +37,7 @@ describe('a membership entry is refused', () => {
     });
   }
 
-  test('with one step too many, both ways', () => {
+  test('with too many steps, when encoding and decoding', () => {
     expect(() => encodeMembershipChange(withSteps(membershipStepsMax + 1))).toThrow('steps');
     const bytes = Uint8Array.from([
       1,
@@ -48,21 +48,21 @@ describe('a membership entry is refused', () => {
     expect(() => decodeMembershipChange(bytes)).toThrow('steps');
   });
 
-  test('with one byte of context too many, both ways', () => {
+  test('with an oversized context, when encoding and decoding', () => {
     expect(() => encodeMembershipChange(withContext(membershipContextBytesMax + 1))).toThrow('context');
     expect(() =>
       decodeMembershipChange(Uint8Array.from([1, 0, 0, ...new Uint8Array(membershipContextBytesMax + 1)])),
     ).toThrow('context');
   });
 
-  test('to write when it names node 0', () => {
+  test('with node ID 0, when encoding', () => {
     const steps: readonly MembershipStep[] = [{ kind: 'remove', node: NodeId(0) }];
     expect(() => encodeMembershipChange({ transition: 'auto', steps, context: new Uint8Array(0) })).toThrow('node 0');
   });
 });
 
 describe('a membership entry', () => {
-  test('is read as it was written', () => {
+  test('round-trips', () => {
     const change: MembershipChange = {
       transition: 'joint-explicit',
       steps: [
@@ -84,7 +84,7 @@ describe('a membership entry', () => {
     expect(decodeMembershipChange(encodeMembershipChange(change))).toEqual(change);
   });
 
-  test('keeps its bytes for ever', () => {
+  test('has a stable encoding', () => {
     const change: MembershipChange = {
       transition: 'joint-implicit',
       steps: [{ kind: 'remove', node: NodeId(258) }],

@@ -4,8 +4,8 @@ import { membershipContextBytesMax, membershipStepsMax } from './limits.ts';
 import type { MembershipChange, MembershipStep } from './types.ts';
 
 /**
- * The data of a `membership` entry: format 1, transition, count of steps, each step's kind and node (8 bytes, big-endian), and
- * the context to the end. The log keeps it for ever: a later format takes the next number.
+ * Format version of `membership` entries. Layout: version, transition, step count, each step's kind and node ID (8
+ * bytes, big-endian), then the context. The layout is persisted, so any change needs a new version.
  */
 const format = 1;
 const headerBytes = 3;
@@ -13,7 +13,7 @@ const stepBytes = 9;
 const transitions = ['auto', 'joint-implicit', 'joint-explicit'] as const;
 const kinds = ['add-voter', 'add-learner', 'remove', 'update'] as const;
 
-/** Refuses more steps or context than the limits allow, and node 0. */
+/** Encodes a membership change. Throws `invalid-input` if it exceeds the step or context limit, or refers to node 0. */
 export function encodeMembershipChange(change: MembershipChange): Uint8Array {
   const { steps, context } = change;
   requireBounds(steps.length, context.length);
@@ -24,7 +24,7 @@ export function encodeMembershipChange(change: MembershipChange): Uint8Array {
   bytes[2] = steps.length;
   steps.forEach(({ kind, node }, at) => {
     const offset = headerBytes + at * stepBytes;
-    if (node === 0) throw refused('step names node 0, which is no node');
+    if (node === 0) throw refused('step names node 0, which is reserved');
     bytes[offset] = kinds.indexOf(kind);
     view.setBigUint64(offset + 1, BigInt(node));
   });
@@ -32,15 +32,18 @@ export function encodeMembershipChange(change: MembershipChange): Uint8Array {
   return bytes;
 }
 
-/** Refuses everything that `encodeMembershipChange` does not write. The context is a view of `bytes`. */
+/**
+ * Decodes a membership change. Throws `invalid-input` on malformed data. The returned context shares memory with
+ * `bytes`.
+ */
 export function decodeMembershipChange(bytes: Uint8Array): MembershipChange {
   const [version, transitionAt, count] = bytes;
-  if (version === undefined || transitionAt === undefined || count === undefined) throw refused('is cut short');
+  if (version === undefined || transitionAt === undefined || count === undefined) throw refused('is truncated');
   if (version !== format) throw refused(`has format ${version}, this version reads format ${format}`);
   const transition = transitions[transitionAt];
   if (transition === undefined) throw refused(`has an unknown transition ${transitionAt}`);
   const contextAt = headerBytes + count * stepBytes;
-  if (bytes.length < contextAt) throw refused('is cut short');
+  if (bytes.length < contextAt) throw refused('is truncated');
   requireBounds(count, bytes.length - contextAt);
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const steps: MembershipStep[] = [];
@@ -49,7 +52,7 @@ export function decodeMembershipChange(bytes: Uint8Array): MembershipChange {
     if (kind === undefined) throw refused(`has an unknown step ${view.getUint8(offset)}`);
     const node = view.getBigUint64(offset + 1);
     if (node === 0n || node > BigInt(Number.MAX_SAFE_INTEGER))
-      throw refused(`names node ${node}, not an id of 53 bits`);
+      throw refused(`names node ${node}; IDs must be nonzero and fit in 53 bits`);
     steps.push({ kind, node: NodeId(Number(node)) });
   }
   return { transition, steps, context: bytes.subarray(contextAt) };

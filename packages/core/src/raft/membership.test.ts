@@ -20,18 +20,18 @@ function changed(membership: Membership, by: MembershipChange): Membership {
   return outcome.membership;
 }
 
-describe('a membership change is refused', () => {
+describe('rejects a membership change', () => {
   const three = membershipOf([1, 2, 3]);
   const joint = changed(three, change('joint-explicit', add(4)));
   const cases: readonly (readonly [string, Membership, MembershipChange, string])[] = [
     ['that removes the last voter', membershipOf([1]), change('auto', remove(1)), 'at least one voter'],
     ['that makes the last voter a learner', membershipOf([1]), change('auto', learn(1)), 'at least one voter'],
-    ['that replaces all voters by none', three, change('auto', remove(1), remove(2), remove(3)), 'at least one voter'],
+    ['that removes all voters', three, change('auto', remove(1), remove(2), remove(3)), 'at least one voter'],
     ['in a joint configuration', joint, change('auto', add(5)), 'must be left'],
-    ['that is joint, in a joint configuration', joint, change('joint-implicit', add(5), add(6)), 'must be left'],
-    ['that leaves what is not joint', three, leave, 'only a joint configuration'],
+    ['that enters a joint configuration twice', joint, change('joint-implicit', add(5), add(6)), 'must be left'],
+    ['that leaves a non-joint configuration', three, leave, 'only a joint configuration'],
     [
-      'that makes a configuration without voters joint',
+      'that enters a joint configuration from an empty one',
       membershipOf([]),
       change('joint-explicit', add(1)),
       'without voters',
@@ -45,18 +45,18 @@ describe('a membership change is refused', () => {
 });
 
 describe('a membership change', () => {
-  test('of one step is made at once', () => {
+  test('with one step needs no joint configuration', () => {
     expect(changed(membershipOf([1, 2]), change('auto', add(3)))).toEqual(membershipOf([1, 2, 3]));
     expect(changed(membershipOf([1, 2, 3]), change('auto', remove(1)))).toEqual(membershipOf([2, 3]));
   });
 
-  test('of several steps is joint, and leaves by itself', () => {
+  test('with several steps enters a joint configuration with auto-leave', () => {
     const joint = changed(membershipOf([1, 2, 3]), change('auto', remove(1), add(4)));
     expect(joint).toMatchObject({ voters: [2, 3, 4], votersOutgoing: [1, 2, 3], autoLeave: true });
     expect(changed(joint, leave)).toEqual(membershipOf([2, 3, 4]));
   });
 
-  test('of one step is joint when asked, and stays so when asked', () => {
+  test('with one step honors a requested joint transition', () => {
     expect(changed(membershipOf([1]), change('joint-implicit', add(2)))).toMatchObject({
       votersOutgoing: [1],
       autoLeave: true,
@@ -77,14 +77,14 @@ describe('a membership change', () => {
     expect(changed(membershipOf([1], [2]), change('auto', add(2)))).toEqual(membershipOf([1, 2]));
   });
 
-  test('that updates an address, adds a member or removes a stranger changes nothing', () => {
+  test('that updates an address, adds an existing voter or removes a non-member is a no-op', () => {
     const three = membershipOf([1, 2, 3]);
     expect(changed(three, change('auto', { kind: 'update', node: NodeId(2) }))).toEqual(three);
     expect(changed(three, change('auto', add(2)))).toEqual(three);
     expect(changed(three, change('auto', remove(9)))).toEqual(three);
   });
 
-  test('keeps nodes in the order of their ids', () => {
+  test('keeps nodes sorted by ID', () => {
     expect(changed(membershipOf([20, 100]), change('auto', add(3))).voters).toEqual([3, 20, 100]);
   });
 });

@@ -7,9 +7,12 @@ export type MembershipOutcome =
   | { readonly kind: 'refused'; readonly rule: string };
 
 /**
- * What `change`, the entry at `index`, makes of `membership`: a function of these alone, so that every node comes to the same answer. One step under
- * `auto` changes at once, since a majority of the old voters and one of the new always meet; anything else enters a joint
- * configuration (thesis §4.3), which a change without steps leaves. Refuses what would lose the quorum's overlap or the last voter.
+ * Computes the membership that results from applying `change` at `index`. The function is pure, so all nodes get the
+ * same result.
+ *
+ * A single `auto` step applies directly, because the old and new majorities always overlap. Other changes enter a joint
+ * configuration (Raft thesis §4.3), and a change without steps leaves it. A change that would break quorum overlap or
+ * remove the last voter is rejected.
  */
 export function changeMembership(
   membership: Membership,
@@ -35,18 +38,18 @@ export function isJoint(membership: Membership): boolean {
   return membership.votersOutgoing.length > 0;
 }
 
-/** Voters of either half and learners, in the order of their ids. */
+/** Returns the sorted IDs of all incoming voters, outgoing voters and learners. */
 export function membersOf(membership: Membership): readonly NodeId[] {
   return sorted(new Set([...membership.voters, ...membership.votersOutgoing, ...membership.learners]));
 }
 
-/** Changes at most one voter. */
+/** Applies a change without joint consensus. Rejects it if more than one voter changes. */
 export function changeAtOnce(membership: Membership, steps: readonly MembershipStep[]): MembershipOutcome {
   if (isJoint(membership)) return refused('a joint configuration must be left before another change');
   const changed = takeSteps(membership, steps);
   if (changed.voters.length === 0) return refused('a change must leave at least one voter');
   if (votersChanged(membership, changed) > 1)
-    return refused('more than one voter changes only through a joint configuration');
+    return refused('changing more than one voter requires a joint configuration');
   return { kind: 'changed', membership: changed };
 }
 
@@ -79,7 +82,7 @@ function takeSteps(membership: Membership, steps: readonly MembershipStep[]): Me
     learners.delete(node);
     learnersNext.delete(node);
     if (kind === 'add-voter') voters.add(node);
-    // A voter of the outgoing half votes until the joint configuration is left, and becomes a learner then.
+    // A demoted outgoing voter becomes a learner only when the joint configuration ends.
     else if (kind === 'add-learner') (membership.votersOutgoing.includes(node) ? learnersNext : learners).add(node);
   }
   return {
@@ -91,7 +94,7 @@ function takeSteps(membership: Membership, steps: readonly MembershipStep[]): Me
   };
 }
 
-/** How many voters one of them has and the other has not. */
+/** Returns the number of voters added or removed. */
 function votersChanged(before: Membership, after: Membership): number {
   const added = after.voters.filter((node) => !before.voters.includes(node));
   const removed = before.voters.filter((node) => !after.voters.includes(node));

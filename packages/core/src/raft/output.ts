@@ -5,7 +5,7 @@ import type { Entry, HardState, Message, PersistBatch, Ready } from './types.ts'
 
 const none: readonly never[] = [];
 
-/** Whether `takeReady` would give the host anything to do or to know. */
+/** Returns true if `takeReady` would return any work or state change. */
 export function hasReady(core: Core): boolean {
   return (
     core.messages.length > 0 ||
@@ -23,7 +23,7 @@ export function hasReady(core: Core): boolean {
   );
 }
 
-/** Everything that the host must do now. What is given once is not given again. */
+/** Collects and clears the pending work for the driver. Each item is returned only once. */
 export function takeReady(core: Core): Ready {
   if (isReadRoundDue(core)) {
     core.reads.beginRound(core.log.commit);
@@ -35,7 +35,7 @@ export function takeReady(core: Core): Ready {
   const committed = takeCommitted(core);
   const { messages, fetches, snapshotsWanted } = core;
   const messagesAfterPersist = takeAfterPersist(core);
-  // The host keeps what it is given, so that none of it may grow later.
+  // The caller now owns the returned arrays, so start new ones.
   core.messages = [];
   core.fetches = [];
   core.snapshotsWanted = [];
@@ -61,8 +61,8 @@ export function takeReady(core: Core): Ready {
 }
 
 /**
- * What may be sent once the batches up to now are durable. A batch with a snapshot leaves the entries after it to the next one:
- * the answers to those entries are among these messages, so that all of them wait for that one.
+ * Takes the messages to send once all batches so far are durable. A snapshot batch defers later entries to the next
+ * batch; the messages may acknowledge those entries, so they are deferred too.
  */
 function takeAfterPersist(core: Core): readonly Message[] {
   if (core.log.hasWrite) return none;
@@ -71,7 +71,10 @@ function takeAfterPersist(core: Core): readonly Message[] {
   return messagesAfterPersist;
 }
 
-/** One atomic write: the hard state is never later on disk than the entries that it allows. */
+/**
+ * Builds the next batch to persist, if any. The hard state and entries are written atomically, so an entry is never
+ * durable before its term.
+ */
 function takeBatch(core: Core): PersistBatch | undefined {
   const isChanged = isHardStateChanged(core);
   if (!isChanged && !core.log.hasWrite) return undefined;
@@ -100,7 +103,10 @@ function isHandOutDue(core: Core): boolean {
   return core.ownFetchId === 0 && core.log.handedOut + 1 < core.log.handOutUntil;
 }
 
-/** Committed entries that are durable here, bounded; those that aren't in memory are fetched first, as a fetch for this node itself. */
+/**
+ * Takes the next committed, locally durable entries, up to the size limit. If they are not in memory, starts a fetch
+ * and returns none.
+ */
 function takeCommitted(core: Core): readonly Entry[] {
   if (!isHandOutDue(core)) return none;
   const { log } = core;
@@ -127,7 +133,10 @@ function takeCommitted(core: Core): readonly Entry[] {
   return entries;
 }
 
-/** The answer to this node's own fetch: committed entries, so that nothing can have changed them. */
+/**
+ * Accepts entries fetched from the store for local apply. They are committed, so they cannot have changed during the
+ * fetch.
+ */
 export function ownEntriesFetched(core: Core, entries: readonly Entry[] | 'compacted'): void {
   core.ownFetchId = 0;
   if (entries === 'compacted')

@@ -2,7 +2,7 @@ import { LogIndex, NodeId } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
 import { Progress } from './progress.ts';
 
-/** A peer that acknowledged up to 5, in the given state. */
+/** Creates a peer in the given state with a match index of 5. */
 function peerAt5(state: 'probe' | 'replicate' | 'snapshot'): Progress {
   const peer = new Progress({
     node: NodeId(2),
@@ -16,15 +16,15 @@ function peerAt5(state: 'probe' | 'replicate' | 'snapshot'): Progress {
   return peer;
 }
 
-describe('a refusal', () => {
-  test('of what a replicating peer has acknowledged is stale', () => {
+describe('a rejection', () => {
+  test('of an already acknowledged index is stale', () => {
     const peer = peerAt5('replicate');
     peer.sentAppend(3, 1);
     expect(peer.reject(LogIndex(5), LogIndex(2))).toBe(false);
     expect(peer).toMatchObject({ state: 'replicate', next: 9 });
   });
 
-  test('makes a replicating peer a probed one, right after what it has, with nothing in flight', () => {
+  test('moves a replicating peer to probe at match + 1 and clears its inflights', () => {
     const peer = peerAt5('replicate');
     peer.sentAppend(3, 1);
     expect(peer.reject(LogIndex(8), LogIndex(7))).toBe(true);
@@ -32,14 +32,14 @@ describe('a refusal', () => {
     expect(peer.inflights.count).toBe(0);
   });
 
-  test('that does not answer the probe under way is stale', () => {
+  test('that does not match the pending probe is stale', () => {
     const peer = peerAt5('probe');
     expect(peer.reject(LogIndex(4), LogIndex(1))).toBe(false);
     expect(peer.reject(LogIndex(9), LogIndex(1))).toBe(false);
     expect(peer.next).toBe(6);
   });
 
-  test('takes the hint, but never goes behind what is acknowledged', () => {
+  test('follows the hint, but never below the match index', () => {
     const peer = new Progress({
       node: NodeId(2),
       next: LogIndex(20),
@@ -55,7 +55,7 @@ describe('a refusal', () => {
     expect(peer.next).toBe(8);
   });
 
-  test('with a hint after the probe goes back by one at least', () => {
+  test('with a hint beyond the probe still decrements the next index', () => {
     const peer = new Progress({
       node: NodeId(2),
       next: LogIndex(20),
@@ -66,7 +66,7 @@ describe('a refusal', () => {
     expect(peer.next).toBe(19);
   });
 
-  test('while a snapshot is on its way is stale', () => {
+  test('during a snapshot transfer is stale', () => {
     const peer = peerAt5('snapshot');
     expect(peer.reject(LogIndex(10), LogIndex(1))).toBe(false);
     expect(peer).toMatchObject({ state: 'snapshot', next: 11 });
@@ -74,7 +74,7 @@ describe('a refusal', () => {
 });
 
 describe('sending', () => {
-  test('a probed peer has one append with entries at a time', () => {
+  test('the probe state allows one non-empty append at a time', () => {
     const peer = peerAt5('probe');
     peer.sentAppend(0, 0);
     expect(peer.isPaused).toBe(false);
@@ -84,7 +84,7 @@ describe('sending', () => {
     expect(peer.isPaused).toBe(false);
   });
 
-  test('a replicating peer is ahead of its answers until its window is full', () => {
+  test('the replicate state pipelines appends until the window is full', () => {
     const peer = peerAt5('replicate');
     peer.sentAppend(2, 1);
     expect(peer).toMatchObject({ isPaused: false, next: 8 });
@@ -95,7 +95,7 @@ describe('sending', () => {
     expect(peer.isPaused).toBe(false);
   });
 
-  test('a full window takes one empty append for each sign of life', () => {
+  test('a full window allows one empty append per heartbeat reply', () => {
     const peer = peerAt5('replicate');
     peer.sentAppend(1, 1);
     peer.sentAppend(1, 1);
@@ -105,7 +105,7 @@ describe('sending', () => {
     expect(peer).toMatchObject({ isPaused: true, next: 8 });
   });
 
-  test('a peer that takes a snapshot has nothing sent', () => {
+  test('the snapshot state pauses all appends', () => {
     const peer = peerAt5('snapshot');
     peer.resumeFlow();
     expect(peer.isPaused).toBe(true);
@@ -113,13 +113,13 @@ describe('sending', () => {
 });
 
 describe('a snapshot', () => {
-  test('that failed leaves a paused probe after what the peer has', () => {
+  test('failure leaves the peer paused in the probe state at match + 1', () => {
     const peer = peerAt5('snapshot');
     peer.snapshotFailed();
     expect(peer).toMatchObject({ state: 'probe', next: 6, isPaused: true });
   });
 
-  test('that may have arrived is probed right after', () => {
+  test('that may have been installed is followed by a probe after its index', () => {
     const peer = peerAt5('snapshot');
     peer.becomeProbe();
     expect(peer).toMatchObject({ state: 'probe', next: 11, isPaused: false });
@@ -127,7 +127,7 @@ describe('a snapshot', () => {
 });
 
 describe('the commit index', () => {
-  test('is worth a message while the peer could commit more of what it was sent', () => {
+  test('is sent only if it can advance the peer’s commit index', () => {
     const peer = peerAt5('replicate');
     expect(peer.canRaiseCommit(LogIndex(3))).toBe(true);
     peer.sentCommit(LogIndex(3));

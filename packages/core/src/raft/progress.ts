@@ -4,28 +4,37 @@ import { membersOf } from './membership.ts';
 import type { Membership, PeerProgress } from './types.ts';
 
 /**
- * How the leader sends to a peer. `probe`: one append at a time until the peer says where its log agrees. `replicate`:
- * optimistic, a window of appends. `snapshot`: nothing, until the peer reports that it has what it was offered.
+ * How the leader replicates to a peer.
+ *
+ * - `probe`: sends one append at a time to find the last matching index.
+ * - `replicate`: pipelines a window of appends.
+ * - `snapshot`: sends no appends until the peer has installed a snapshot.
  */
 export type ProgressState = 'probe' | 'replicate' | 'snapshot';
 
-/** `if-entries`: send only if there are entries to send; `always`: an empty append too, for it carries the commit index. */
+/**
+ * Whether to send a peer an append. `if-entries` sends one only if there are new entries; `always` also sends an empty
+ * one to carry the commit index.
+ */
 export type AppendWanted = 'no' | 'if-entries' | 'always';
 
-/** What the leader knows of one peer's log. Holds `match < next`, and that only a replicating peer has messages in flight. */
+/**
+ * A follower's replication progress as seen by the leader. Invariants: `match < next`, and `inflights` is empty unless
+ * the state is `replicate`.
+ */
 export class Progress {
   readonly node: NodeId;
   readonly inflights: Inflights;
   isLearner: boolean;
-  /** Heard from since the last check of the quorum. */
+  /** True if the peer has responded since the last quorum check. */
   isRecentlyActive = false;
-  /** What `ready()` shall send to the peer. */
+  /** Whether the next `ready()` should send an append to the peer. */
   appendWanted: AppendWanted = 'no';
-  /** The fetch from the log store that the next append waits for; 0 for none. */
+  /** ID of the log store fetch that the next append is waiting for; 0 if none. */
   fetchId = 0;
-  /** Where that fetch begins. */
+  /** First index of the pending fetch. */
   fetchFrom: LogIndex = LogIndex(0);
-  /** The host has been asked for a snapshot and has not answered yet. */
+  /** True while the driver is preparing a snapshot for this peer. */
   isSnapshotWanted = false;
 
   #state: ProgressState = 'probe';
@@ -61,18 +70,18 @@ export class Progress {
     return this.#next;
   }
 
-  /** The index of the snapshot that the peer was offered; 0 outside state `snapshot`. */
+  /** Index of the snapshot offered to the peer; 0 unless the state is `snapshot`. */
   get offeredIndex(): LogIndex {
     return this.#offeredIndex;
   }
 
-  /** No append may be sent now. Only an answer from the peer, or from the host about a snapshot, ends the pause. */
+  /** True if appends are paused until the peer replies or the driver reports a snapshot failure. */
   get isPaused(): boolean {
     return this.#state === 'snapshot' || this.#isFlowPaused;
   }
 
   becomeProbe(): void {
-    // After a snapshot that the peer may have installed, probing begins after it.
+    // The peer may have installed the pending snapshot, so probe after its index.
     const offered = this.#offeredIndex;
     this.#enter('probe');
     this.#next = LogIndex(Math.max(this.#match, offered) + 1);
@@ -84,7 +93,7 @@ export class Progress {
     this.#next = LogIndex(this.#match + 1);
   }
 
-  /** It was offered the snapshot at `index`. */
+  /** Enters the `snapshot` state after the snapshot at `index` was offered to the peer. */
   becomeSnapshot(index: LogIndex): void {
     this.#enter('snapshot');
     this.#offeredIndex = index;
@@ -92,19 +101,19 @@ export class Progress {
     this.#sentCommit = index;
   }
 
-  /** The offered snapshot failed: probe from what is known, after the next sign of life. */
+  /** Returns to probing from the match index, paused until the peer's next reply. */
   snapshotFailed(): void {
     this.#offeredIndex = LogIndex(0);
     this.becomeProbe();
     this.#isFlowPaused = true;
   }
 
-  /** A sign of life: one more append may be tried. */
+  /** Allows another append. Called when the peer replies to a heartbeat. */
   resumeFlow(): void {
     this.#isFlowPaused = false;
   }
 
-  /** The peer acknowledged up to `index`. False when that was known. */
+  /** Advances the match index to `index`. Returns false if it was already acknowledged. */
   acknowledge(index: LogIndex): boolean {
     if (index <= this.#match) return false;
     this.#match = index;
@@ -114,8 +123,12 @@ export class Progress {
   }
 
   /**
-   * The peer refused an append that began after `rejected`, and its log can agree at `hint` at the latest. False when the refusal is stale:
-   * it answers neither the one probe under way nor anything after what the peer has acknowledged.
+   * Lowers `next` after the peer rejected an append.
+   *
+   * @param rejected - The `prevIndex` of the rejected append.
+   * @param hint - The last index at which the peer's log may match.
+   * @returns False if the rejection is stale: it does not match the pending probe, or the index is already
+   * acknowledged.
    */
   reject(rejected: LogIndex, hint: LogIndex): boolean {
     if (this.#state === 'replicate') {
@@ -136,7 +149,7 @@ export class Progress {
         this.#next = LogIndex(this.#next + count);
         this.inflights.add(LogIndex(this.#next - 1), bytes);
       }
-      // A full window is probed with one empty append at a time, so that a window that was lost as a whole is noticed.
+      // While the window is full, send one empty append at a time to detect the loss of all in-flight messages.
       this.#isFlowPaused = this.inflights.isFull;
     } else if (count > 0) {
       this.#isFlowPaused = true;
@@ -180,7 +193,10 @@ export class Progress {
   }
 }
 
-/** Progress for every member: what is known of those that stay, and new ones that are probed from `next` on. */
+/**
+ * Builds the progress map for a membership. Existing members keep their progress, and new members are probed from
+ * `next`.
+ */
 export function progressOf(
   membership: Membership,
   of: { readonly known: ReadonlyMap<NodeId, Progress>; readonly next: LogIndex; readonly max: InflightsMax },

@@ -1,6 +1,9 @@
 import { LogIndex, type NodeId } from '@lockstep/contract/ids';
 
-/** The two halves that must agree. Outside a joint configuration `outgoing` is empty, and an empty half agrees with everything. */
+/**
+ * The voter sets that must each reach a majority. Outside a joint configuration, `outgoing` is empty and imposes no
+ * constraint.
+ */
 export interface Voters {
   readonly incoming: readonly NodeId[];
   readonly outgoing: readonly NodeId[];
@@ -8,10 +11,10 @@ export interface Voters {
 
 export type VoteResult = 'won' | 'lost' | 'pending';
 
-/** What an empty half is sure of: everything. */
+/** Quorum index of an empty voter set, chosen so that it never limits a joint quorum. */
 const everything = LogIndex(Number.MAX_SAFE_INTEGER);
 
-/** The highest position that a majority of both halves has acknowledged (thesis §4.3, joint consensus). */
+/** Returns the highest index acknowledged by a majority of both voter sets (joint consensus, Raft thesis §4.3). */
 export function quorumIndex(voters: Voters, acknowledged: (node: NodeId) => LogIndex): LogIndex {
   const incoming = majorityIndex(voters.incoming, acknowledged);
   if (voters.outgoing.length === 0) return incoming;
@@ -19,7 +22,10 @@ export function quorumIndex(voters: Voters, acknowledged: (node: NodeId) => LogI
   return incoming < outgoing ? incoming : outgoing;
 }
 
-/** Won needs a majority of yes in both halves; lost, a majority that can't be had any more in either. */
+/**
+ * Returns `won` if a majority of both voter sets voted yes, `lost` if that is no longer possible, and `pending`
+ * otherwise.
+ */
 export function voteResult(voters: Voters, vote: (node: NodeId) => boolean | undefined): VoteResult {
   const incoming = majorityVote(voters.incoming, vote);
   const outgoing = majorityVote(voters.outgoing, vote);
@@ -27,12 +33,12 @@ export function voteResult(voters: Voters, vote: (node: NodeId) => boolean | und
   return incoming === 'won' && outgoing === 'won' ? 'won' : 'pending';
 }
 
-/** Whether `node` is in either half. */
+/** Returns true if `node` is an incoming or outgoing voter. */
 export function isVoter(voters: Voters, node: NodeId): boolean {
   return voters.incoming.includes(node) || voters.outgoing.includes(node);
 }
 
-/** The highest position that a majority of `nodes` has acknowledged: the k-th largest, k being the size of a majority. */
+/** Returns the highest index acknowledged by a majority of `nodes`. */
 export function majorityIndex(nodes: readonly NodeId[], acknowledged: (node: NodeId) => LogIndex): LogIndex {
   if (nodes.length === 0) return everything;
   const ascending: LogIndex[] = [];

@@ -18,7 +18,7 @@ const entry = (term: number, index: number): Entry => ({
   data: dataOf(`${term}/${index}`),
 });
 
-/** A log from index 1 on, all of it durable, with nothing committed. */
+/** Creates a fully durable log with the given terms, starting at index 1. */
 function durable(terms: readonly number[], commit = 0): RaftLog {
   const tail = logOf(...terms);
   const termRuns = tail
@@ -31,55 +31,55 @@ function durable(terms: readonly number[], commit = 0): RaftLog {
 const terms = (log: RaftLog): readonly (number | undefined)[] =>
   Array.from({ length: log.lastIndex }, (_, at) => log.termAt(LogIndex(at + 1)));
 
-describe('a log does not start', () => {
+describe('rejects a stored log', () => {
   const stored = { lastIndex: LogIndex(2), termRuns: [{ firstIndex: LogIndex(1), term: Term(1) }], tail: logOf(1, 1) };
   const start =
     (commit: number, applied: number, snapshot = snapshotAt(0, 0), of = stored) =>
     () =>
       new RaftLog({ snapshot, stored: of, commit: LogIndex(commit), applied: LogIndex(applied) });
 
-  test('that ends before what was committed', () => expect(start(3, 0)).toThrow('log lost'));
-  test('that ends before what was applied', () => expect(start(0, 3)).toThrow('log lost'));
-  test('that begins after what was applied', () => {
+  test('that ends before the commit index', () => expect(start(3, 0)).toThrow('log lost'));
+  test('that ends before the applied index', () => expect(start(0, 3)).toThrow('log lost'));
+  test('that starts after the applied index', () => {
     const empty = { lastIndex: LogIndex(5), termRuns: [], tail: [] };
     expect(start(5, 4, snapshotAt(5, 1), empty)).toThrow('begins after');
   });
-  test('with a tail that does not reach its end', () =>
+  test('whose tail ends before the last index', () =>
     expect(start(0, 0, snapshotAt(0, 0), { ...stored, tail: logOf(1) })).toThrow('tail'));
   test('with a gap in its tail', () => {
     expect(start(0, 0, snapshotAt(0, 0), { ...stored, tail: [entry(1, 1), entry(1, 3)] })).toThrow('does not follow');
   });
-  test('with terms that go back', () => {
+  test('with decreasing terms', () => {
     const termRuns = [
       { firstIndex: LogIndex(1), term: Term(2) },
       { firstIndex: LogIndex(2), term: Term(1) },
     ];
-    expect(start(0, 0, snapshotAt(0, 0), { ...stored, termRuns })).toThrow('terms went back');
+    expect(start(0, 0, snapshotAt(0, 0), { ...stored, termRuns })).toThrow('terms decreased');
   });
 });
 
 describe('merging a leader’s entries', () => {
   test('never replaces a committed one', () => {
     const log = durable([1, 1, 1], 2);
-    expect(() => log.merge([entry(2, 2)])).toThrow('log damaged');
+    expect(() => log.merge([entry(2, 2)])).toThrow('log corrupt');
     expect(terms(log)).toEqual([1, 1, 1]);
   });
 
-  test('of a short message that comes late cuts nothing off', () => {
+  test('does not truncate on a delayed, shorter message', () => {
     const log = durable([1, 1, 1, 1, 1]);
     log.merge([entry(1, 1), entry(1, 2), entry(1, 3)]);
     expect(log.lastIndex).toBe(5);
     expect(log.hasWrite).toBe(false);
   });
 
-  test('replaces from the first that differs on', () => {
+  test('replaces the log from the first conflict', () => {
     const log = durable([1, 1, 2, 2, 2], 1);
     log.merge([entry(1, 2), entry(2, 3), entry(3, 4)]);
     expect(terms(log)).toEqual([1, 1, 2, 3]);
     expect(log.takeWrite(1)).toMatchObject({ truncateFrom: 4, entries: [{ index: 4, term: 3 }] });
   });
 
-  test('can go back behind what is in memory', () => {
+  test('can truncate entries that are not in memory', () => {
     const stored = {
       lastIndex: LogIndex(4),
       termRuns: [{ firstIndex: LogIndex(1), term: Term(1) }],
@@ -93,7 +93,7 @@ describe('merging a leader’s entries', () => {
 });
 
 describe('writes', () => {
-  test('an acknowledged write of entries that were replaced since says nothing of those in their place', () => {
+  test('persisting replaced entries does not make their replacements stable', () => {
     const log = durable([]);
     log.append(entry(1, 1));
     log.takeWrite(1);
@@ -109,21 +109,21 @@ describe('writes', () => {
     expect(log.stable).toBe(1);
   });
 
-  test('what was replaced before it was given to the store is not deleted there', () => {
+  test('replacing unwritten entries does not truncate the store', () => {
     const log = durable([1]);
     log.append(entry(1, 2));
     log.merge([entry(2, 2)]);
     expect(log.takeWrite(1)).toMatchObject({ truncateFrom: undefined, entries: [{ index: 2, term: 2 }] });
   });
 
-  test('two replacements in one write delete from the lower one', () => {
+  test('two conflicts in one write truncate from the lower index', () => {
     const log = durable([1, 1, 1, 1]);
     log.merge([entry(2, 4)]);
     log.merge([entry(3, 2), entry(3, 3)]);
     expect(log.takeWrite(1)).toMatchObject({ truncateFrom: 2, entries: [{ index: 2 }, { index: 3 }] });
   });
 
-  test('acknowledgements may cover several', () => {
+  test('one acknowledgement can cover several writes', () => {
     const log = durable([]);
     for (let index = 1; index <= 3; index += 1) {
       log.append(entry(1, index));
@@ -137,11 +137,11 @@ describe('writes', () => {
 });
 
 describe('a restored snapshot', () => {
-  test('is never behind what is committed', () => {
+  test('must be ahead of the commit index', () => {
     expect(() => durable([1, 1], 2).restore(snapshotAt(2, 1))).toThrow('not ahead');
   });
 
-  test('begins a new log, and goes to the store alone', () => {
+  test('resets the log and is written in its own batch', () => {
     const log = durable([1, 1, 1], 1);
     log.append(entry(1, 4));
     log.takeWrite(1);
@@ -160,20 +160,20 @@ describe('a restored snapshot', () => {
 });
 
 describe('compaction', () => {
-  test('is refused past what was handed out, and at another term', () => {
+  test('rejects an index not yet returned for apply, or a wrong term', () => {
     const log = durable([1, 1, 2], 2);
     expect(() => log.compact({ firstIndex: LogIndex(3), term: Term(2) })).toThrow('handed out');
     expect(() => log.compact({ firstIndex: LogIndex(2), term: Term(2) })).toThrow('another term');
   });
 
-  test('keeps the term of the position that the log begins after', () => {
+  test('keeps the term of the last compacted entry', () => {
     const log = durable([1, 1, 2, 2], 3);
     log.compact({ firstIndex: LogIndex(3), term: Term(2) });
     expect([2, 3, 4, 5].map((index) => log.termAt(LogIndex(index)))).toEqual([undefined, 2, 2, undefined]);
     expect(log.tailFirstIndex).toBe(4);
   });
 
-  test('to the end of the log leaves an empty one that can grow', () => {
+  test('of all entries leaves an empty log that accepts appends', () => {
     const log = durable([1, 1], 2);
     log.compact({ firstIndex: LogIndex(2), term: Term(1) });
     log.append(entry(3, 3));
@@ -181,7 +181,7 @@ describe('compaction', () => {
   });
 });
 
-describe('where logs can agree', () => {
+describe('findConflictByTerm', () => {
   const log = durable([1, 1, 4, 4, 6, 6]);
   const cases: readonly (readonly [number, number, number, number])[] = [
     [6, 9, 6, 6],
@@ -194,12 +194,12 @@ describe('where logs can agree', () => {
     [9, 3, 9, 0],
   ];
   for (const [index, term, agreeing, itsTerm] of cases) {
-    test(`up to ${index} with terms up to ${term}: ${agreeing}`, () => {
+    test(`returns ${agreeing} for index ${index} and term ${term}`, () => {
       expect(log.lastAtMost(LogIndex(index), Term(term))).toEqual({ index: agreeing, term: itsTerm });
     });
   }
 
-  test('before the log’s beginning nothing is known', () => {
+  test('returns term 0 for compacted indexes', () => {
     const compacted = durable([3, 3, 3], 2);
     compacted.compact({ firstIndex: LogIndex(2), term: Term(3) });
     expect(compacted.lastAtMost(LogIndex(3), Term(2))).toEqual({ index: 1, term: 0 });
@@ -208,7 +208,7 @@ describe('where logs can agree', () => {
 });
 
 describe('memory', () => {
-  test('keeps what is not durable or not handed out, whatever the bound', () => {
+  test('never evicts entries that are unstable or not yet returned for apply', () => {
     const log = durable([1, 1, 1], 2);
     log.append(entry(1, 4));
     log.evict(0);
@@ -220,7 +220,7 @@ describe('memory', () => {
     expect(log.termAt(LogIndex(1))).toBe(1);
   });
 
-  test('keeps as much as the bound allows', () => {
+  test('keeps as many entries as the limit allows', () => {
     const log = durable(
       Array.from({ length: 3000 }, () => 1),
       3000,
@@ -233,7 +233,7 @@ describe('memory', () => {
     ).toEqual([2995, 2996, 2997]);
   });
 
-  test('a slice has one entry at least, and none after its end', () => {
+  test('a slice has at least one entry and stops at its upper bound', () => {
     const log = durable([1, 1, 1]);
     expect(log.slice({ from: LogIndex(2), until: LogIndex(4), bytesMax: 1 }).entries).toHaveLength(1);
     expect(log.slice({ from: LogIndex(1), until: LogIndex(3), bytesMax: 1000 }).entries).toHaveLength(2);

@@ -3,7 +3,7 @@ import { EntryTail, type Slice } from './entry-tail.ts';
 import { type TermRun, TermRuns } from './term-runs.ts';
 import type { Entry, SnapshotMeta } from './types.ts';
 
-/** What the log store holds when a node starts. */
+/** Summary of the entries in the log store at startup. */
 export interface StoredEntries {
   readonly lastIndex: LogIndex;
   readonly termRuns: readonly TermRun[];
@@ -11,14 +11,14 @@ export interface StoredEntries {
   readonly tail: readonly Entry[];
 }
 
-/** One write to the log store: the part of a `PersistBatch` that the log decides. */
+/** The log's part of a `PersistBatch`: a truncation, entries or a snapshot. */
 export interface LogWrite {
   readonly truncateFrom: LogIndex | undefined;
   readonly entries: readonly Entry[];
   readonly snapshot: SnapshotMeta | undefined;
 }
 
-/** A write that is not durable yet. When it is, the log is durable up to `lastIndex`. */
+/** A pending write. Once it completes, the log is durable up to `lastIndex`. */
 interface WriteUnderWay {
   readonly sequence: number;
   lastIndex: LogIndex;
@@ -27,26 +27,28 @@ interface WriteUnderWay {
 const noEntries: readonly Entry[] = [];
 
 /**
- * The log as this node sees it: entries on disk, on their way to the disk, and not yet given to the host. Positions keep this order:
- * begin ≤ handedOut ≤ min(commit, stable) and commit ≤ last. What is committed never changes.
+ * A node's view of the Raft log, including entries that are not yet durable. Committed entries never change.
+ *
+ * `handedOut` is the last index that `ready()` returned for apply. Invariants: snapshot index ≤ handedOut ≤ min(commit,
+ * stable), and commit ≤ last.
  */
 export class RaftLog {
   readonly #runs: TermRuns;
   readonly #tail: EntryTail;
-  /** The position that the log begins after. */
+  /** Index immediately before the log's first entry. */
   #begin: LogIndex;
   #last: LogIndex;
   #commit: LogIndex;
   #handedOut: LogIndex;
-  /** Durable up to here. */
+  /** Last index known to be durable. */
   #stable: LogIndex;
-  /** Given to the host to write, up to here. */
+  /** Last index passed to the driver for writing. */
   #written: LogIndex;
-  /** The last index that the store holds once it has done all that it was given. */
+  /** The store's last index once all pending writes have completed. */
   #storeLast: LogIndex;
   #truncateFrom: LogIndex | undefined;
   #snapshotToWrite: SnapshotMeta | undefined;
-  /** The sequence of the write that holds a restored snapshot, while it is under way. */
+  /** Sequence number of the in-flight write of a restored snapshot; 0 if none. */
   #snapshotSequence = 0;
   #writes: WriteUnderWay[] = [];
 
@@ -60,7 +62,7 @@ export class RaftLog {
     this.#begin = snapshot.index;
     this.#runs = new TermRuns({ firstIndex: snapshot.index, term: snapshot.term }, stored.termRuns);
     this.#last = LogIndex(Math.max(stored.lastIndex, snapshot.index));
-    // The commit index of the last moments may not be on disk (it needs no fsync), but what was applied was committed.
+    // The stored commit index may lag because it is not synced, but every applied entry is committed.
     this.#commit = LogIndex(Math.max(of.commit, of.applied, snapshot.index));
     if (this.#commit > this.#last) {
       throw new Error(`log lost: committed or applied up to ${this.#commit}, but the log ends at ${this.#last}`);
@@ -103,7 +105,7 @@ export class RaftLog {
     return this.#handedOut;
   }
 
-  /** Entries from here on are in memory. */
+  /** Index of the first entry in memory. */
   get tailFirstIndex(): LogIndex {
     return this.#tail.firstIndex;
   }
@@ -112,12 +114,12 @@ export class RaftLog {
     return this.#tail.bytes;
   }
 
-  /** A snapshot was restored and isn't durable yet. */
+  /** True while a restored snapshot is not yet durable. */
   get isRestoring(): boolean {
     return this.#snapshotToWrite !== undefined || this.#snapshotSequence !== 0;
   }
 
-  /** Undefined when the log doesn't reach back or forward to `index`. */
+  /** Returns the term at `index`, or undefined if the index is outside the log. */
   termAt(index: LogIndex): Term | undefined {
     return index > this.#last ? undefined : this.#runs.at(index);
   }
@@ -126,17 +128,19 @@ export class RaftLog {
     return this.termAt(index) === term;
   }
 
-  /** Raft §5.4.1: the later last term wins, then the longer log. */
+  /** Returns true if a log ending at `lastIndex` and `lastTerm` is at least as up to date as this one (Raft §5.4.1). */
   isUpToDate(lastIndex: LogIndex, lastTerm: Term): boolean {
     return lastTerm > this.lastTerm || (lastTerm === this.lastTerm && lastIndex >= this.#last);
   }
 
-  /** Where a log whose term at `index` is at most `term` can agree with this one, at the latest. Term 0 when that isn't known. */
+  /**
+   * Returns the last position at or before `index` whose term is at most `term`, which is the last point where another
+   * log may match. The returned term is 0 if unknown.
+   */
   lastAtMost(index: LogIndex, term: Term): { readonly index: LogIndex; readonly term: Term } {
     return index > this.#last ? { index, term: Term(0) } : this.#runs.lastAtMost(index, term);
   }
 
-  /** Appends at the end. */
   append(entry: Entry): void {
     this.#tail.push(entry);
     this.#runs.extend(entry.index, entry.term);
@@ -144,8 +148,10 @@ export class RaftLog {
   }
 
   /**
-   * Takes a leader's entries, which follow a position that matches. Those that are here already stay; from the first that
-   * differs on, the log is replaced. Throws when that would replace a committed entry: then some node's log is damaged, and this process must stop.
+   * Appends a leader's entries, skipping those already present and truncating the log at the first conflict. The
+   * preceding entry must match.
+   *
+   * @throws If a committed entry conflicts. Some node's log is then corrupt, and the process must stop.
    */
   merge(entries: readonly Entry[]): void {
     let position = 0;
@@ -172,7 +178,7 @@ export class RaftLog {
     this.#commit = index;
   }
 
-  /** Entries from `from`, which is in memory, to before `until`. */
+  /** Returns the entries in [from, until), limited to `bytesMax`. `from` must be in memory. */
   slice(range: { readonly from: LogIndex; readonly until: LogIndex; readonly bytesMax: number }): Slice {
     return this.#tail.slice(range);
   }
@@ -181,7 +187,7 @@ export class RaftLog {
     return this.#tail.at(index);
   }
 
-  /** One past the last entry that may be handed out: committed, and durable here. */
+  /** Exclusive upper bound of the entries that can be applied, which must be committed and locally durable. */
   get handOutUntil(): LogIndex {
     return LogIndex(Math.min(this.#commit, this.#stable) + 1);
   }
@@ -194,7 +200,7 @@ export class RaftLog {
     return this.#snapshotToWrite !== undefined || this.#written < this.#last;
   }
 
-  /** What is to be written next, as the write numbered `sequence`. A snapshot goes alone: its write begins a new log. */
+  /** Takes the unwritten changes as write number `sequence`. A snapshot is written alone, because it resets the log. */
   takeWrite(sequence: number): LogWrite {
     const snapshot = this.#snapshotToWrite;
     if (snapshot !== undefined) {
@@ -218,7 +224,7 @@ export class RaftLog {
     return { truncateFrom, entries, snapshot: undefined };
   }
 
-  /** Writes up to `sequence` are durable. */
+  /** Marks all writes up to `sequence` as durable. */
   persisted(sequence: number): void {
     let done = 0;
     for (const write of this.#writes) {
@@ -230,11 +236,11 @@ export class RaftLog {
     if (this.#snapshotSequence !== 0 && this.#snapshotSequence <= sequence) this.#snapshotSequence = 0;
   }
 
-  /** The log now begins after `snapshot`, which is ahead of everything committed; every entry is forgotten. */
+  /** Discards all entries and restarts the log after `snapshot`, which must be ahead of the commit index. */
   restore(snapshot: SnapshotMeta): void {
     if (snapshot.index <= this.#commit)
       throw new Error(`snapshot at ${snapshot.index} is not ahead of commit ${this.#commit}`);
-    // Of what is durable or being written only what is committed still counts: the rest belongs to the log that is forgotten.
+    // Uncommitted entries are being discarded, so they must no longer count as stable.
     this.#countDurableUpTo(this.#commit);
     this.#runs.reset({ firstIndex: snapshot.index, term: snapshot.term });
     this.#tail.reset(LogIndex(snapshot.index + 1));
@@ -248,7 +254,7 @@ export class RaftLog {
     this.#snapshotToWrite = snapshot;
   }
 
-  /** The host's store has forgotten everything up to `at`. */
+  /** Discards the entries through `at.firstIndex` after the store has compacted them. */
   compact(at: TermRun): void {
     if (at.firstIndex <= this.#begin) return;
     if (at.firstIndex > this.#handedOut) {
@@ -262,7 +268,10 @@ export class RaftLog {
     this.#begin = at.firstIndex;
   }
 
-  /** Keeps at most `bytesMax` of entries in memory, besides those that were not handed out yet: they may not be durable either. */
+  /**
+   * Shrinks the in-memory tail to `bytesMax`. Entries not yet returned for apply are kept, because they may not be
+   * durable.
+   */
   evict(bytesMax: number): void {
     if (this.#tail.bytes > bytesMax) this.#tail.evict(this.#handedOut, bytesMax);
   }
@@ -270,7 +279,7 @@ export class RaftLog {
   #truncateAt(index: LogIndex): void {
     if (index <= this.#commit) {
       throw new Error(
-        `log damaged: the leader's entry at ${index} differs from the committed one (commit ${this.#commit})`,
+        `log corrupt: the leader's entry at ${index} conflicts with a committed entry (commit ${this.#commit})`,
       );
     }
     this.#tail.truncateFrom(index);
@@ -284,8 +293,8 @@ export class RaftLog {
   }
 
   /**
-   * A write that is under way counts only for what it shares with the log as it is now: a later acknowledgement of entries that
-   * were replaced says nothing about those that took their place.
+   * Caps the stable index and all in-flight writes at `last`, so that completing a write of replaced entries does not
+   * mark their replacements as durable.
    */
   #countDurableUpTo(last: LogIndex): void {
     if (this.#stable > last) this.#stable = last;

@@ -31,14 +31,17 @@ import type {
 } from './types.ts';
 
 /**
- * One node's Raft: messages, ticks and proposals go in, and `ready()` says what is to be written, sent, applied and answered.
- * It has etcd-raft's semantics and no I/O, clock or randomness of its own. Not re-entrant; a thrown error means that the log is
- * damaged or the host broke a promise, and the process must stop.
+ * The Raft state machine of one node, with etcd-raft's semantics. It consumes messages, ticks and proposals, and
+ * `ready()` returns the resulting writes, messages, committed entries and reads. It has no I/O, clock or randomness of
+ * its own.
+ *
+ * It is not reentrant. A thrown error means that the log is corrupt or the caller violated the API contract, and the
+ * process must stop.
  */
 export class Raft {
   readonly #core: Core;
 
-  /** `core` is given by tests that look inside. */
+  /** Tests pass `core` to inspect the internal state. */
   constructor(options: RaftOptions, core: Core = createCore(options)) {
     this.#core = core;
   }
@@ -55,7 +58,7 @@ export class Raft {
     return this.#core.role;
   }
 
-  /** 0 when none is known. */
+  /** ID of the current leader, or 0 if unknown. */
   get leader(): NodeId {
     return this.#core.leader;
   }
@@ -64,24 +67,24 @@ export class Raft {
     return this.#core.log.commit;
   }
 
-  /** Whether the log has this entry, at its place. */
+  /** Returns true if the log contains an entry with this index and term. */
   holds({ index, term }: Pick<Entry, 'index' | 'term'>): boolean {
     return this.#core.log.matches(index, term);
   }
 
-  /** Leader: an entry of its term is committed. */
+  /** True if this node is the leader and has committed an entry in its term. */
   get hasCommittedInTerm(): boolean {
     return this.#core.role === 'leader' && hasCommittedInTerm(this.#core);
   }
 
-  /** Leader: a membership change may not have taken effect yet. */
+  /** True if a membership change may still be unapplied. Meaningful only on the leader. */
   get isMembershipPending(): boolean {
     return isChangePending(this.#core);
   }
 
   /**
-   * Takes a message from another node. A `snapshot` must be stepped only once the host holds the snapshot's contents: a batch
-   * with it may follow at once.
+   * Processes a message from another node. Pass a `snapshot` message only after receiving the snapshot's contents,
+   * because the next `ready()` may install it.
    */
   step(message: Message): void {
     const core = this.#core;
@@ -97,7 +100,7 @@ export class Raft {
     else stepFollower(core, message);
   }
 
-  /** One tick of the host's clock passed. A host that slept ticks once, not once for every tick it missed. */
+  /** Advances the logical clock by one tick. After a pause, call it once rather than once per missed tick. */
   tick(): void {
     const core = this.#core;
     core.electionElapsed += 1;
@@ -109,7 +112,10 @@ export class Raft {
     }
   }
 
-  /** Appends one entry for each item, at `lastIndex + 1` and after. Only a leader takes them: forwarding is the host's. */
+  /**
+   * Appends one entry per item, starting at `lastIndex + 1`. Only the leader accepts proposals; the caller is
+   * responsible for forwarding.
+   */
   propose(data: readonly Uint8Array[], type: 'transactions' | 'control' = 'transactions'): Proposed {
     const core = this.#core;
     const reason = whyNoProposal(core);
@@ -121,8 +127,9 @@ export class Raft {
   }
 
   /**
-   * A linearizable read: `id` comes back in `reads` with the index that must be applied before the read is answered, or in
-   * `readsDropped` when this node isn't the leader (any more), is handing leadership over, or has too many waiting.
+   * Requests a linearizable read. `id` later appears in `Ready.reads` with the index to apply before serving the read.
+   * It appears in `Ready.readsDropped` instead if the node is not the leader, loses or is transferring leadership, or
+   * has too many pending reads.
    */
   readIndex(id: number): void {
     const core = this.#core;
@@ -131,8 +138,11 @@ export class Raft {
   }
 
   /**
-   * The commit index, while this leader holds a lease: a read of a state that has applied it is linearizable, if the value is read
-   * and then this is asked in the same synchronous turn. Undefined without a lease: use `readIndex`.
+   * Returns the commit index if this leader holds a lease. Otherwise returns undefined, and the caller must use
+   * `readIndex`.
+   *
+   * A read is linearizable if the state has applied this index and this method is called synchronously after reading
+   * the value.
    */
   leaseIndex(): LogIndex | undefined {
     const core = this.#core;
@@ -140,33 +150,39 @@ export class Raft {
     return isAlone && hasCommittedInTerm(core) ? core.log.commit : undefined;
   }
 
-  /** As if the election timer had fired. */
+  /** Starts a campaign as if the election timeout had elapsed. */
   campaign(): void {
     campaign(this.#core, this.#core.preVote ? 'pre-vote' : 'vote');
   }
 
-  /** Only on the leader; elsewhere, and for a node that is no voter, nothing happens. */
+  /** Transfers leadership to `to`. Does nothing unless this node is the leader and `to` is a voter. */
   transferLeader(to: NodeId): void {
     if (this.#core.role === 'leader') transferLeadership(this.#core, to);
   }
 
-  /** Leads no more, and campaigns no more: for a host that learned that it must not. It goes on as a follower of nobody. */
+  /** Abandons leadership or the current campaign, and becomes a follower with no known leader. */
   stepDown(): void {
     if (this.#core.role !== 'follower') becomeFollower(this.#core, this.#core.term, noNode);
   }
 
-  /** A follower forgets its leader, so that it may vote for another before its election timer fires. Not with leases: it has promised not to. */
+  /**
+   * Clears a follower's leader so that it can vote before its election timeout. Does nothing if leases are enabled,
+   * since voting early would violate the lease.
+   */
   forgetLeader(): void {
     if (this.#core.lease === undefined && this.#core.role === 'follower') this.#core.leader = noNode;
   }
 
-  /** The stream to `node` broke: what was sent on it may be lost, so it is probed again. */
+  /**
+   * Reports that the connection to `node` failed. Messages may have been lost, so the peer returns to the `probe`
+   * state.
+   */
   reportUnreachable(node: NodeId): void {
     const peer = this.#core.progress.get(node);
     if (peer?.state === 'replicate' && node !== this.#core.id) peer.becomeProbe();
   }
 
-  /** The answer to `snapshotsWanted`: the host can serve this snapshot to the peer, which is told of it. */
+  /** Reports that a snapshot requested in `Ready.snapshotsWanted` is available, and offers it to the peer. */
   snapshotOffered(to: NodeId, meta: SnapshotMeta): void {
     const core = this.#core;
     const peer = core.progress.get(to);
@@ -175,17 +191,17 @@ export class Raft {
     core.messages.push({ type: 'snapshot', from: core.id, to, term: core.term, meta });
   }
 
-  /** No snapshot could be made, or the peer could not take it. Tried again after the peer's next sign of life. */
+  /** Reports that a snapshot could not be created or installed. It is retried after the peer's next reply. */
   snapshotFailed(to: NodeId): void {
     const peer = this.#core.progress.get(to);
     if (peer?.state === 'snapshot' || peer?.isSnapshotWanted) peer.snapshotFailed();
   }
 
-  /** All batches up to `sequence` are durable. Called in order. */
+  /** Reports that all batches up to `sequence` are durable. Must be called in order. */
   persisted(sequence: number): void {
     const core = this.#core;
     if (sequence > core.sequence)
-      throw new Error(`batch ${sequence} is durable, but only ${core.sequence} were given out`);
+      throw new Error(`batch ${sequence} was reported durable, but only ${core.sequence} were issued`);
     if (sequence <= core.persistedSequence) return;
     core.persistedSequence = sequence;
     core.log.persisted(sequence);
@@ -193,7 +209,7 @@ export class Raft {
     else ownVotePersisted(core, sequence);
   }
 
-  /** The state machine has applied up to `index`. */
+  /** Reports that the state machine has applied all entries up to `index`. */
   appliedTo(index: LogIndex): void {
     const core = this.#core;
     if (index > core.log.handedOut) throw new Error(`applied ${index}, but only ${core.log.handedOut} was handed out`);
@@ -204,22 +220,26 @@ export class Raft {
   }
 
   /**
-   * Appends a membership change; it takes effect when the host calls `applyMembership` for it. Refused, with nothing appended,
-   * while another is pending, before this term's first entry has committed, and when it can't be made of the membership in force.
+   * Proposes a membership change, which takes effect in `applyMembership`. The proposal is dropped if another change is
+   * pending, no entry has committed in this term, or the change is invalid for the current membership.
    */
   proposeMembership(change: MembershipChange): Proposed {
     return proposeMembership(this.#core, change);
   }
 
   /**
-   * The host calls it for each committed entry of type `membership`, in order, at once, before anything else that follows in the
-   * same `ready()` is counted on. Returns the membership in force: a change that can't be made, or `undefined` for one that the host refused, changes nothing.
+   * Applies a committed membership entry and returns the resulting membership. Call it for each such entry in order,
+   * before acting on the rest of the same `Ready`. An invalid change is a no-op, as is `undefined`, which the caller
+   * passes to reject a change.
    */
   applyMembership(change: MembershipChange | undefined, index: LogIndex): Membership {
     return applyMembership(this.#core, change, index);
   }
 
-  /** The answer to the fetch `id`. An answer to an earlier fetch, or in an earlier term or role, is ignored. */
+  /**
+   * Delivers the result of fetch `id`. Results of superseded fetches, including peer fetches from an earlier term or
+   * role, are ignored.
+   */
   entriesFetched(id: number, entries: readonly Entry[] | 'compacted'): void {
     const core = this.#core;
     if (id === 0) return;
@@ -230,7 +250,7 @@ export class Raft {
     for (const peer of core.progress.values()) if (peer.fetchId === id) peerEntriesFetched(core, peer, entries);
   }
 
-  /** The host's store has forgotten everything up to `meta.index`. */
+  /** Reports that the store has discarded all entries up to `meta.index`. */
   compacted(meta: SnapshotMeta): void {
     this.#core.log.compact({ firstIndex: meta.index, term: meta.term });
   }
@@ -243,7 +263,7 @@ export class Raft {
     return takeReady(this.#core);
   }
 
-  /** For operators and tests; allocates. */
+  /** Returns the node's status for operators and tests. Allocates on every call. */
   status(): RaftStatus {
     const core = this.#core;
     const { log, role } = core;
@@ -271,7 +291,10 @@ export class Raft {
   }
 }
 
-/** False when the message is to be ignored. Otherwise this node has entered the message's term, unless it only asks about it. */
+/**
+ * Handles a message with a higher term by becoming a follower in that term, except for pre-votes. Returns false if the
+ * message must be ignored.
+ */
 function meetLaterTerm(core: Core, message: Message): boolean {
   const isVote = message.type === 'vote' || message.type === 'pre-vote';
   if (
@@ -281,10 +304,11 @@ function meetLaterTerm(core: Core, message: Message): boolean {
     core.leader !== noNode &&
     core.electionElapsed < core.electionTicks
   ) {
-    // It hears from its leader: a node that was cut off or removed must not disturb it (thesis §4.2.3).
+    // Ignore vote requests while the leader is active, so that a partitioned or removed node cannot disrupt it (Raft
+    // thesis §4.2.3).
     return false;
   }
-  // A pre-vote's term isn't anybody's yet, nor is that of a granted one.
+  // Pre-vote requests and grants carry a future term, which must not be adopted.
   if (message.type === 'pre-vote' || (message.type === 'pre-vote-reply' && !message.rejected)) return true;
   const isFromLeader = message.type === 'append' || message.type === 'heartbeat' || message.type === 'snapshot';
   becomeFollower(core, message.term, isFromLeader ? message.from : noNode);
@@ -296,7 +320,8 @@ function answerEarlierTerm(core: Core, message: Message): void {
   const to = message.from;
   if (message.type === 'append' || message.type === 'heartbeat') {
     if (!core.checkQuorum && !core.preVote) return;
-    // A leader that stickiness or pre-vote keeps from ever hearing of this node's later term must learn of it, or this node stays stuck.
+    // With check-quorum or pre-vote, the leader learns of this node's higher term only through this reply. Without it,
+    // the node could never rejoin.
     const [index, hintIndex, hintTerm] = [LogIndex(0), LogIndex(0), Term(0)];
     core.messagesAfterPersist.push({
       type: 'append-reply',
@@ -309,7 +334,8 @@ function answerEarlierTerm(core: Core, message: Message): void {
       hintTerm,
     });
   } else if (message.type === 'pre-vote') {
-    // Silence would let a mixed cluster deadlock: the candidate must learn of the later term.
+    // Reject explicitly so that the candidate learns the higher term. Otherwise a cluster with mixed pre-vote settings
+    // could deadlock.
     core.messagesAfterPersist.push({ type: 'pre-vote-reply', from, to, term, rejected: true });
   }
 }
@@ -333,15 +359,15 @@ function stepFollower(core: Core, message: Message): void {
       handleVoteReply(core, message);
       return;
     case 'timeout-now':
-      // Never with a pre-vote: the leader has decided already.
+      // Leadership transfers skip the pre-vote, because the leader requested the election.
       if (core.role === 'follower') campaign(core, 'transfer');
       return;
     default:
-    // Answers to a leader that this node isn't any more.
+    // Ignore replies to messages that this node sent while it was leader.
   }
 }
 
-/** A leader of this term was heard: a candidate has lost, a follower waits anew. */
+/** Recognizes the leader of the current term: ends any campaign and resets the election timer. */
 function follow(core: Core, leader: NodeId): void {
   if (core.role !== 'follower') becomeFollower(core, core.term, leader);
   core.electionElapsed = 0;
@@ -356,11 +382,12 @@ function stepLeader(core: Core, message: Message): void {
   else if (message.type === 'heartbeat-reply') handleHeartbeatReply(core, peer, message);
 }
 
-/** Nothing was heard for an election timeout: campaigns, or, if it may not, is asked again after another one. */
+/** Starts a campaign after an election timeout. A node that cannot campaign retries after another timeout. */
 function tickWithoutLeader(core: Core): void {
   core.electionTimeout = core.electionElapsed + drawTimeout(core);
   campaign(core, core.preVote ? 'pre-vote' : 'vote');
-  // The ticks go on being counted: a node that may not lead must not take the silence for a leader, and keep its vote from those who may.
+  // A node that could not campaign must still forget the unresponsive leader, or it would deny its vote to other
+  // candidates.
   if (core.role === 'follower') core.leader = noNode;
 }
 

@@ -19,7 +19,7 @@ describe('a read is dropped', () => {
     expect(cluster.node(2).readsDropped).toEqual([7]);
   });
 
-  test('past the bound, and taken at it', () => {
+  test('only above the limit on pending reads', () => {
     const cluster = elected([1, 2, 3], { limits: { readsWaitingMax: 2 } });
     cluster.partition([1]);
     for (const id of [1, 2, 3]) cluster.raft(1).readIndex(id);
@@ -33,7 +33,7 @@ describe('a read is dropped', () => {
     expect(cluster.node(1).reads.map(({ id }) => id)).toEqual([1, 2, 4]);
   });
 
-  test('when leadership is lost, whether it was asked about or waited', () => {
+  test('when leadership is lost, whether queued or in flight', () => {
     const cluster = elected([1, 2, 3]);
     cluster.partition([1]);
     cluster.raft(1).readIndex(1);
@@ -44,7 +44,7 @@ describe('a read is dropped', () => {
     expect(cluster.node(1)).toMatchObject({ reads: [], readsDropped: [1, 2] });
   });
 
-  test('when leadership is lost before the leader could ask about it', () => {
+  test('when leadership is lost before its round starts', () => {
     const cluster = new TestCluster([1, 2, 3]);
     cluster.drops = (message) => message.type === 'append';
     cluster.elect(1);
@@ -54,7 +54,7 @@ describe('a read is dropped', () => {
     expect(cluster.node(1)).toMatchObject({ reads: [], readsDropped: [7] });
   });
 
-  test('while leadership is handed over', () => {
+  test('during a leadership transfer', () => {
     const cluster = elected([1, 2, 3]);
     cluster.drops = (message) => message.to === 3;
     cluster.raft(1).transferLeader(NodeId(3));
@@ -82,7 +82,7 @@ describe('a read', () => {
     expect(cluster.node(1).reads).toEqual([]);
   });
 
-  test('of a single node needs nobody', () => {
+  test('in a single-node cluster is confirmed locally', () => {
     const cluster = elected([1]);
     cluster.raft(1).readIndex(7);
     cluster.settle();
@@ -101,7 +101,7 @@ describe('a read', () => {
     expect(cluster.node(1).reads).toEqual([{ id: 7, index: 1 }]);
   });
 
-  test('shares a round of heartbeats with all that were asked in the same turn', () => {
+  test('shares a heartbeat round with the other reads in the same Ready', () => {
     const cluster = elected([1, 2, 3]);
     for (let id = 1; id <= 100; id += 1) cluster.raft(1).readIndex(id);
     cluster.settle();
@@ -109,7 +109,7 @@ describe('a read', () => {
     expect(cluster.sent.filter(({ type }) => type === 'heartbeat')).toHaveLength(2);
   });
 
-  test('whose heartbeats were lost is asked about again by the next ones', () => {
+  test('is confirmed by later heartbeats if the first ones are lost', () => {
     const cluster = elected([1, 2, 3]);
     cluster.drops = (message) => message.type === 'heartbeat';
     cluster.raft(1).readIndex(7);
@@ -119,7 +119,7 @@ describe('a read', () => {
     expect(cluster.node(1).reads).toEqual([{ id: 7, index: 1 }]);
   });
 
-  test('is not confirmed by an answer to an earlier heartbeat', () => {
+  test('is not confirmed by a reply to an earlier heartbeat', () => {
     const cluster = elected([1, 2, 3]);
     cluster.drops = (message) => message.type === 'heartbeat-reply';
     cluster.tick(1);
@@ -132,7 +132,7 @@ describe('a read', () => {
     expect(cluster.node(1).reads).toEqual([]);
   });
 
-  test('with an id that is used again is not confirmed by answers of an earlier term (etcd #20418)', () => {
+  test('with a reused ID is not confirmed by replies from an earlier term (etcd #20418)', () => {
     const cluster = elected([1, 2, 3]);
     cluster.drops = (message) => message.type === 'heartbeat-reply';
     cluster.raft(1).readIndex(7);
@@ -150,7 +150,7 @@ describe('a read', () => {
     expect(cluster.node(1)).toMatchObject({ reads: [], readsDropped: [7] });
   });
 
-  test('at a leader that was replaced without knowing is not answered', () => {
+  test('is not confirmed on a stale leader', () => {
     const cluster = elected([1, 2, 3]);
     cluster.partition([1], [2, 3]);
     cluster.tick(60, [2, 3]);
@@ -165,8 +165,8 @@ describe('a read', () => {
   });
 });
 
-describe('rounds of reads', () => {
-  test('are not confirmed by an echo of an earlier one', () => {
+describe('ReadIndex rounds', () => {
+  test('are not confirmed by an acknowledgement of an earlier round', () => {
     const reads = new Reads(10);
     const voters = { incoming: [1, 2, 3].map(NodeId), outgoing: [] };
     for (const id of [1, 2]) {
@@ -191,7 +191,7 @@ describe('rounds of reads', () => {
     expect(reads.takeConfirmed()).toEqual([{ id: 7, index: 3 }]);
   });
 
-  test('are not confirmed by an echo of what was never sent', () => {
+  test('are not confirmed by an acknowledgement of an unsent position', () => {
     const reads = new Reads(10);
     const voters = { incoming: [1, 2, 3].map(NodeId), outgoing: [] };
     reads.ask(7);
@@ -201,7 +201,7 @@ describe('rounds of reads', () => {
     expect(reads.takeConfirmed()).toEqual([]);
   });
 
-  test('are confirmed together by an echo of the newest', () => {
+  test('are all confirmed by an acknowledgement of the latest round', () => {
     const reads = new Reads(10);
     const voters = { incoming: [1, 2, 3].map(NodeId), outgoing: [] };
     for (const [id, commit] of [

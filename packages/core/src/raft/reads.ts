@@ -3,7 +3,7 @@ import type { Lease } from './lease.ts';
 import { quorumIndex, type Voters } from './quorum.ts';
 import type { ReadConfirmed } from './types.ts';
 
-/** Reads that a quorum is asked about together, by heartbeats that carry `position`. */
+/** A batch of reads that is confirmed by the heartbeats carrying `position`. */
 interface Round {
   readonly position: number;
   readonly index: LogIndex;
@@ -13,9 +13,11 @@ interface Round {
 const none: readonly never[] = [];
 
 /**
- * Linearizable reads by ReadIndex (thesis §6.4). A heartbeat carries a position that counts up within the leader's term; a
- * quorum that has echoed a position has heard from this leader after all reads of that round were asked. Positions are never the
- * caller's ids: an id that is used again could be confirmed by an answer to the first use (etcd #20418).
+ * Tracks linearizable reads using ReadIndex (Raft thesis §6.4).
+ *
+ * Each heartbeat carries a position, a counter that increases within the leader's term. A quorum that acknowledges a
+ * position confirms leadership for all reads requested before it. Caller IDs are not used as positions, because a stale
+ * reply could confirm a reused ID (etcd #20418).
  */
 export class Reads {
   readonly #waitingMax: number;
@@ -33,12 +35,12 @@ export class Reads {
     this.#lease = lease;
   }
 
-  /** The newest position: every heartbeat carries it. */
+  /** The latest read position, which is sent in every heartbeat. */
   get position(): number {
     return this.#position;
   }
 
-  /** Reads that are neither confirmed nor dropped. */
+  /** Number of reads that are neither confirmed nor dropped. */
   get waitingCount(): number {
     return this.#waitingCount;
   }
@@ -51,7 +53,7 @@ export class Reads {
     return this.#confirmed.length > 0 || this.#dropped.length > 0;
   }
 
-  /** Queues a read for the next round; drops it when too many wait. */
+  /** Queues a read for the next round, or drops it if the queue is full. */
   ask(id: number): void {
     if (this.#waitingCount >= this.#waitingMax) {
       this.#dropped.push(id);
@@ -65,14 +67,17 @@ export class Reads {
     this.#dropped.push(id);
   }
 
-  /** Begins a round of all that waits. The heartbeats with the new position must be sent after this. */
+  /** Starts a round with all queued reads. The caller must then send heartbeats with the new position. */
   beginRound(commit: LogIndex): void {
     this.#position += 1;
     this.#rounds.push({ position: this.#position, index: commit, ids: this.#waiting });
     this.#waiting = [];
   }
 
-  /** Heartbeats are about to leave. With leases each has a position of its own, so that its echo tells when it was sent. */
+  /**
+   * Advances the position before a heartbeat broadcast if leases are enabled, so that each acknowledgement identifies
+   * its send time.
+   */
   sending(): void {
     if (this.#lease === undefined) return;
     this.#position += 1;
@@ -84,7 +89,7 @@ export class Reads {
     this.#echoed.set(node, LogIndex(position));
   }
 
-  /** Confirms the rounds that a quorum has echoed; `self` has heard its own heartbeats. */
+  /** Confirms the rounds that a quorum has acknowledged. The leader (`self`) implicitly acknowledges all of them. */
   confirm(voters: Voters, self: NodeId): void {
     if (this.#rounds.length === 0 && this.#lease === undefined) return;
     const position = LogIndex(this.#position);
@@ -102,7 +107,7 @@ export class Reads {
     this.#rounds.splice(0, done);
   }
 
-  /** The term or the leader changed: nothing that waits can be confirmed any more, and positions begin anew. */
+  /** Drops all pending reads and resets the position after a change of term or leader. */
   reset(): void {
     for (const round of this.#rounds) for (const id of round.ids) this.#dropped.push(id);
     for (const id of this.#waiting) this.#dropped.push(id);

@@ -13,7 +13,7 @@ const learn = (node: number): MembershipStep => ({ kind: 'add-learner', node: No
 const remove = (node: number): MembershipStep => ({ kind: 'remove', node: NodeId(node) });
 const leave = change('auto');
 
-/** Node 1 leads 1, 2 and 3; 4 and 5 have joined nothing yet. */
+/** Creates a cluster of voters 1–3, led by node 1, plus nodes 4 and 5, which have not joined. */
 function elected(): TestCluster {
   const cluster = new TestCluster([1, 2, 3]);
   for (const id of [4, 5]) cluster.add(id, { membership: membershipOf([]) });
@@ -23,7 +23,7 @@ function elected(): TestCluster {
 
 const membershipAt = (cluster: TestCluster, id: number): Membership => cluster.raft(id).status().membership;
 
-describe('a change is refused, with nothing appended,', () => {
+describe('a membership change is dropped without being appended', () => {
   function refusal(cluster: TestCluster, by: MembershipChange, id = 1): string {
     const { lastIndex } = cluster.raft(id);
     const proposed = cluster.raft(id).proposeMembership(by);
@@ -41,7 +41,7 @@ describe('a change is refused, with nothing appended,', () => {
     expect(cluster.raft(1).proposeMembership(change('auto', add(5))).kind).toBe('appended');
   });
 
-  test('before an entry of the term has committed (two leaders in a row: Ongaro 2015)', () => {
+  test('before the leader commits an entry in its term (Ongaro 2015)', () => {
     const cluster = new TestCluster([1, 2, 3, 4]);
     cluster.drops = (message) => message.type === 'append';
     cluster.elect(1);
@@ -51,7 +51,7 @@ describe('a change is refused, with nothing appended,', () => {
     expect(cluster.raft(1).proposeMembership(change('auto', remove(4))).kind).toBe('appended');
   });
 
-  test('in a joint configuration, but for leaving it', () => {
+  test('in a joint configuration, unless it leaves that configuration', () => {
     const cluster = elected();
     cluster.raft(1).proposeMembership(change('joint-explicit', add(4), remove(2)));
     cluster.settle();
@@ -59,7 +59,7 @@ describe('a change is refused, with nothing appended,', () => {
     expect(cluster.raft(1).proposeMembership(leave).kind).toBe('appended');
   });
 
-  test('that could not be made', () => {
+  test('if it is invalid', () => {
     expect(refusal(elected(), leave)).toBe('membership-invalid');
     expect(refusal(elected(), change('auto', remove(1), remove(2), remove(3)))).toBe('membership-invalid');
   });
@@ -72,15 +72,15 @@ describe('a change is refused, with nothing appended,', () => {
   });
 });
 
-describe('a change', () => {
-  test('takes effect where it is applied, on every node', () => {
+describe('a membership change', () => {
+  test('takes effect on each node when applied', () => {
     const cluster = elected();
     cluster.raft(1).proposeMembership(change('auto', add(4)));
     cluster.settle();
     for (const id of [1, 2, 3, 4]) expect(membershipAt(cluster, id)).toEqual(membershipOf([1, 2, 3, 4]));
   });
 
-  test('counts over the old members until it is committed', () => {
+  test('is committed by the old quorum', () => {
     const cluster = new TestCluster([1]);
     cluster.elect(1);
     cluster.raft(1).proposeMembership(change('auto', add(2)));
@@ -91,20 +91,21 @@ describe('a change', () => {
     expect(cluster.node(1).values).toEqual([]);
   });
 
-  test('that makes the quorum smaller commits what the smaller one has', () => {
+  test('that shrinks the quorum commits entries stored on the new quorum', () => {
     const cluster = new TestCluster([1, 2, 3, 4]);
     cluster.elect(1);
     cluster.raft(1).proposeMembership(change('auto', remove(4)));
     cluster.turn(1);
     cluster.raft(1).propose([dataOf('a')]);
-    // Node 3 acknowledges the change only: of four voters two have what follows, of three it is a majority.
+    // Node 3 acknowledges only the change. The next entry reaches two nodes, a majority of three voters but not of
+    // four.
     cluster.drops = (message) =>
       message.to !== 2 && message.type === 'append' && message.entries.some(({ type }) => type === 'transactions');
     cluster.settle();
     expect(cluster.node(1).values).toEqual(['a']);
   });
 
-  test('that brings new members gives them the time to be heard', () => {
+  test('treats new members as active in the next quorum check', () => {
     const cluster = new TestCluster([1]);
     cluster.elect(1);
     cluster.tick(9);
@@ -116,7 +117,7 @@ describe('a change', () => {
     expect(cluster.raft(1).role).not.toBe('leader');
   });
 
-  test('that the host refused changes nothing', () => {
+  test('rejected by the caller is a no-op', () => {
     const cluster = new TestCluster([1]);
     cluster.elect(1);
     cluster.raft(1).proposeMembership(change('auto', add(2)));
@@ -131,7 +132,7 @@ describe('a change', () => {
     expect(raft.proposeMembership(change('auto', add(3))).kind).toBe('appended');
   });
 
-  test('is not applied before it is handed out, and not twice', () => {
+  test('cannot be applied twice or before ready() returns it', () => {
     const cluster = new TestCluster([1]);
     cluster.elect(1);
     cluster.raft(1).proposeMembership(change('auto', learn(2)));
@@ -144,7 +145,7 @@ describe('a change', () => {
     );
   });
 
-  test('a newcomer gets the founding membership by a snapshot, though the log is whole', () => {
+  test('sends a joining node the initial membership in a snapshot, even without compaction', () => {
     const cluster = elected();
     cluster.raft(1).propose([dataOf('a')]);
     cluster.settle();
@@ -156,7 +157,7 @@ describe('a change', () => {
     expect(cluster.node(4).values).toEqual(['a']);
   });
 
-  test('of two voters at once is joint, and left by itself', () => {
+  test('of two voters enters a joint configuration and leaves it automatically', () => {
     const cluster = elected();
     cluster.raft(1).proposeMembership(change('auto', add(4), remove(3)));
     cluster.settle();
@@ -205,7 +206,7 @@ describe('a change', () => {
 });
 
 describe('a learner', () => {
-  test('counts for nothing', () => {
+  test('does not count toward any quorum', () => {
     const cluster = new TestCluster([]);
     for (const id of [1, 2, 3, 4]) cluster.add(id, { membership: membershipOf([1, 2], [3, 4]) });
     cluster.elect(1);
@@ -220,7 +221,7 @@ describe('a learner', () => {
     expect(cluster.raft(1).role).not.toBe('leader');
   });
 
-  test('has everything that voters have', () => {
+  test('receives all entries', () => {
     const cluster = elected();
     cluster.raft(1).proposeMembership(change('auto', learn(4)));
     cluster.settle();
@@ -241,7 +242,7 @@ describe('a learner', () => {
 });
 
 describe('a removed node', () => {
-  test('that led gives up, and another takes over', () => {
+  test('steps down if it was the leader, and another node is elected', () => {
     const cluster = elected();
     cluster.raft(1).proposeMembership(change('auto', remove(1)));
     cluster.settle();
@@ -252,7 +253,7 @@ describe('a removed node', () => {
     expect(cluster.raft(1).propose([dataOf('a')]).kind).toBe('dropped');
   });
 
-  test('that led does not count itself for what it still has to commit', () => {
+  test('that remains leader drops proposals and does not count itself', () => {
     const cluster = new TestCluster([1, 2, 3], { stepDownOnRemoval: false });
     cluster.elect(1);
     cluster.raft(1).proposeMembership(change('auto', remove(1)));
@@ -267,12 +268,13 @@ describe('a removed node', () => {
     ).toEqual([2, 3]);
   });
 
-  test('that led, and whose last word of the commit was lost, does not block those who stay', () => {
+  test('that was the leader does not block elections if its final commit message is lost', () => {
     const cluster = new TestCluster([1, 2]);
     cluster.elect(1);
     cluster.raft(1).proposeMembership(change('auto', remove(1)));
     cluster.turn(1);
-    // The longer log: node 2 can't get this node's vote, and needs it as long as it does not know that the change is committed.
+    // Give node 1 the longer log so that it denies its vote. Node 2 needs that vote until it learns that the removal is
+    // committed.
     cluster.raft(1).propose([dataOf('a')]);
     cluster.drops = (message) =>
       message.type === 'append' && (message.commit > 1 || message.entries.some(({ type }) => type === 'transactions'));
@@ -285,7 +287,7 @@ describe('a removed node', () => {
     expect(membershipAt(cluster, 2)).toEqual(membershipOf([2]));
   });
 
-  test('that led and is gone does not block who stays, as long as a learner heard of the commit', () => {
+  test('that was the leader and is down does not block elections if a learner knows the commit index', () => {
     const cluster = new TestCluster([1, 2]);
     cluster.add(3, { membership: membershipOf([]) });
     cluster.elect(1);
@@ -304,7 +306,7 @@ describe('a removed node', () => {
     expect(cluster.raft(3).term).toBe(cluster.raft(2).term);
   });
 
-  test('that does not know yet disturbs nobody', () => {
+  test('does not disrupt the leader while unaware of its removal', () => {
     const cluster = elected();
     cluster.partition([1, 2], [3]);
     cluster.raft(1).proposeMembership(change('auto', remove(3)));
@@ -316,7 +318,7 @@ describe('a removed node', () => {
     expect(cluster.raft(1)).toMatchObject({ role: 'leader', term });
   });
 
-  test('has a transfer to it given up', () => {
+  test('is no longer the target of a leadership transfer', () => {
     const cluster = elected();
     cluster.raft(1).proposeMembership(change('auto', remove(3)));
     cluster.drops = (message) => message.to === 3;
@@ -325,7 +327,7 @@ describe('a removed node', () => {
     expect(cluster.raft(1).propose([dataOf('a')]).kind).toBe('appended');
   });
 
-  test('leaves reads that now have a quorum confirmed', () => {
+  test('is no longer needed to confirm pending reads', () => {
     const cluster = new TestCluster([1, 2]);
     cluster.elect(1);
     cluster.raft(1).proposeMembership(change('auto', remove(2)));
@@ -338,7 +340,7 @@ describe('a removed node', () => {
 });
 
 describe('a campaign', () => {
-  test('ends when the members change under it', () => {
+  test('ends when the membership changes', () => {
     const cluster = elected();
     cluster.raft(1).proposeMembership(change('auto', add(4)));
     cluster.drops = (message) => message.to === 3 && message.type === 'append' && message.commit > 1;
@@ -359,7 +361,7 @@ describe('a campaign', () => {
     expect(cluster.raft(3).role).toBe('follower');
   });
 
-  test('learns by a vote that it gets that it needs the vote of a removed node no more', () => {
+  test('learns from a granted vote that a removal is committed', () => {
     const cluster = new TestCluster([1, 2]);
     for (const id of [3, 4]) cluster.add(id, { membership: membershipOf([]) });
     cluster.elect(1);
@@ -368,7 +370,8 @@ describe('a campaign', () => {
       cluster.settle();
       cluster.tick(2);
     }
-    // Node 3 takes the last change, and does not hear that it is committed; then the leader, which it removes, is gone.
+    // Node 3 appends the last change but does not learn that it is committed. The leader, which the change removes,
+    // then goes offline.
     const { commit } = cluster.raft(1);
     cluster.drops = (message) =>
       message.to === 3 && (message.type === 'heartbeat' || (message.type === 'append' && message.commit > commit));
@@ -385,7 +388,7 @@ describe('a campaign', () => {
     expect(cluster.raft(3).role).toBe('leader');
   });
 
-  test('learns nothing of a commit that its own log does not hold', () => {
+  test('ignores a commit index whose entry is not in the local log', () => {
     const cluster = elected();
     cluster.raft(3).campaign();
     const reply = { from: NodeId(2), to: NodeId(3), term: Term(1), rejected: true } as const;
@@ -395,7 +398,7 @@ describe('a campaign', () => {
   });
 });
 
-describe('a node with a committed change that has not taken effect', () => {
+describe('a node with a committed but unapplied membership change', () => {
   test('does not campaign', () => {
     const cluster = elected();
     cluster.raft(1).proposeMembership(change('auto', add(4)));

@@ -18,9 +18,9 @@ import type { Membership, MembershipChange, Proposed } from './types.ts';
 const leaveJoint: MembershipChange = { transition: 'auto', steps: [], context: new Uint8Array(0) };
 
 /**
- * Appends a change, one at a time: refused while an earlier one may not have taken effect here, while this term's first entry has
- * not committed (two leaders in a row could otherwise each change the membership without knowing of the other's: Ongaro, raft-dev, July 2015),
- * and when it could not be applied to the membership in force.
+ * Appends a membership change. Drops it if it is invalid, an earlier change may be unapplied, or no entry has committed
+ * in this term. The last rule prevents successive leaders from making conflicting changes (Ongaro, raft-dev, July
+ * 2015).
  */
 export function proposeMembership(core: Core, change: MembershipChange): Proposed {
   const reason = whyNoProposal(core);
@@ -37,15 +37,17 @@ export function proposeMembership(core: Core, change: MembershipChange): Propose
 }
 
 /**
- * Leaves a joint configuration that was entered to be left by itself, once nothing else is pending. A new leader does it too:
- * the one that entered it may be gone. Called again and again, so that a refusal (during a transfer) only delays it.
+ * Proposes leaving a joint configuration if `autoLeave` is set and no change is pending, even if an earlier leader
+ * entered it. Called repeatedly, so a proposal dropped during a leadership transfer is retried.
  */
 export function leaveJointIfDue(core: Core): void {
   if (core.role !== 'leader' || !core.membership.autoLeave || isChangePending(core)) return;
   proposeMembership(core, leaveJoint);
 }
 
-/** A committed membership entry takes effect: the same on every node, since a change that can't be made is nothing on all of them. */
+/**
+ * Applies a committed membership entry. An invalid change is a no-op on every node, so all nodes get the same result.
+ */
 export function applyMembership(core: Core, change: MembershipChange | undefined, index: LogIndex): Membership {
   if (index <= core.membershipIndex) return core.membership;
   if (index > core.log.handedOut) throw new Error(`membership entry ${index} was applied before it was handed out`);
@@ -55,34 +57,34 @@ export function applyMembership(core: Core, change: MembershipChange | undefined
     core.membership = outcome.membership;
     core.voters = votersOf(outcome.membership);
     if (core.role === 'leader') leadWith(core);
-    // Votes that were asked of other members than are in force now decide nothing: it may campaign again.
+    // Abort the campaign, because its votes were requested from the old membership. The node can campaign again.
     else if (core.role !== 'follower') becomeFollower(core, core.term, noNode);
   }
   return core.membership;
 }
 
-/** Goes on leading with the members that are in force now. */
+/** Updates the leader's state after a membership change. */
 function leadWith(core: Core): void {
   const known = core.progress;
-  // A new member is probed at the log's end.
+  // Probe new members from the end of the log.
   const next = LogIndex(Math.max(core.log.lastIndex, 1));
   core.progress = progressOf(core.membership, { known, next, max: inflightsMax(core) });
-  // It hasn't had the time to answer: the next check of the quorum must not count that against it.
+  // Mark new members as active, so that the next quorum check does not fail before they can respond.
   for (const peer of core.progress.values()) if (!known.has(peer.node)) peer.isRecentlyActive = true;
   if (!isVoter(core.voters, core.id)) {
-    // A leader that is no voter could lead only what others commit: it does not count itself, and gives up at once.
+    // The leader was removed or demoted and no longer counts toward the quorum.
     if (core.stepDownOnRemoval) becomeFollower(core, core.term, noNode);
     return;
   }
   if (!isVoter(core.voters, core.transferee)) abortTransfer(core);
   core.lease?.drop();
   core.reads.confirm(core.voters, core.id);
-  // A smaller quorum may have what a larger one had not.
+  // A smaller quorum may allow more entries to commit.
   if (advanceCommit(core)) return;
   for (const peer of core.progress.values()) if (peer.node !== core.id) wantAppend(core, peer, 'if-entries');
 }
 
-/** A membership entry that this leader knows of may not have taken effect here. */
+/** Returns true if the leader's log may contain an unapplied membership change. */
 export function isChangePending(core: Core): boolean {
   const isHandedOutOnly = core.membershipHandedOut > core.membershipIndex;
   const inEffectTo = isHandedOutOnly ? core.membershipIndex : Math.max(core.log.handedOut, core.membershipIndex);

@@ -19,12 +19,12 @@ function elected(ids: readonly number[], options: ConstructorParameters<typeof T
 }
 
 describe('a proposal is dropped', () => {
-  test('by a node that does not lead', () => {
+  test('by a non-leader', () => {
     const cluster = new TestCluster([1, 2, 3]);
     expect(cluster.raft(1).propose([dataOf('a')])).toEqual({ kind: 'dropped', reason: 'no-leader' });
   });
 
-  test('past the bound of bytes that are not applied, and taken at it', () => {
+  test('only above the limit on unapplied bytes', () => {
     const cluster = elected([1, 2, 3], { limits: { uncommittedBytesMax: 10 } });
     cluster.partition([1]);
     expect(cluster.raft(1).propose([dataOf('12345')]).kind).toBe('appended');
@@ -35,14 +35,14 @@ describe('a proposal is dropped', () => {
     expect(cluster.raft(1).propose([dataOf('1234567890')]).kind).toBe('appended');
   });
 
-  test('never for its size alone', () => {
+  test('for its size only if other proposals are pending', () => {
     const cluster = elected([1], { limits: { uncommittedBytesMax: 10 } });
     expect(cluster.raft(1).propose([dataOf('a'.repeat(50))]).kind).toBe('appended');
   });
 });
 
 describe('a proposal', () => {
-  test('is applied everywhere, in order, with its place told at once', () => {
+  test('returns its index immediately and is applied in order on all nodes', () => {
     const cluster = elected([1, 2, 3]);
     expect(cluster.raft(1).propose([dataOf('a'), dataOf('b')])).toEqual({ kind: 'appended', firstIndex: 2, term: 1 });
     expect(cluster.raft(1).propose([dataOf('c')], 'control')).toEqual({ kind: 'appended', firstIndex: 4, term: 1 });
@@ -55,7 +55,7 @@ describe('a proposal', () => {
     expect(cluster.node(3).applied.at(-1)).toMatchObject({ type: 'control', index: 4 });
   });
 
-  test('shares one append to each peer with all that came in the same turn', () => {
+  test('shares one append per peer with the other proposals in the same Ready', () => {
     const cluster = elected([1, 2, 3]);
     for (const item of ['a', 'b', 'c']) cluster.raft(1).propose([dataOf(item)]);
     cluster.turn(1);
@@ -63,7 +63,7 @@ describe('a proposal', () => {
     expect(appendsTo(cluster, 3).map((append) => append.entries.length)).toEqual([3]);
   });
 
-  test('goes in several appends, one after the other, when it is larger than one may be', () => {
+  test('is split into several appends if it exceeds the size limit', () => {
     const appendBytesMax = 2 * (entryOverheadBytes + 1);
     const cluster = elected([1, 2, 3], { limits: { appendBytesMax } });
     cluster.raft(1).propose(['a', 'b', 'c', 'd', 'e'].map(dataOf));
@@ -73,14 +73,14 @@ describe('a proposal', () => {
     expect(cluster.node(2).values).toEqual(['a', 'b', 'c', 'd', 'e']);
   });
 
-  test('of one entry that is larger than an append may be goes alone', () => {
+  test('with an oversized entry sends that entry in its own append', () => {
     const cluster = elected([1, 2, 3], { limits: { appendBytesMax: 1 } });
     cluster.raft(1).propose(['aaaaaaaaaa', 'b'].map(dataOf));
     cluster.turn(1);
     expect(appendsTo(cluster, 2).map((append) => append.entries.length)).toEqual([1, 1]);
   });
 
-  test('is sent before the leader’s own disk has it, and commits by the others’', () => {
+  test('can be committed by the followers before the leader persists it', () => {
     const cluster = elected([1, 2, 3]);
     cluster.node(1).isDiskSlow = true;
     cluster.raft(1).propose([dataOf('a')]);
@@ -93,7 +93,7 @@ describe('a proposal', () => {
     expect(cluster.node(1).values).toEqual(['a']);
   });
 
-  test('survives the leader’s crash before its own disk has it', () => {
+  test('survives if the leader crashes before persisting it', () => {
     const cluster = elected([1, 2, 3]);
     cluster.node(1).isDiskSlow = true;
     cluster.raft(1).propose([dataOf('a')]);
@@ -106,7 +106,7 @@ describe('a proposal', () => {
     expect(abc(cluster)).toEqual([['a'], ['a'], ['a']]);
   });
 
-  test('of a single node commits as far as its disk has acknowledged, and no further', () => {
+  test('in a single-node cluster commits only up to the durable index', () => {
     const cluster = elected([1]);
     const node = cluster.node(1);
     node.isDiskSlow = true;
@@ -120,7 +120,7 @@ describe('a proposal', () => {
     expect(node.raft.commit).toBe(3);
   });
 
-  test('of a single node is applied only when its disk has it', () => {
+  test('in a single-node cluster is applied only once it is durable', () => {
     const cluster = elected([1]);
     cluster.node(1).isDiskSlow = true;
     cluster.raft(1).propose([dataOf('a')]);
@@ -133,7 +133,7 @@ describe('a proposal', () => {
 });
 
 describe('a follower', () => {
-  test('acknowledges only what is durable', () => {
+  test('acknowledges only durable entries', () => {
     const cluster = elected([1, 2]);
     cluster.node(2).isDiskSlow = true;
     cluster.raft(1).propose([dataOf('a')]);
@@ -163,7 +163,7 @@ describe('a follower', () => {
     expect(cluster.node(2).disk.entries).toHaveLength(5);
   });
 
-  test('commits no further than what a message has shown to match', () => {
+  test('commits only up to the last index matched by the append', () => {
     const cluster = new TestCluster([]);
     cluster.add(2, { membership: membershipOf([1, 2, 3]), log: logOf(1, 1, 1, 1, 1) });
     const [first, second] = logOf(1, 1);
@@ -173,7 +173,7 @@ describe('a follower', () => {
     expect(cluster.raft(2).commit).toBe(2);
   });
 
-  test('acknowledges what it has committed to a message from before it, without looking', () => {
+  test('replies to a stale append with its commit index', () => {
     const cluster = new TestCluster([]);
     const hardState = { term: Term(1), vote: NodeId(0), commit: LogIndex(2) };
     cluster.add(2, { membership: membershipOf([1, 2, 3]), log: logOf(1, 1, 1), hardState });
@@ -184,7 +184,7 @@ describe('a follower', () => {
     expect(cluster.raft(2)).toMatchObject({ lastIndex: 3, commit: 2 });
   });
 
-  test('stops when the leader has committed more than it holds: its disk was wiped', () => {
+  test('throws if a heartbeat commits past its log after a disk wipe', () => {
     const cluster = elected([1, 2, 3]);
     const wiped = new TestCluster([]);
     wiped.add(2, { membership: membershipOf([1, 2, 3]) });
@@ -199,7 +199,7 @@ describe('a follower', () => {
     expect(() => wiped.raft(2).step(heartbeat)).toThrow('log lost');
   });
 
-  test('stops at entries that do not follow each other', () => {
+  test('throws on non-contiguous entries', () => {
     const cluster = new TestCluster([1, 2, 3]);
     const [first, , third] = logOf(1, 1, 1);
     const entries = [first, third].filter((entry) => entry !== undefined);
@@ -210,8 +210,8 @@ describe('a follower', () => {
   });
 });
 
-describe('logs that differ', () => {
-  /** The logs of the paper’s figure 7, (a) to (f), and the leader’s. */
+describe('divergent logs', () => {
+  /** The logs from figure 7 of the Raft paper: the leader's, then followers (a) to (f). */
   const figure7: readonly (readonly number[])[] = [
     [1, 1, 1, 4, 4, 5, 5, 6, 6, 6],
     [1, 1, 1, 4, 4, 5, 5, 6, 6],
@@ -222,7 +222,7 @@ describe('logs that differ', () => {
     [1, 1, 1, 2, 2, 2, 3, 3, 3, 3, 3],
   ];
 
-  test('as in figure 7 all become the leader’s', () => {
+  test('from figure 7 converge to the leader’s log', () => {
     const ids = figure7.map((_, at) => at + 1);
     const cluster = new TestCluster([]);
     figure7.forEach((terms, at) => {
@@ -247,13 +247,13 @@ describe('logs that differ', () => {
       [1, 1, ...many(4000, 4), ...many(4000, 5)],
     ],
     [
-      'the follower’s terms lie between',
+      'the terms are interleaved',
       [1, 1, ...many(3000, 3), ...many(3000, 5)],
       [1, 1, ...many(3000, 2), ...many(3000, 4)],
     ],
   ];
   for (const [claim, leader, follower] of cases) {
-    test(`in thousands of entries take no more probes than there are terms: ${claim}`, () => {
+    test(`need at most one probe per term: ${claim}`, () => {
       const membership = membershipOf([1, 2, 3]);
       const hardState = { term: Term(5), vote: NodeId(0), commit: LogIndex(0) };
       const cluster = new TestCluster([]);
@@ -269,7 +269,7 @@ describe('logs that differ', () => {
     });
   }
 
-  test('by an uncommitted tail of an old leader lose it', () => {
+  test('lose the uncommitted entries of an old leader', () => {
     const cluster = elected([1, 2, 3]);
     cluster.partition([1], [2, 3]);
     cluster.raft(1).propose([dataOf('lost')]);
@@ -284,7 +284,7 @@ describe('logs that differ', () => {
 });
 
 describe('the commit index', () => {
-  test('does not move by counting an entry of an earlier term (figure 8)', () => {
+  test('does not advance by counting replicas of an earlier term’s entry (figure 8)', () => {
     const membership = membershipOf([1, 2, 3]);
     const cluster = new TestCluster([]);
     cluster.add(1, {
@@ -295,7 +295,7 @@ describe('the commit index', () => {
     });
     cluster.add(2, { membership, log: logOf(1, 2) });
     cluster.add(3, { membership, log: logOf(1) });
-    // The first entry of the new term never arrives anywhere, so that node 3 gets entry 2 and no more.
+    // Drop the new term's first entry, so that node 3 receives only entry 2.
     cluster.drops = (message) => message.type === 'append' && message.entries.some(({ term }) => term === 4);
     const probe = { index: LogIndex(2), rejected: true, hintIndex: LogIndex(1), hintTerm: Term(1) };
     cluster.elect(1);
@@ -316,7 +316,7 @@ describe('the commit index', () => {
     expect([2, 3].map((id) => cluster.raft(id).commit)).toEqual([2, 2]);
   });
 
-  test('that was lost is sent again with the acknowledgement that follows a heartbeat, which shows what the peer has', () => {
+  test('is resent on the next append acknowledgement if it was lost', () => {
     const cluster = elected([1, 2, 3]);
     const held: Message[] = [];
     cluster.drops = (message) => {
@@ -335,7 +335,7 @@ describe('the commit index', () => {
     expect(cluster.raft(3).commit).toBe(2);
   });
 
-  test('in a heartbeat is never more than the peer is known to have', () => {
+  test('in a heartbeat never exceeds the peer’s match index', () => {
     const cluster = elected([1, 2, 3]);
     cluster.partition([1, 2], [3]);
     cluster.raft(1).propose([dataOf('a')]);
@@ -347,8 +347,8 @@ describe('the commit index', () => {
   });
 });
 
-describe('a window', () => {
-  test('that was lost as a whole is found out by heartbeats, without another proposal', () => {
+describe('the in-flight window', () => {
+  test('recovers through heartbeats after all its messages are lost', () => {
     const cluster = elected([1, 2, 3], { limits: { inflightMessagesMax: 2 } });
     cluster.drops = (message) => message.to === 3 && message.type === 'append';
     for (let item = 0; item < 5; item += 1) {
@@ -365,7 +365,7 @@ describe('a window', () => {
     expect(cluster.node(3).values).toEqual(['0', '1', '2', '3', '4']);
   });
 
-  test('bounds the bytes that a silent peer is sent', () => {
+  test('limits the bytes sent to an unresponsive peer', () => {
     const cluster = elected([1, 2, 3], { limits: { inflightBytesMax: 200, appendBytesMax: 100 } });
     cluster.drops = (message) => message.from === 3;
     for (let item = 0; item < 50; item += 1) {
@@ -376,7 +376,7 @@ describe('a window', () => {
   });
 });
 
-describe('entries that are on disk only', () => {
+describe('entries evicted from memory', () => {
   const options = { limits: { tailBytesMax: 0, appendBytesMax: 200 } };
 
   test('are fetched for a peer that lags', () => {
@@ -392,7 +392,7 @@ describe('entries that are on disk only', () => {
     expect(cluster.node(3).values).toEqual(items);
   });
 
-  test('are fetched for the node itself when its state is behind at start', () => {
+  test('are fetched for local apply if the state is behind at startup', () => {
     const cluster = elected([1], options);
     cluster.raft(1).propose(['a', 'b', 'c'].map(dataOf));
     cluster.settle();
@@ -404,7 +404,7 @@ describe('entries that are on disk only', () => {
     expect(node.values).toEqual(['a', 'b', 'c']);
   });
 
-  test('stay there at a restart, but for as many as the bound allows in memory', () => {
+  test('are reloaded on restart only up to the memory limit', () => {
     const tailBytesMax = 2 * (entryOverheadBytes + 1);
     const cluster = elected([1], { limits: { tailBytesMax } });
     for (const item of ['a', 'b', 'c', 'd', 'e']) {
@@ -420,7 +420,7 @@ describe('entries that are on disk only', () => {
     });
   });
 
-  test('that come after leadership was lost are not sent', () => {
+  test('are not sent if leadership is lost during the fetch', () => {
     const cluster = elected([1, 2, 3], options);
     cluster.partition([1, 2], [3]);
     cluster.raft(1).propose([dataOf('a')]);
@@ -444,7 +444,7 @@ describe('entries that are on disk only', () => {
     expect(appendsTo(cluster, 3)).toEqual([]);
   });
 
-  test('that were compacted meanwhile make the peer need a snapshot', () => {
+  test('are replaced by a snapshot if they were compacted', () => {
     const cluster = elected([1, 2, 3], options);
     cluster.partition([1, 2], [3]);
     for (const item of ['a', 'b', 'c']) cluster.raft(1).propose([dataOf(item)]);
@@ -456,7 +456,7 @@ describe('entries that are on disk only', () => {
     expect(cluster.node(3).batches.some((batch) => batch.snapshot !== undefined)).toBe(true);
   });
 
-  test('that were compacted meanwhile, and that the peer has acknowledged meanwhile, are not missed', () => {
+  test('need no snapshot if they are both acknowledged and compacted during the fetch', () => {
     const cluster = elected([1, 2, 3], options);
     for (const item of ['a', 'b', 'c']) cluster.raft(1).propose([dataOf(item)]);
     cluster.settle();
@@ -472,7 +472,7 @@ describe('entries that are on disk only', () => {
         hintIndex: LogIndex(0),
         hintTerm: Term(0),
       });
-    // As a leader that has not heard of it yet.
+    // Reset the peer's progress, as if the leader had received no acknowledgement yet.
     cluster
       .node(1)
       .core.progress.set(
@@ -492,23 +492,23 @@ describe('entries that are on disk only', () => {
   });
 });
 
-describe('a host that breaks a promise is stopped', () => {
-  test('when it says durable what it was not given', () => {
-    expect(() => new TestCluster([1]).raft(1).persisted(1)).toThrow('given out');
+describe('throws if the caller', () => {
+  test('reports an unissued batch as durable', () => {
+    expect(() => new TestCluster([1]).raft(1).persisted(1)).toThrow('were issued');
   });
 
-  test('when it says applied what it was not given', () => {
+  test('applies an entry that ready() has not returned', () => {
     expect(() => new TestCluster([1]).raft(1).appliedTo(LogIndex(1))).toThrow('handed out');
   });
 
-  test('when it compacts what it was not given', () => {
+  test('compacts an entry that ready() has not returned', () => {
     const meta = { id: '', index: LogIndex(1), term: Term(1), membership: membershipOf([1]) };
     expect(() => new TestCluster([1]).raft(1).compacted(meta)).toThrow('handed out');
   });
 });
 
 describe('ready', () => {
-  test('says that no fsync is owed when only the commit index moved', () => {
+  test('does not require an fsync if only the commit index changed', () => {
     const cluster = elected([1, 2, 3]);
     cluster.raft(1).propose([dataOf('a')]);
     cluster.settle();
@@ -517,7 +517,7 @@ describe('ready', () => {
     expect(last).toMatchObject({ mustSync: false, entries: [], hardState: { commit: 2 } });
   });
 
-  test('hands out committed entries in bounded parts, each once', () => {
+  test('returns each committed entry once, in size-limited batches', () => {
     const cluster = elected([1], { limits: { committedBytesPerReadyMax: 2 * (entryOverheadBytes + 1) } });
     cluster.raft(1).propose(['a', 'b', 'c', 'd', 'e'].map(dataOf));
     const parts: number[] = [];
@@ -529,7 +529,7 @@ describe('ready', () => {
     expect(parts).toEqual([2, 2, 1]);
   });
 
-  test('gives nothing twice, and nothing that grows later', () => {
+  test('returns nothing twice and never modifies returned arrays', () => {
     const cluster = elected([1, 2, 3]);
     const ready = cluster.raft(2).ready();
     cluster.raft(1).propose([dataOf('a')]);

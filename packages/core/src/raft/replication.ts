@@ -7,14 +7,17 @@ import type { Entry, EntryType, Message } from './types.ts';
 
 type MessageOf<Type extends Message['type']> = Extract<Message, { type: Type }>;
 
-/** Why no proposal is taken now; undefined when one is. */
+/** Returns the reason why proposals are currently dropped, or undefined if they are accepted. */
 export function whyNoProposal(core: Core): 'no-leader' | 'not-member' | 'transferring' | undefined {
   if (core.role !== 'leader') return 'no-leader';
   if (!core.progress.has(core.id)) return 'not-member';
   return core.transferee === noNode ? undefined : 'transferring';
 }
 
-/** Appends the leader's own entries, which go to the peers at the next `ready()`. Returns the first one's index. */
+/**
+ * Appends entries to the leader's log and schedules their replication for the next `ready()`. Returns the first entry's
+ * index.
+ */
 export function appendOwn(core: Core, data: readonly Uint8Array[], type: EntryType): LogIndex {
   const first = LogIndex(core.log.lastIndex + 1);
   let bytes = 0;
@@ -27,7 +30,7 @@ export function appendOwn(core: Core, data: readonly Uint8Array[], type: EntryTy
   return first;
 }
 
-/** Every peer shall have an append at the next `ready()`, an empty one if there is nothing else: it carries the commit index. */
+/** Schedules an append to every peer for the next `ready()`. It is sent even if empty, to carry the commit index. */
 export function broadcastAppend(core: Core): void {
   for (const peer of core.progress.values()) if (peer.node !== core.id) peer.appendWanted = 'always';
   core.isAppendWanted = true;
@@ -38,7 +41,7 @@ export function wantAppend(core: Core, peer: Progress, wanted: AppendWanted): vo
   core.isAppendWanted = true;
 }
 
-/** Sends what is wanted and what the peers' windows allow. */
+/** Sends the scheduled appends, as far as each peer's in-flight window allows. */
 export function sendWantedAppends(core: Core): void {
   core.isAppendWanted = false;
   for (const peer of core.progress.values()) {
@@ -50,8 +53,9 @@ export function sendWantedAppends(core: Core): void {
 }
 
 /**
- * One append to `peer`, if it may have one now: with entries, or empty if that is wanted and there are none, or none fit its window.
- * Entries that aren't in memory are fetched first; a peer that needs entries before the log begins needs a snapshot.
+ * Sends one append to `peer` unless it is paused, and returns whether one was sent. An empty append is sent only if
+ * `sendIfEmpty` is set. Starts a fetch instead if the entries are not in memory, or requests a snapshot if they were
+ * compacted.
  */
 function sendAppend(core: Core, peer: Progress, isEmptyWanted: boolean): boolean {
   if (peer.isPaused || peer.fetchId !== 0 || peer.isSnapshotWanted) return false;
@@ -75,7 +79,7 @@ function sendAppend(core: Core, peer: Progress, isEmptyWanted: boolean): boolean
 
 const nothing: { readonly entries: readonly Entry[]; readonly bytes: number } = { entries: [], bytes: 0 };
 
-/** An append of `entries`, which begin at `peer.next`. */
+/** Sends an append with the given entries, which must start at `peer.next`. */
 function sendEntries(
   core: Core,
   peer: Progress,
@@ -101,12 +105,12 @@ function fetchFor(core: Core, peer: Progress): void {
 }
 
 /**
- * Entries for a peer came from the log store. Only the answer to the peer's newest fetch counts: any change of role, term,
- * membership or of what the peer needs has made another one the newest, or none.
+ * Handles entries fetched from the store for a peer. Call it only for the peer's latest fetch: a change of role, term,
+ * membership or progress invalidates earlier ones.
  */
 export function peerEntriesFetched(core: Core, peer: Progress, entries: readonly Entry[] | 'compacted'): void {
   peer.fetchId = 0;
-  // What it acknowledged meanwhile it does not need: the log may go on for it.
+  // A peer that acknowledged more entries during the fetch may not need a snapshot.
   if (entries === 'compacted' && peer.next <= peer.fetchFrom) {
     wantSnapshot(core, peer);
     return;
@@ -116,7 +120,9 @@ export function peerEntriesFetched(core: Core, peer: Progress, entries: readonly
   wantAppend(core, peer, 'if-entries');
 }
 
-/** The log and the peer may have moved on while the entries were read. */
+/**
+ * Returns true if fetched entries can still be sent. The log or the peer's progress may have changed during the fetch.
+ */
 function isSendable(core: Core, peer: Progress, entries: readonly Entry[]): boolean {
   const first = entries[0];
   const last = entries.at(-1);
@@ -129,14 +135,17 @@ function isSendable(core: Core, peer: Progress, entries: readonly Entry[]): bool
 }
 
 function wantSnapshot(core: Core, peer: Progress): void {
-  // A peer that nothing was heard from could not take it: wait for a sign of life.
+  // Do not prepare a snapshot for an inactive peer until it responds.
   if (!peer.isRecentlyActive || peer.isSnapshotWanted) return;
   peer.isSnapshotWanted = true;
   const minIndex = LogIndex(Math.max(core.log.firstIndex - 1, core.membershipIndex));
   core.snapshotsWanted.push({ to: peer.node, minIndex });
 }
 
-/** Commits what a quorum has, if it is of this term (Raft §5.4.2, figure 8). True when the commit index moved. */
+/**
+ * Commits the highest index stored on a quorum if its entry is from the current term (Raft §5.4.2, figure 8). Returns
+ * true if the commit index advanced.
+ */
 export function advanceCommit(core: Core): boolean {
   const index = quorumIndex(core.voters, (node) => core.progress.get(node)?.match ?? LogIndex(0));
   if (index <= core.log.commit || !core.log.matches(index, core.term)) return false;
@@ -145,7 +154,7 @@ export function advanceCommit(core: Core): boolean {
   return true;
 }
 
-/** The leader knows nothing of earlier terms' commits until an entry of its own has committed. */
+/** Returns true if an entry of the current term is committed. Until then, a leader's commit index may be stale. */
 export function hasCommittedInTerm(core: Core): boolean {
   return core.log.matches(core.log.commit, core.term);
 }
@@ -154,7 +163,7 @@ export function handleAppendReply(core: Core, peer: Progress, reply: MessageOf<'
   peer.isRecentlyActive = true;
   if (reply.rejected) {
     if (reply.index === 0 && peer.match === 0) {
-      // Every log agrees before its first entry, so this refuses the log itself.
+      // All logs match at index 0, so this rejection comes from a joining node that needs a snapshot.
       wantSnapshot(core, peer);
       return;
     }
@@ -172,18 +181,18 @@ export function handleAppendReply(core: Core, peer: Progress, reply: MessageOf<'
 
 function acknowledged(core: Core, peer: Progress, index: LogIndex): void {
   const isNews = peer.acknowledge(index);
-  // A probe that found what was known already still shows where the logs agree.
+  // A probe that confirms the known match index still lets replication resume.
   if (!isNews && !(peer.match === index && peer.state === 'probe')) return;
-  // What the peer has, the log goes on from: the snapshot that is being made for it comes too late to be of use.
+  // Cancel the snapshot request if the peer can now catch up from the log.
   if (peer.isSnapshotWanted && peer.match > 0 && peer.match + 1 >= core.log.firstIndex) peer.isSnapshotWanted = false;
   if (peer.state === 'probe') peer.becomeReplicate();
   else if (peer.state === 'replicate') peer.inflights.freeUpTo(index);
   else if (peer.match + 1 >= core.log.firstIndex) {
-    // The offered snapshot, or an older one that is good enough: the log goes on from there.
+    // The peer installed a snapshot recent enough to continue from the log.
     peer.becomeProbe();
     peer.becomeReplicate();
   } else if (index >= peer.offeredIndex) {
-    // It has the snapshot, but the log was compacted past it meanwhile: it needs another.
+    // The peer installed the snapshot, but the log has since been compacted past it, so another is needed.
     peer.becomeProbe();
   }
   const isCommitMoved = advanceCommit(core);
@@ -192,7 +201,7 @@ function acknowledged(core: Core, peer: Progress, index: LogIndex): void {
   if (peer.node === core.transferee && peer.match === core.log.lastIndex) sendTimeoutNow(core, peer.node);
 }
 
-/** This node's own log is durable up to `log.stable`: it acknowledges to itself. */
+/** Advances the leader's own match index to its last durable entry, and commits if possible. */
 export function acknowledgeOwn(core: Core): void {
   const own = core.progress.get(core.id);
   if (own?.acknowledge(core.log.stable)) advanceCommit(core);
@@ -201,26 +210,27 @@ export function acknowledgeOwn(core: Core): void {
 export function handleHeartbeatReply(core: Core, peer: Progress, reply: MessageOf<'heartbeat-reply'>): void {
   peer.isRecentlyActive = true;
   peer.resumeFlow();
-  // The peer lacks entries, or may: an append that was lost, or a window that was lost as a whole, is found out so.
+  // Send an append if the peer may be behind. This recovers from lost appends, even if the whole window was lost.
   if (peer.match < core.log.lastIndex || peer.state === 'probe') wantAppend(core, peer, 'always');
   core.reads.echoed(peer.node, reply.readPosition);
   core.reads.confirm(core.voters, core.id);
 }
 
-/** Heartbeats carry the newest read position, so that a lost round is asked again. */
+/** Sends a heartbeat to every peer. It carries the latest read position, which also retries lost ReadIndex rounds. */
 export function broadcastHeartbeat(core: Core): void {
   const { id: from, term, log } = core;
   core.reads.sending();
   const readPosition = core.reads.position;
   for (const peer of core.progress.values()) {
     if (peer.node === from) continue;
-    // Never more than the peer is known to have: it could commit an entry that conflicts.
+    // Cap the commit index at the peer's match index, or the peer could commit a conflicting entry.
     const commit = LogIndex(Math.min(peer.match, log.commit));
     core.messages.push({ type: 'heartbeat', from, to: peer.node, term, commit, readPosition });
-    // A higher one that was sent before may be lost: the next acknowledgement shall bring it again.
+    // A higher commit index sent earlier may have been lost. Recording the lower one makes the next acknowledgement
+    // resend it.
     peer.sentCommit(commit);
   }
-  // A lone voter is a quorum by itself.
+  // A single voter receives no replies, so renew its lease here.
   if (core.lease !== undefined) core.reads.confirm(core.voters, core.id);
 }
 
@@ -229,7 +239,10 @@ export function sendTimeoutNow(core: Core, to: NodeId): void {
   core.messages.push({ type: 'timeout-now', from: core.id, to, term: core.term });
 }
 
-/** Hands leadership to `to`, a voter: no proposals are taken until it has the whole log, or one election timeout has passed. */
+/**
+ * Starts a leadership transfer to the voter `to`. Proposals are dropped until the transfer completes or one election
+ * timeout passes.
+ */
 export function transferLeadership(core: Core, to: NodeId): void {
   const peer = core.progress.get(to);
   if (peer === undefined || peer.isLearner || to === core.id || to === core.transferee) return;

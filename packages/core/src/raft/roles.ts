@@ -1,14 +1,14 @@
 import { LogIndex, type NodeId, Term } from '@lockstep/contract/ids';
 import { type Core, noNode } from './core.ts';
 
-/** Follows `leader` (or nobody yet) in `term`, which is this node's or later. */
+/** Becomes a follower in `term`, which must not be lower than the current term. `leader` is `noNodeId` if unknown. */
 export function becomeFollower(core: Core, term: Term, leader: NodeId): void {
   reset(core, term);
   core.role = 'follower';
   core.leader = leader;
 }
 
-/** Asks whether it could win, without touching term or vote (thesis §9.6). */
+/** Enters the pre-vote phase without changing the term or vote (Raft thesis §9.6). */
 export function becomePreCandidate(core: Core): void {
   if (core.role === 'leader') throw new Error('a leader does not campaign');
   core.votes.clear();
@@ -27,9 +27,9 @@ export function becomeCandidate(core: Core): void {
   core.role = 'candidate';
 }
 
-/** Forgets what belongs to the role and the term that end: votes, reads, a transfer, what peers have. */
+/** Moves to `term` and clears role-specific state: votes, pending reads, leadership transfer and peer progress. */
 export function reset(core: Core, term: Term): void {
-  if (term < core.term) throw new Error(`term went back from ${core.term} to ${term}`);
+  if (term < core.term) throw new Error(`term decreased from ${core.term} to ${term}`);
   if (term !== core.term) {
     core.term = term;
     core.vote = noNode;
@@ -46,12 +46,12 @@ export function reset(core: Core, term: Term): void {
   core.pendingMembershipIndex = LogIndex(0);
   core.uncommitted.clear();
   core.reads.reset();
-  // A peer's fetch or snapshot that the host was not asked for yet is not needed any more; this node's own fetch is.
+  // Discard queued fetches and snapshot requests for peers, but keep the fetch for local apply.
   if (core.fetches.length > 0) core.fetches = core.fetches.filter((fetch) => fetch.to === core.id);
   core.snapshotsWanted = [];
 }
 
-/** One to two election timeouts, so that nodes rarely campaign together, and not again and again. */
+/** Returns a random timeout in [electionTicks, 2 * electionTicks), which makes repeated split votes unlikely. */
 export function drawTimeout(core: Core): number {
   return core.electionTicks + core.random(core.electionTicks);
 }

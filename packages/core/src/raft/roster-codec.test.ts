@@ -36,8 +36,8 @@ function one(changes: Partial<Member> = {}): Member {
   return { node: NodeId(1), incarnation: 2, ...texts, ...changes };
 }
 
-describe('a record of members is refused', () => {
-  test('whatever bytes it is made of, with one kind of error', () => {
+describe('roster decoding', () => {
+  test('throws only invalid-input on arbitrary bytes', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 120 }), (garbage) => {
         for (const bytes of [garbage, Uint8Array.of(1, ...garbage)]) {
@@ -53,7 +53,7 @@ describe('a record of members is refused', () => {
     );
   });
 
-  test('when it is cut anywhere, longer by a byte, or of a format to come', () => {
+  test('rejects truncated data, trailing bytes and newer formats', () => {
     const bytes = encodeRoster({
       index: LogIndex(3),
       epoch: 1,
@@ -61,32 +61,32 @@ describe('a record of members is refused', () => {
       removed: [{ node: NodeId(9), pin: 'aa' }],
     });
     for (let length = 0; length < bytes.length; length += 1)
-      expect(() => decodeRoster(bytes.subarray(0, length))).toThrow('is cut short');
-    expect(() => decodeRoster(Uint8Array.of(...bytes, 0))).toThrow('has 1 bytes after its end');
+      expect(() => decodeRoster(bytes.subarray(0, length))).toThrow('is truncated');
+    expect(() => decodeRoster(Uint8Array.of(...bytes, 0))).toThrow('has 1 trailing bytes');
     expect(() => decodeRoster(Uint8Array.of(2, ...bytes.subarray(1)))).toThrow(
       'has format 2, this version reads format 1',
     );
     expect(() => decodeMembers(Uint8Array.of(2, 0, 0))).toThrow('has format 2, this version reads format 1');
   });
 
-  test('when it names node 0, or a number above 53 bits', () => {
+  test('rejects node ID 0 and numbers above 53 bits', () => {
     const bytes = encodeMembers([one()]);
     const zero = Uint8Array.from(bytes);
     zero[10] = 0;
     expect(() => decodeMembers(zero)).toThrow('names node 0');
     const high = Uint8Array.from(bytes);
     high[3] = 0x20;
-    expect(() => decodeMembers(high)).toThrow('not a number of 53 bits');
+    expect(() => decodeMembers(high)).toThrow('exceeds 53 bits');
   });
 
-  test('when a text is not UTF-8', () => {
+  test('rejects invalid UTF-8', () => {
     const bytes = Uint8Array.from(encodeMembers([one({ name: 'é' })]));
     bytes[21] = 0xff;
     expect(() => decodeMembers(bytes)).toThrow('has name that is not UTF-8');
   });
 });
 
-describe('limits hold at the bound and one past it', () => {
+describe('enforces the exact limit on', () => {
   const texts = [
     ['name', memberNameBytesMax],
     ['peerAddress', memberAddressBytesMax],
@@ -112,7 +112,7 @@ describe('limits hold at the bound and one past it', () => {
   });
 });
 
-test('what is written comes back as it was', () => {
+test('round-trips rosters and member lists', () => {
   fc.assert(
     fc.property(roster, fc.array(member, { maxLength: 4 }), (value, members) => {
       expect(decodeRoster(encodeRoster(value))).toEqual(value);
@@ -121,7 +121,7 @@ test('what is written comes back as it was', () => {
   );
 });
 
-test('the format of today, byte for byte: logs keep it', () => {
+test('keeps the persisted encoding stable', () => {
   const bytes = encodeRoster({
     index: LogIndex(7),
     epoch: 1,

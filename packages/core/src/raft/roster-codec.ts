@@ -10,16 +10,19 @@ import {
 import type { Member, Roster, Tombstone } from './types.ts';
 
 /*
- *   context   := nothing | format:u8 count:u16 member*                  of a membership change: what is new about members
+ *   context   := nothing | format:u8 count:u16 member*                  the members that a change adds or updates
  *   roster    := format:u8 index:u53 epoch:u53 count:u16 member* count:u16 tombstone*
  *   member    := node:u53 incarnation:u53 name:str peer:str api:str grpc:str pin:str
  *   tombstone := node:u53 pin:str                                       str := length:u16 utf8, all numbers big-endian
  *
- * Logs and snapshots keep them for ever: a later format takes the next number.
+ * These layouts are persisted in logs and snapshots, so any change needs a new format number.
  */
 const format = 1;
 
-/** The context of a change that says something new about these members. Refuses texts and counts beyond the limits. */
+/**
+ * Encodes added or updated members as the context of a membership change. Throws `invalid-input` if a string exceeds
+ * its limit.
+ */
 export function encodeMembers(members: readonly Member[]): Uint8Array {
   if (members.length === 0) return new Uint8Array(0);
   const writer = new ByteWriter();
@@ -28,7 +31,7 @@ export function encodeMembers(members: readonly Member[]): Uint8Array {
   return writer.bytes();
 }
 
-/** Refuses everything that `encodeMembers` does not write. */
+/** Decodes the members in a membership change's context. Throws `invalid-input` on malformed data. */
 export function decodeMembers(context: Uint8Array): readonly Member[] {
   if (context.length === 0) return [];
   const reader = readerOf('membership context', context);
@@ -51,7 +54,7 @@ export function encodeRoster(roster: Roster): Uint8Array {
   return writer.bytes();
 }
 
-/** Refuses everything that `encodeRoster` does not write. */
+/** Decodes a roster. Throws `invalid-input` on malformed data. */
 export function decodeRoster(bytes: Uint8Array): Roster {
   const reader = readerOf('roster', bytes);
   const index = LogIndex(reader.u53('index'));
@@ -105,6 +108,6 @@ function readMembers(reader: ByteReader): readonly Member[] {
 
 function nodeOf(reader: ByteReader): NodeId {
   const node = reader.u53('node');
-  if (node === 0) throw reader.refusal('names node 0, which is no node');
+  if (node === 0) throw reader.refusal('names node 0, which is reserved');
   return NodeId(node);
 }

@@ -34,7 +34,7 @@ function changed(membership: Membership, by: MembershipChange, index: LogIndex =
   return outcome.membership;
 }
 
-describe('a change is refused, on every node,', () => {
+describe('rejects a roster change', () => {
   const buried = changed(three, change([remove(3)]));
   const unreadable = { transition: 'auto', steps: [update(1)], context: Uint8Array.of(9) } as const;
   const full: Membership = {
@@ -46,35 +46,35 @@ describe('a change is refused, on every node,', () => {
   };
   const cases: readonly (readonly [string, Membership, MembershipChange, string])[] = [
     [
-      'that brings a removed node back',
+      'that re-adds a removed node',
       buried,
       change([learn(3)], member(3)),
       'node 3 was removed: it must join under a new id',
     ],
-    ['that brings it back without a word', buried, change([add(3)]), 'node 3 was removed'],
-    ['that speaks of nobody', three, change([update(1)], member(4)), 'speaks of node 4, which is no member'],
-    ['that speaks of whom it removes', three, change([remove(3)], member(3)), 'speaks of node 3, which is no member'],
+    ['that re-adds a removed node without member details', buried, change([add(3)]), 'node 3 was removed'],
+    ['that describes a non-member', three, change([update(1)], member(4)), 'describes node 4, which is not a member'],
+    ['that describes the node it removes', three, change([remove(3)], member(3)), 'describes node 3, which is not a member'],
     [
-      'that gives a member another disk',
+      'that changes a member’s incarnation',
       three,
       change([update(2)], member(2, { incarnation: 9 })),
       'node 2 came back with another disk',
     ],
     [
-      'that forgets a member’s disk',
+      'that clears a member’s incarnation',
       three,
       change([update(2)], member(2, { incarnation: 0 })),
       'node 2 came back with another disk',
     ],
     [
-      'that gives two members one key',
+      'that gives two members the same key',
       three,
       change([learn(4)], member(4, { pin: 'pin2' })),
       'may not have the same key',
     ],
-    ['that can’t be read', three, unreadable, 'has format 9'],
+    ['with a malformed context', three, unreadable, 'has format 9'],
     [
-      'that makes more members than may be',
+      'that exceeds the member limit',
       full,
       change([learn(999)], member(999)),
       `at most ${rosterMembersMax} members`,
@@ -88,19 +88,19 @@ describe('a change is refused, on every node,', () => {
   });
 });
 
-describe('who the members are', () => {
-  test('is what the change says of them, at the place of the change', () => {
+describe('the roster', () => {
+  test('records the member details and index of a change', () => {
     const { roster } = changed(three, change([learn(4)], member(4)));
     expect(roster).toEqual(rosterOf([member(1), member(2), member(3), member(4)], { index: at }));
   });
 
-  test('stays as it is where a change says nothing, but for the place', () => {
+  test('updates only its index if a change has no member details', () => {
     const learner = changed(three, change([learn(4)], member(4)));
     const voter = changed(learner, change([add(4)]), LogIndex(9));
     expect(voter.roster).toEqual({ ...learner.roster, index: 9 });
   });
 
-  test('is learned later: an address, a renewed key, and once an incarnation', () => {
+  test('accepts a new address, a new key and a first incarnation', () => {
     const founded = { ...membershipOf([1]), roster: rosterOf([member(1, { incarnation: 0 })]) };
     const known = changed(founded, change([update(1)], member(1)));
     expect(known.roster?.members).toEqual([member(1)]);
@@ -109,14 +109,14 @@ describe('who the members are', () => {
     expect(known.voters).toEqual([1]);
   });
 
-  test('begins with the first word about anybody', () => {
+  test('is created by the first change with member details', () => {
     expect(changed(membershipOf([1]), change([add(2)]))).toEqual(membershipOf([1, 2]));
     expect(changed(membershipOf([1]), change([add(2)], member(2))).roster).toEqual(
       rosterOf([member(2)], { index: at }),
     );
   });
 
-  test('ends with a tombstone, when the last half of a joint configuration is left', () => {
+  test('adds a tombstone for a removed voter when the joint configuration ends', () => {
     const joint = changed(three, change([add(4), remove(3)], member(4)));
     expect(joint.roster?.members.map(({ node }) => node)).toEqual([1, 2, 3, 4]);
     expect(joint.roster?.removed).toEqual([]);
@@ -125,12 +125,12 @@ describe('who the members are', () => {
     expect(left.roster?.removed).toEqual([{ node: 3, pin: 'pin3' }]);
   });
 
-  test('is kept of a voter that becomes a learner', () => {
+  test('keeps the details of a demoted voter', () => {
     expect(changed(three, change([learn(3)])).roster).toEqual({ ...three.roster, index: at });
   });
 });
 
-test('of more removed nodes than are remembered, the ones removed first are forgotten', () => {
+test('drops the oldest tombstones above the limit', () => {
   const removed = Array.from({ length: tombstonesMax }, (_, n) => ({ node: NodeId(1000 + n), pin: '' }));
   const before = { ...three, roster: rosterOf([member(1), member(2), member(3)], { removed: removed.slice(1) }) };
   const once = changed(before, change([remove(3)]));

@@ -11,8 +11,10 @@ export type RosterOutcome =
 const noRoster: Roster = { index: LogIndex(0), epoch: 0, members: [], removed: [] };
 
 /**
- * Who the members are after `change`, the entry at `index`, made `after` of the membership that `before` belongs to. Refuses a node
- * that was removed, another incarnation of a member, a key that is another member's, and words about nobody.
+ * Computes the roster after a membership change. Rejects a change that re-adds a removed node, changes a member's
+ * incarnation, duplicates a key or describes a non-member.
+ *
+ * @param after - The member IDs after the change, and the change's log index.
  */
 export function rosterAfter(
   before: Roster | undefined,
@@ -49,7 +51,7 @@ function decoded(context: Uint8Array): readonly Member[] | string {
   try {
     return decodeMembers(context);
   } catch (error) {
-    // The same on every node, since it depends on the bytes alone.
+    // Decoding depends only on the bytes, so every node gets the same error.
     if (error instanceof LockstepError) return error.message;
     throw error;
   }
@@ -61,7 +63,7 @@ function whyNotAgain(roster: Roster, change: MembershipChange): string | undefin
 }
 
 function whyNotSaid(roster: Roster, said: Member, members: readonly NodeId[]): string | undefined {
-  if (!members.includes(said.node)) return `the context speaks of node ${said.node}, which is no member`;
+  if (!members.includes(said.node)) return `the context describes node ${said.node}, which is not a member`;
   const known = roster.members.find(({ node }) => node === said.node);
   if (known === undefined || known.incarnation === 0 || known.incarnation === said.incarnation) return undefined;
   return `node ${said.node} came back with another disk: it must join under a new id`;

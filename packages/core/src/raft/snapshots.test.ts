@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { dataOf, logOf, membershipOf, TestCluster } from './test-cluster.fixture.ts';
 import type { Membership, Message } from './types.ts';
 
-/** Node 1 leads and has compacted everything; node 3 has nothing of it. */
+/** Creates a cluster in which leader 1 has compacted entries that node 3 never received. */
 function behind(items: readonly string[] = ['a', 'b']): TestCluster {
   const cluster = new TestCluster([1, 2, 3]);
   cluster.elect(1);
@@ -29,7 +29,7 @@ const stateAt = (cluster: TestCluster, node: number): string | undefined =>
     .status()
     .progress.find((peer) => peer.node === node)?.state;
 
-describe('a snapshot is refused', () => {
+describe('ignores a snapshot', () => {
   function offered(message: Message, commit = 2): TestCluster {
     const cluster = new TestCluster([]);
     const hardState = { term: Term(1), vote: NodeId(0), commit: LogIndex(commit) };
@@ -57,12 +57,12 @@ describe('a snapshot is refused', () => {
     expect(cluster.raft(3)).toMatchObject({ commit: 3, lastIndex: 3 });
   });
 
-  test('whose membership leaves this node out', () => {
+  test('whose membership excludes this node', () => {
     const cluster = offered(snapshot(9, 4, membershipOf([1, 3])));
     expect(cluster.raft(2)).toMatchObject({ commit: 2, lastIndex: 3 });
   });
 
-  test('whose position is in the log already: only the commit index moves', () => {
+  test('whose last entry is already in the log, but advances the commit index', () => {
     const cluster = offered(snapshot(3, 1));
     expect(cluster.node(2).batches.some((batch) => batch.snapshot !== undefined)).toBe(false);
     expect(cluster.raft(2).commit).toBe(3);
@@ -85,7 +85,7 @@ describe('a snapshot', () => {
     expect(cluster.raft(2).status().membership).toEqual(membershipOf([1, 2], [3]));
   });
 
-  test('is acknowledged only when it is durable, and until then its node does not campaign', () => {
+  test('must be durable before the node acknowledges it or campaigns', () => {
     const cluster = new TestCluster([]);
     cluster.add(2, { membership: membershipOf([1, 2, 3]) }).isDiskSlow = true;
     cluster.raft(2).step(snapshot(4, 3));
@@ -98,7 +98,7 @@ describe('a snapshot', () => {
     expect(cluster.raft(2).role).toBe('pre-candidate');
   });
 
-  test('does not let entries be acknowledged that came in the same turn and are written after it', () => {
+  test('delays acknowledgements until the entries received with it are durable', () => {
     const cluster = new TestCluster([]);
     const node = cluster.add(2, { membership: membershipOf([1, 2, 3]) });
     node.isDiskSlow = true;
@@ -112,7 +112,7 @@ describe('a snapshot', () => {
     expect(node.sync()).toMatchObject([{ index: 4 }, { index: 5 }]);
   });
 
-  test('brings a follower that is behind the log into the flow again', () => {
+  test('lets a lagging follower resume replication', () => {
     const cluster = behind();
     cluster.heal();
     cluster.tick(3);
@@ -123,7 +123,7 @@ describe('a snapshot', () => {
     expect(stateAt(cluster, 3)).toBe('replicate');
   });
 
-  test('is not offered to a peer that nothing was heard from', () => {
+  test('is not offered to an inactive peer', () => {
     const cluster = behind();
     cluster.tick(12);
     cluster.raft(1).reportUnreachable(NodeId(3));
@@ -135,7 +135,7 @@ describe('a snapshot', () => {
     expect(cluster.sent.filter(({ type }) => type === 'snapshot')).toHaveLength(1);
   });
 
-  test('whose offer was lost is wanted again when the host gives up on it', () => {
+  test('is retried after a lost offer is reported as failed', () => {
     const cluster = behind();
     cluster.drops = (message) => message.type === 'snapshot';
     cluster.tick(3);
@@ -148,7 +148,7 @@ describe('a snapshot', () => {
     expect(cluster.node(3).values).toEqual(['a', 'b']);
   });
 
-  test('that the log was compacted past meanwhile is followed by another', () => {
+  test('is followed by another if the log is compacted past it', () => {
     const cluster = behind();
     cluster.drops = (message) => message.from === 3 && message.type === 'append-reply' && !message.rejected;
     cluster.tick(3);
@@ -171,14 +171,14 @@ describe('a snapshot', () => {
     expect(cluster.node(3).values).toEqual(['a', 'b', 'c', 'd']);
   });
 
-  test('that the host offers unasked is not sent', () => {
+  test('is not sent unless it was requested', () => {
     const cluster = behind();
     cluster.raft(1).snapshotOffered(NodeId(2), cluster.node(1).takeSnapshot());
     cluster.settle();
     expect(cluster.sent.filter(({ type }) => type === 'snapshot')).toEqual([]);
   });
 
-  test('that is no longer needed once the host has it is not sent: the log goes on', () => {
+  test('is not sent if the peer catches up while it is being prepared', () => {
     const cluster = new TestCluster([1, 2, 3]);
     cluster.partition([1, 2], [3]);
     cluster.elect(1);
@@ -196,7 +196,7 @@ describe('a snapshot', () => {
         hintIndex: LogIndex(0),
         hintTerm: Term(0),
       });
-    // The answer to a leader of an earlier term overtakes the one to the append.
+    // A reply to a message from an earlier term arrives before the reply to the append.
     has(0);
     expect(cluster.raft(1).ready().snapshotsWanted).toMatchObject([{ to: 3 }]);
     has(2);
@@ -206,7 +206,7 @@ describe('a snapshot', () => {
     expect(cluster.sent.filter(({ type }) => type === 'snapshot')).toEqual([]);
   });
 
-  test('is installed by a restart in between: the log begins after it', () => {
+  test('remains installed after a restart', () => {
     const cluster = behind();
     cluster.heal();
     cluster.tick(3);

@@ -1,30 +1,31 @@
 import { LogIndex, Term } from '@lockstep/contract/ids';
 
+/** A run of consecutive log entries with the same term. */
 export interface TermRun {
   readonly firstIndex: LogIndex;
   readonly term: Term;
 }
 
 /**
- * The term of every log position, as runs of equal terms: a few elements for millions of entries, so that `term(index)` is
- * always answered at once although the entries are on disk. Covers `begin.index` (the snapshot's position) to the last entry.
+ * Run-length encoded terms of the log, from the snapshot index to the last entry. A few runs cover millions of entries,
+ * so term lookups never read the disk.
  */
 export class TermRuns {
   #begin: TermRun;
   #runs: TermRun[] = [];
 
-  /** `begin` is the position before the first entry, with its term. */
+  /** `base` holds the index and term immediately before the first entry. */
   constructor(begin: TermRun, runs: readonly TermRun[]) {
     this.#begin = begin;
     for (const run of runs) this.#append(run);
   }
 
-  /** The term of the last run, or of `begin` when there is none. */
+  /** Term of the last entry, or of the snapshot if the log is empty. */
   get lastTerm(): Term {
     return (this.#runs.at(-1) ?? this.#begin).term;
   }
 
-  /** The term at `index`; undefined before `begin`. The caller knows that `index` isn't after the last entry. */
+  /** Returns the term at `index`, or undefined if it precedes the snapshot. `index` must not exceed the last index. */
   at(index: LogIndex): Term | undefined {
     for (let position = this.#runs.length - 1; position >= 0; position -= 1) {
       const run = this.#runs[position];
@@ -33,14 +34,14 @@ export class TermRuns {
     return index === this.#begin.firstIndex ? this.#begin.term : undefined;
   }
 
-  /** An entry of `term` was appended at `index`. */
+  /** Records that an entry with `term` was appended at `index`. */
   extend(index: LogIndex, term: Term): void {
     if (term !== this.lastTerm || this.#runs.length === 0) this.#append({ firstIndex: index, term });
   }
 
   /**
-   * The largest index up to `index` whose term is at most `term`. Term 0 when the answer is before `begin`, where terms are
-   * not known any more: then `index` is only an upper bound.
+   * Returns the largest index up to `index` whose term is at most `term`. If that precedes the snapshot, the returned
+   * term is 0 and the index is only an upper bound.
    */
   lastAtMost(index: LogIndex, term: Term): { readonly index: LogIndex; readonly term: Term } {
     let from = index;
@@ -55,17 +56,17 @@ export class TermRuns {
     return { index: LogIndex(Math.max(from - 1, 0)), term: Term(0) };
   }
 
-  /** Forgets everything from `index` on. */
+  /** Discards the terms at and after `index`. */
   truncateFrom(index: LogIndex): void {
     while (this.#runs.length > 0 && (this.#runs.at(-1)?.firstIndex ?? 0) >= index) this.#runs.pop();
   }
 
-  /** Forgets everything before `begin`, which becomes the position that the log begins after. It ends at `last`. */
+  /** Discards the terms before `base`, the new snapshot position. `last` is the log's last index. */
   compact(begin: TermRun, last: LogIndex): void {
     const kept = this.#runs.filter((run) => run.firstIndex > begin.firstIndex);
     const next = LogIndex(begin.firstIndex + 1);
     const split = this.#runs.findLast((run) => run.firstIndex <= begin.firstIndex);
-    // The run that `begin` cuts goes on after it, unless it ends there.
+    // If `base` falls inside a run, keep the rest of that run.
     const isCut = split !== undefined && next <= last && kept[0]?.firstIndex !== next;
     this.#runs = isCut ? [{ firstIndex: next, term: split.term }, ...kept] : kept;
     this.#begin = begin;
@@ -80,7 +81,7 @@ export class TermRuns {
     const last = this.#runs.at(-1);
     const isOrdered = last === undefined ? run.firstIndex > this.#begin.firstIndex : run.firstIndex > last.firstIndex;
     if (!isOrdered || run.term < this.lastTerm) {
-      throw new Error(`log terms went back: term ${run.term} at index ${run.firstIndex} after term ${this.lastTerm}`);
+      throw new Error(`log terms decreased: term ${run.term} at index ${run.firstIndex} after term ${this.lastTerm}`);
     }
     this.#runs.push(run);
   }

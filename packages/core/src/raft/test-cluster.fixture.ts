@@ -6,14 +6,17 @@ import { Raft } from './raft.ts';
 import { type Core, createCore, type RaftOptions } from './core.ts';
 import type { Entry, EntryFetch, HardState, Membership, Message, PersistBatch, Ready, SnapshotMeta } from './types.ts';
 
-/** A network, disks and state machines in memory for tests of the core: no clock, no I/O, one turn at a time. */
+/**
+ * A Raft cluster for unit tests, with an in-memory network, disks and state machines. Tests advance it explicitly; it
+ * has no clock or I/O.
+ */
 export class TestCluster {
   readonly nodes: Map<number, TestNode> = new Map();
-  /** On the wire, in order. */
+  /** Undelivered messages, in send order. */
   wire: Message[] = [];
-  /** True drops the message. */
+  /** Returns true to drop a message. */
   drops: (message: Message) => boolean = () => false;
-  /** Every message ever sent. */
+  /** All messages sent, including dropped ones. */
   readonly sent: Message[] = [];
 
   constructor(voters: readonly number[], options: Partial<TestNodeOptions> = {}) {
@@ -36,7 +39,7 @@ export class TestCluster {
     return this.node(id).raft;
   }
 
-  /** Handles what every node has ready and delivers every message, until nothing is left. `only` keeps the others out of it. */
+  /** Processes each Ready and delivers messages until the nodes in `only` (all by default) are idle. */
   settle(only: readonly number[] = [...this.nodes.keys()]): void {
     for (let round = 0; round < 10_000; round += 1) {
       let isBusy = false;
@@ -47,7 +50,7 @@ export class TestCluster {
     throw new Error('the cluster does not settle');
   }
 
-  /** Handles what one node has ready; false when it had nothing. */
+  /** Processes one node's Ready. Returns false if it had none. */
   turn(id: number): boolean {
     const node = this.node(id);
     if (!node.isUp) return false;
@@ -61,7 +64,7 @@ export class TestCluster {
     if (!this.drops(message)) this.wire.push(message);
   }
 
-  /** Delivers what is on the wire for these nodes now. */
+  /** Delivers the in-flight messages addressed to the given nodes. */
   deliver(only: readonly number[] = [...this.nodes.keys()]): boolean {
     const due = this.wire.filter((message) => only.includes(message.to));
     this.wire = this.wire.filter((message) => !only.includes(message.to));
@@ -72,7 +75,7 @@ export class TestCluster {
     return due.length > 0;
   }
 
-  /** Ticks all (or these) nodes and settles, `count` times. */
+  /** Ticks the given nodes `count` times, running them until idle after each tick. */
   tick(count = 1, only: readonly number[] = [...this.nodes.keys()]): void {
     for (let tick = 0; tick < count; tick += 1) {
       for (const id of only) if (this.node(id).isUp) this.raft(id).tick();
@@ -86,7 +89,7 @@ export class TestCluster {
     if (this.raft(id).role !== 'leader') throw new Error(`node ${id} was not elected`);
   }
 
-  /** Cuts every link between the groups. */
+  /** Partitions the network so that messages are delivered only within a group. */
   partition(...groups: readonly (readonly number[])[]): void {
     this.drops = (message) => !groups.some((group) => group.includes(message.from) && group.includes(message.to));
   }
@@ -113,7 +116,7 @@ export interface TestNodeOptions {
   readonly hardState: HardState;
 }
 
-/** What a disk holds, and what a restart begins with. */
+/** A node's durable state, which survives restarts. */
 interface Disk {
   hardState: HardState;
   snapshot: SnapshotMeta;
@@ -125,15 +128,15 @@ export class TestNode {
   raft: Raft;
   core: Core;
   isUp = true;
-  /** Batches become durable at once, unless this is set: then by `sync`. */
+  /** If true, batches become durable only when `sync` is called, rather than immediately. */
   isDiskSlow = false;
   disk: Disk;
-  /** The state machine: what it has applied, in order. */
+  /** Entries applied to the state machine, in order. */
   applied: Entry[] = [];
   appliedIndex: LogIndex;
-  /** In force after each index that changed it; the first is the one that the node began with. */
+  /** Membership history by log index, starting with the initial membership. */
   memberships: { readonly index: LogIndex; readonly membership: Membership }[];
-  /** The contents of snapshots that can be served, by their id. */
+  /** Contents of the available snapshots, by ID. */
   readonly contents: Map<string, readonly Entry[]> = new Map();
   reads: Ready['reads'][number][] = [];
   readsDropped: number[] = [];
@@ -157,13 +160,13 @@ export class TestNode {
     [this.raft, this.core] = this.#start(Number.MAX_SAFE_INTEGER);
   }
 
-  /** Starts again from what is durable. `tail` is how many entries are in memory then. */
+  /** Restarts the node from its durable state, with the last `tail` entries in memory. */
   restart(tail: number = Number.MAX_SAFE_INTEGER): void {
     this.isUp = true;
     [this.raft, this.core] = this.#start(tail);
   }
 
-  /** Of what is being written, only the first `written` batches reach the disk. */
+  /** Crashes the node. Only the first `written` in-flight batches reach the disk. */
   crash(written: number = 0): void {
     this.isUp = false;
     const batches = this.#writing.map(({ batch }) => batch).filter((batch) => batch !== undefined);
@@ -205,7 +208,7 @@ export class TestNode {
     return [new Raft(started, core), core];
   }
 
-  /** Does all that the core has ready. Undefined when it has nothing. */
+  /** Processes one Ready and returns the messages to send, or undefined if there was no work. */
   turn(): readonly Message[] | undefined {
     if (!this.raft.hasReady()) return undefined;
     const ready = this.raft.ready();
@@ -227,7 +230,10 @@ export class TestNode {
     return messages;
   }
 
-  /** What is being written becomes durable, or only the first `count` of it; returns what may be sent because of it. */
+  /**
+   * Makes the first `count` pending writes durable (all by default), and returns the messages that were waiting for
+   * them.
+   */
   sync(count: number = this.#writing.length): readonly Message[] {
     const messages: Message[] = [];
     for (const { batch, messages: waiting } of this.#writing.splice(0, count)) {
@@ -267,7 +273,7 @@ export class TestNode {
     return meta;
   }
 
-  /** Forgets the log up to what is applied. */
+  /** Compacts the log up to the applied index. */
   compact(): void {
     const meta = this.takeSnapshot();
     this.disk.snapshot = meta;
@@ -275,7 +281,7 @@ export class TestNode {
     this.raft.compacted(meta);
   }
 
-  /** The data of applied entries as text, without empty ones. */
+  /** The data of the applied, non-empty transaction entries, as strings. */
   get values(): readonly string[] {
     return this.applied
       .filter((entry) => entry.type === 'transactions' && entry.data.length > 0)
@@ -342,7 +348,7 @@ export function membershipOf(voters: readonly number[], learners: readonly numbe
   };
 }
 
-/** A log with these terms from index 1 on. */
+/** Creates one entry per given term, starting at index 1. */
 export function logOf(...terms: readonly number[]): readonly Entry[] {
   return terms.map((term, at) => ({
     index: LogIndex(at + 1),

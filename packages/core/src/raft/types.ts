@@ -1,12 +1,16 @@
 import type { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 
 /**
- * What an entry holds. `noop` opens a term, `membership` carries a `MembershipChange`, `control` is the state machine's own
- * unsealed entry (keyring, seal configuration), `transactions` is a sealed batch of transactions.
+ * Type of a log entry.
+ *
+ * - `noop`: the first entry of a leader's term.
+ * - `transactions`: an encrypted batch of transactions.
+ * - `membership`: a `MembershipChange`.
+ * - `control`: state machine data that needs no barrier key (keyring, seal configuration).
  */
 export type EntryType = 'noop' | 'transactions' | 'membership' | 'control';
 
-/** One position of the log. `data` is opaque here and stays the same buffer from the network to the disk. */
+/** A Raft log entry. `data` is opaque to Raft and is passed from the network to the store without copying. */
 export interface Entry {
   readonly index: LogIndex;
   readonly term: Term;
@@ -14,57 +18,63 @@ export interface Entry {
   readonly data: Uint8Array;
 }
 
-/** What must survive a restart besides the log (Raft §5.2, figure 2). */
+/** The state, other than the log, that must survive a restart (Raft §5.2, figure 2). */
 export interface HardState {
   readonly term: Term;
-  /** Whom this node voted for in `term`; 0 for nobody. */
+  /** The candidate that this node voted for in `term`; 0 if none. */
   readonly vote: NodeId;
   readonly commit: LogIndex;
 }
 
-/** etcd's shape of a membership: `votersOutgoing` is filled only in a joint configuration. */
+/** A cluster configuration, like etcd's `ConfState`. `votersOutgoing` is non-empty only in a joint configuration. */
 export interface Membership {
   readonly voters: readonly NodeId[];
   readonly votersOutgoing: readonly NodeId[];
   readonly learners: readonly NodeId[];
   readonly learnersNext: readonly NodeId[];
   readonly autoLeave: boolean;
-  /** Who the members are. Absent where nobody said (etcd's cases). */
+  /** The members' names, addresses and keys. Absent if none were recorded, as in etcd's test cases. */
   readonly roster?: Roster;
 }
 
-/** Everything about a member but its vote. Texts are empty, and the incarnation 0, where nobody said. */
+/** A member's identity and addresses. Unknown strings are empty, and an unknown incarnation is 0. */
 export interface Member {
   readonly node: NodeId;
   readonly name: string;
-  /** host:port, where the other nodes reach it. */
+  /** Address (host:port) for connections from other nodes. */
   readonly peerAddress: string;
-  /** A URL, where clients reach its HTTP door. */
+  /** URL of the member's HTTP listener. */
   readonly apiAddress: string;
-  /** host:port of its gRPC door. */
+  /** Address (host:port) of the member's gRPC listener. */
   readonly grpcAddress: string;
-  /** SHA-256 of its public key (SubjectPublicKeyInfo), in hexadecimal: the key that its connections must show. */
+  /** Hex SHA-256 hash of the public key (SubjectPublicKeyInfo) that the member must present on peer connections. */
   readonly pin: string;
-  /** Drawn when its disk was formatted. Once known it never changes: another one is a lost disk, which must not vote. */
+  /**
+   * Random number generated when the member's disk was formatted. It never changes once recorded: a different value
+   * means that the disk was lost and the node must not vote.
+   */
   readonly incarnation: number;
 }
 
-/** A node that was a member. It never is again: who comes back joins under another id. */
+/** A record of a removed member. Its ID cannot be reused, so the node must rejoin under a new one. */
 export interface Tombstone {
   readonly node: NodeId;
-  /** So that it is recognised when it comes back, and can be told. */
+  /** The node's public key pin, kept so that it can be recognized and notified of its removal if it reconnects. */
   readonly pin: string;
 }
 
-/** Who the members of a membership are: a function of the log, as the membership is. */
+/** The identities and addresses of a cluster's members, derived deterministically from the log. */
 export interface Roster {
-  /** The entry that made the membership what it is, the same on every node: what compare-and-set asks for. */
+  /**
+   * Log index of the last membership change. It is the same on every node and serves as the version for
+   * compare-and-set.
+   */
   readonly index: LogIndex;
-  /** How often this cluster went on without its quorum, by force. A node of an earlier epoch has been left behind. */
+  /** Number of forced recoveries from quorum loss. Nodes from an earlier epoch are rejected. */
   readonly epoch: number;
-  /** In the order of their ids. */
+  /** Current members, sorted by ID. */
   readonly members: readonly Member[];
-  /** The latest first. */
+  /** Removed members, most recent first. */
   readonly removed: readonly Tombstone[];
 }
 
@@ -74,14 +84,17 @@ export type MembershipStep =
   | { readonly kind: 'remove'; readonly node: NodeId }
   | { readonly kind: 'update'; readonly node: NodeId };
 
-/** One entry of type `membership`. No steps: leave the joint configuration. `context` holds what is new about members (`encodeMembers`). */
+/**
+ * The payload of a `membership` entry. A change without steps leaves the joint configuration. `context` holds added or
+ * updated members (see `encodeMembers`).
+ */
 export interface MembershipChange {
   readonly transition: 'auto' | 'joint-implicit' | 'joint-explicit';
   readonly steps: readonly MembershipStep[];
   readonly context: Uint8Array;
 }
 
-/** Names a state at a log position, without its contents. `id` is the host's name for the stored contents ('' in the pure core's tests). */
+/** Describes a snapshot without its contents. `id` identifies the stored contents and may be empty in tests. */
 export interface SnapshotMeta {
   readonly id: string;
   readonly index: LogIndex;
@@ -90,17 +103,18 @@ export interface SnapshotMeta {
 }
 
 /**
- * An answer tells how far the voter knows the log to be committed, and the term of that entry. Without it a cluster can be stuck
- * for good: a candidate that holds a change but doesn't know that it is committed needs the vote of a node that the change removed,
- * whose log is longer, and which may not campaign itself; or which is gone, and then those who grant their vote must tell,
- * or a learner, if only that has heard.
+ * The sender's commit index and that entry's term, included in vote replies.
+ *
+ * Without it, elections can deadlock. A candidate that does not know that a removal is committed still needs the
+ * removed node's vote, but that node may be offline, or may have a longer log and be unable to campaign. Rejections,
+ * grants and replies from learners therefore all carry the hint.
  */
 export interface KnownCommit {
   readonly commit?: LogIndex;
   readonly commitTerm?: Term;
 }
 
-/** Between nodes. Every message carries its sender, its target and the sender's term (`term` 0 only for forwarded ones). */
+/** A message between Raft nodes. `term` is the sender's term, and is 0 only in forwarded messages. */
 export type Message = { readonly from: NodeId; readonly to: NodeId; readonly term: Term } & (
   | { readonly type: 'pre-vote'; readonly lastIndex: LogIndex; readonly lastTerm: Term; readonly transfer: boolean }
   | ({ readonly type: 'pre-vote-reply'; readonly rejected: boolean } & KnownCommit)
@@ -115,13 +129,16 @@ export type Message = { readonly from: NodeId; readonly to: NodeId; readonly ter
     }
   | {
       readonly type: 'append-reply';
-      /** The last index known to match, or the refused `prevIndex` when rejected. */
+      /** The last matching index or, if `rejected` is true, the `prevIndex` of the rejected append. */
       readonly index: LogIndex;
       readonly rejected: boolean;
       readonly hintIndex: LogIndex;
       readonly hintTerm: Term;
     }
-  /** `commit` is min(match, commit) of the target; `readPosition` counts up within the leader's term (never a caller's id). */
+  /**
+   * `commit` is capped at the recipient's match index. `readPosition` is the ReadIndex counter, which increases within
+   * the leader's term.
+   */
   | { readonly type: 'heartbeat'; readonly commit: LogIndex; readonly readPosition: number }
   | { readonly type: 'heartbeat-reply'; readonly readPosition: number }
   | { readonly type: 'snapshot'; readonly meta: SnapshotMeta }
@@ -131,55 +148,59 @@ export type Message = { readonly from: NodeId; readonly to: NodeId; readonly ter
 export type Role = 'follower' | 'pre-candidate' | 'candidate' | 'leader';
 
 /**
- * One atomic, ordered write. The store applies: delete from `truncateFrom` on, put `entries`, put `hardState`,
- * or, with `snapshot`, forget the whole log and begin after it. All of it or nothing.
+ * One atomic write to the log store. The store truncates at `truncateFrom`, appends `entries` and saves `hardState`, in
+ * that order. If `snapshot` is set, it discards the whole log and restarts after the snapshot.
  */
 export interface PersistBatch {
-  /** Counts up by one for each batch of this run. */
+  /** Batch number, incremented by one for each batch since startup. */
   readonly sequence: number;
   readonly hardState: HardState | undefined;
   readonly truncateFrom: LogIndex | undefined;
   readonly entries: readonly Entry[];
   readonly snapshot: SnapshotMeta | undefined;
-  /** False when only the commit index moved: then no fsync is owed. */
+  /** Whether the write needs an fsync. False if only the commit index changed. */
   readonly mustSync: boolean;
 }
 
 export interface ReadConfirmed {
   /** The id given to `readIndex`. */
   readonly id: number;
-  /** What must be applied before the read is answered. */
+  /** Index that must be applied before the read is served. */
   readonly index: LogIndex;
 }
 
-/** Entries that the core wants from the store to send to a slow peer; answered by `entriesFetched`. */
+/**
+ * A request to read entries from the store, for a lagging peer or for local apply. Pass the result to `entriesFetched`.
+ */
 export interface EntryFetch {
   readonly id: number;
   readonly to: NodeId;
-  /** Inclusive. */
+  /** First index to read. */
   readonly from: LogIndex;
-  /** Exclusive. */
+  /** Exclusive upper bound of the indexes to read. */
   readonly until: LogIndex;
   readonly bytesMax: number;
 }
 
-/** What the host must do next. Drained by `ready()`; the order of the fields is the order of the work. */
+/** Pending work returned by `ready()`. The driver processes the fields in the order of their declaration. */
 export interface Ready {
   readonly role: Role;
   readonly leader: NodeId;
   readonly term: Term;
-  /** May leave at once, before this node's own fsync (Ongaro's thesis §10.2.1). */
+  /** Messages that can be sent immediately, before the local fsync (Raft thesis §10.2.1). */
   readonly messages: readonly Message[];
   readonly persist: PersistBatch | undefined;
-  /** Only after `persist` (and all before it) is durable. Without a `persist`: after the batches already under way. */
+  /** Messages to send only after `persist`, if present, and all earlier batches are durable. */
   readonly messagesAfterPersist: readonly Message[];
-  /** Committed and durable here, in order, each once. */
+  /** Entries to apply, in order. They are committed and locally durable, and each is returned once. */
   readonly committed: readonly Entry[];
   readonly reads: readonly ReadConfirmed[];
-  /** Ids of reads that can't be confirmed any more (leadership or term changed): ask again. */
+  /**
+   * IDs of reads that cannot be confirmed, for example after a change of leader or term. The caller should retry them.
+   */
   readonly readsDropped: readonly number[];
   readonly fetches: readonly EntryFetch[];
-  /** Peers that need a snapshot with index ≥ `minIndex`; answered by `snapshotOffered` or `snapshotFailed`. */
+  /** Peers that need a snapshot at `minIndex` or later. Respond with `snapshotOffered` or `snapshotFailed`. */
   readonly snapshotsWanted: readonly { readonly to: NodeId; readonly minIndex: LogIndex }[];
 }
 
@@ -193,7 +214,10 @@ export type Proposed =
         | 'uncommitted-limit'
         | 'not-member'
         | 'membership-pending'
-        /** It can't be made of the membership in force: no voter would be left, or there is no joint configuration to leave. */
+        /**
+         * The change is invalid for the current membership, for example because it removes the last voter or there is
+         * no joint configuration to leave.
+         */
         | 'membership-invalid'
         | 'unsupported';
     };
@@ -222,17 +246,17 @@ export interface RaftStatus {
   readonly firstIndex: LogIndex;
   readonly lastIndex: LogIndex;
   readonly lastTerm: Term;
-  /** Entries in memory: from this index on, and their bytes. */
+  /** First index and total size of the entries in memory. */
   readonly tailFirstIndex: LogIndex;
   readonly tailBytes: number;
-  /** Data of a leader's own entries that are not applied yet. */
+  /** Data size of the leader's proposals that have not been applied yet. */
   readonly uncommittedBytes: number;
-  /** What a read by lease may be answered at, now; undefined without a lease. */
+  /** Index at which a lease-based read can be served; undefined without a lease. */
   readonly leaseIndex: LogIndex | undefined;
-  /** Reads that wait for a quorum. */
+  /** Number of reads waiting for quorum confirmation. */
   readonly readsWaiting: number;
   readonly membership: Membership;
-  /** On a leader: a membership change may have been appended, by it or before its term, and not have taken effect. */
+  /** True on a leader whose log may contain an unapplied membership change from any term. */
   readonly isMembershipPending: boolean;
   readonly progress: readonly PeerProgress[];
 }

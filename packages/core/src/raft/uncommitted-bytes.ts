@@ -5,7 +5,7 @@ interface Proposal {
   readonly bytes: number;
 }
 
-/** The data of the leader's own entries that the state machine has not applied yet, held under a bound. */
+/** Tracks and limits the data size of the leader's proposals that have not been applied yet. */
 export class UncommittedBytes {
   readonly #max: number;
   #waiting: Proposal[] = [];
@@ -20,7 +20,10 @@ export class UncommittedBytes {
     return this.#bytes;
   }
 
-  /** A first proposal is let through whatever its size, or it never could be; an empty one always. */
+  /**
+   * Returns true if a proposal fits. Empty proposals always fit, as does any proposal when none is pending, so that a
+   * large one is not blocked forever.
+   */
   hasRoom(bytes: number): boolean {
     return this.#bytes === 0 || bytes === 0 || this.#bytes + bytes <= this.#max;
   }
@@ -38,7 +41,7 @@ export class UncommittedBytes {
       this.#head += 1;
       proposal = this.#waiting[this.#head];
     }
-    // Moving what waits costs as much as what was taken since the last time.
+    // Shrink the array only after half of it is consumed, to amortize the copy.
     if (this.#head * 2 > this.#waiting.length) {
       this.#waiting = this.#waiting.slice(this.#head);
       this.#head = 0;

@@ -11,7 +11,7 @@ import {
 } from '../members/test-members.fixture.ts';
 import type { TestNode, TestNodes } from '../test-nodes.fixture.ts';
 
-/** Every leader that is ever seen, by its term. */
+/** Asserts that each term has at most one leader. */
 class Leaders {
   readonly #byTerm = new Map<number, number>();
 
@@ -35,7 +35,7 @@ function pass(nodes: TestNodes, leaders: Leaders, claim: () => boolean): void {
 const raftOf = ({ node }: TestNode): ReturnType<TestNode['node']['status']>['raft'] => node.status().raft;
 const isJoint = (node: TestNode): boolean => membershipOf(node).votersOutgoing.length > 0;
 
-/** When the leader crashes, with the last index that it had when it was asked. */
+/** Crash points for the leader. `before` is its last index before the request. */
 const crashes: readonly (readonly [string, (leader: TestNode, before: number, nodes: TestNodes) => boolean])[] = [
   ['before it appends the change', () => true],
   ['after it has appended the change', (leader, before) => raftOf(leader).lastIndex > before],
@@ -67,7 +67,7 @@ test.each(crashes)('two voters are replaced at once, and the leader crashes %s',
   pass(nodes, leaders, () => isNow(leader, before, nodes));
   const disk = nodes.crash(leader.id);
   nodes.hanging.clear();
-  // The rest has lost one of five, and the change is either nowhere or finished by whoever leads next.
+  // With one of five nodes down, the change is either discarded or completed by the next leader.
   const crashedMs = nodes.time.nowMs;
   pass(nodes, leaders, () => nodes.time.nowMs > crashedMs + 3_000);
   nodes.start(

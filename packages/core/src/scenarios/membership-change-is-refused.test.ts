@@ -12,7 +12,7 @@ import {
   remove,
 } from '../members/test-members.fixture.ts';
 
-test('while another is pending: one of two asked at once is made, the log holds no second', () => {
+test('refuses the second of two concurrent changes without appending it', () => {
   const nodes = cluster(3);
   const leader = nodes.leader();
   const { lastIndex } = leader.node.status().raft;
@@ -20,13 +20,13 @@ test('while another is pending: one of two asked at once is made, the log holds 
   nodes.until(() => asked.every(({ outcome }) => outcome !== undefined));
   expect(asked.map(({ outcome }) => outcome)).toEqual([
     { kind: 'changed', index: lastIndex + 1 },
-    { kind: 'refused', reason: 'change-pending', text: 'another change of the membership has not taken effect yet' },
+    { kind: 'refused', reason: 'change-pending', text: 'another membership change is pending' },
   ]);
   expect(leader.node.status().raft.lastIndex).toBe(lastIndex + 1);
   expect(membershipOf(leader).learners).toEqual([4]);
 });
 
-test('while joint: the log holds no half change, and the joint one is finished', () => {
+test('refuses a change during a joint configuration, which still completes', () => {
   const nodes = cluster(3);
   joined(nodes, 4);
   const leader = nodes.leader();
@@ -34,7 +34,7 @@ test('while joint: the log holds no half change, and the joint one is finished',
   const [gone = NodeId(0), stays = NodeId(0)] = others;
   const joint = changing(leader, { steps: [promote(4), remove(gone)] });
   nodes.until(() => membershipOf(leader).votersOutgoing.length > 0, 1);
-  // Nobody acknowledges that it is left.
+  // Prevent the entry that leaves the joint configuration from committing.
   for (const id of [gone, stays, 4]) nodes.cutOff.add(NodeId(id));
   nodes.time.pass(100);
   const { lastIndex } = leader.node.status().raft;
@@ -50,7 +50,7 @@ test('while joint: the log holds no half change, and the joint one is finished',
   expect(membershipOf(nodes.leader()).voters).toEqual([leader.id, stays, 4].sort((a, b) => a - b));
 });
 
-test('that leaves what is not joint', () => {
+test('refuses to leave a configuration that is not joint', () => {
   const nodes = cluster(3);
   const leader = nodes.leader();
   const { lastIndex } = leader.node.status().raft;

@@ -11,7 +11,7 @@ const joint: MembershipChange = {
 };
 const leave: MembershipChange = { transition: 'auto', steps: [], context: new Uint8Array(0) };
 
-/** 1, 2 and 3 vote, 1 leads; 3 is being demoted and 4 promoted, and the joint configuration is not left. */
+/** Returns a cluster led by node 1, in a joint configuration that demotes node 3 and promotes node 4. */
 function inJoint(): TestCluster {
   const cluster = new TestCluster([1, 2, 3]);
   cluster.add(4, { membership: membershipOf([]) });
@@ -31,9 +31,9 @@ function inJoint(): TestCluster {
   return cluster;
 }
 
-test('a voter that is demoted in a joint configuration votes, and is counted, until that is left', () => {
+test('a demoted voter counts toward the quorum until the joint configuration is left', () => {
   const cluster = inJoint();
-  // Of the outgoing half 1 and 3, of the incoming 1 and 4: with node 3 a majority of both.
+  // Nodes 1 and 3 are the outgoing majority, and nodes 1 and 4 the incoming majority.
   cluster.partition([1, 3, 4], [2]);
   cluster.raft(1).propose([dataOf('b')]);
   cluster.tick(2);
@@ -47,7 +47,7 @@ test('a voter that is demoted in a joint configuration votes, and is counted, un
   expect(cluster.raft(leader).status().membership).toEqual(membershipOf([1, 2, 4], [3]));
 });
 
-test('what the leader knows of it is not forgotten by the demotion', () => {
+test('a demotion preserves the node’s replication progress', () => {
   const cluster = inJoint();
   const progressOf3 = (): unknown =>
     cluster

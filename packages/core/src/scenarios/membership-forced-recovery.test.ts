@@ -16,7 +16,7 @@ import type { TestNodes } from '../test-nodes.fixture.ts';
 
 const ids = [1, 2, 3].map(NodeId);
 
-/** What the operator's tool leaves on the disk. */
+/** Returns the log image that `lockstep cluster recover` would write. */
 function forced(image: MemoryLogImage, id: number): MemoryLogImage {
   const log = new MemoryLog(image, { schedule: () => undefined, now: () => 0 });
   const { after: membership, place, hardState } = forcedMembership(log.stored(), NodeId(id));
@@ -31,7 +31,7 @@ function restart(nodes: TestNodes, id: number, disk: ReturnType<TestNodes['crash
 const textsAt = (nodes: TestNodes, id: number): readonly (string | undefined)[] =>
   nodes.get(id).machine.texts.map((text) => text.split(':')[1]);
 
-test('a joint configuration whose outgoing majority dies makes no progress; by force it does, and the dead are refused when they return', () => {
+test('forced recovery unblocks a joint configuration that lost its outgoing majority, and fences the old nodes', () => {
   const nodes = cluster(3);
   for (const id of [4, 5]) joined(nodes, id);
   const leader = nodes.leader();
@@ -44,7 +44,7 @@ test('a joint configuration whose outgoing majority dies makes no progress; by f
   nodes.time.pass(20_000);
   expect(nodes.running.map(({ node }) => node.status().raft.role)).not.toContain('leader');
   expect(membershipOf(leader).votersOutgoing).toEqual([1, 2, 3]);
-  // Nothing else helps: the operator stops what is left, and goes on with one node.
+  // Stop the remaining nodes and recover from one of them.
   for (const id of [4, 5]) nodes.crash(id);
   const disk = nodes.crash(leader.id);
   restart(nodes, leader.id, { ...disk, image: forced(disk.image, leader.id) });
@@ -60,7 +60,7 @@ test('a joint configuration whose outgoing majority dies makes no progress; by f
   for (const id of others) expect(textsAt(nodes, id)).not.toContain('alone');
 });
 
-/** Node 1 went on alone; 2 and 3, a majority of what they know, come back. */
+/** Recovers node 1 alone, then restarts nodes 2 and 3, which are a majority of the old membership. */
 function recovered(): TestNodes {
   const nodes = cluster(3);
   write(nodes, nodes.leader(), 'acknowledged');
@@ -74,7 +74,7 @@ function recovered(): TestNodes {
   return nodes;
 }
 
-test('a majority that was left behind leads no more once it is told, and neither after a restart without the node that told it', () => {
+test('an excluded majority stays fenced after a restart, even without contact to the recovered node', () => {
   const nodes = recovered();
   for (const id of [2, 3]) expect(nodes.get(id).events).toContain('left-behind');
   nodes.cutOff.add(NodeId(1));
@@ -82,17 +82,17 @@ test('a majority that was left behind leads no more once it is told, and neither
   nodes.time.pass(20_000);
   for (const id of [2, 3])
     expect(nodes.get(id).node.status()).toMatchObject({
-      standing: 'left-behind',
+      membershipStatus: 'left-behind',
       raft: { role: 'follower', leader: 0 },
     });
 });
 
-test('the word of those who were left behind counts for nothing', () => {
+test('excluded nodes cannot disrupt the recovered leader', () => {
   const nodes = recovered();
   const leader = nodes.get(1);
   const { term } = leader.node.status().raft;
   nodes.time.pass(10_000);
-  expect(leader.node.status()).toMatchObject({ standing: 'member', raft: { role: 'leader', term } });
+  expect(leader.node.status()).toMatchObject({ membershipStatus: 'member', raft: { role: 'leader', term } });
   expect(leader.node.status().membership.roster).toMatchObject({ epoch: 1, removed: [{ node: 2 }, { node: 3 }] });
 });
 
@@ -134,9 +134,9 @@ test('a recovered disk fences no voter until it is unsealed', () => {
 });
 
 test.each([
-  { hasKeys: true, standing: 'left-behind' },
-  { hasKeys: false, standing: 'member' },
-])('sealed voters verify a new epoch at unseal (sender has the keys: $hasKeys)', ({ hasKeys, standing }) => {
+  { hasKeys: true, membershipStatus: 'left-behind' },
+  { hasKeys: false, membershipStatus: 'member' },
+])('sealed voters verify a new epoch at unseal (sender has the keys: $hasKeys)', ({ hasKeys, membershipStatus }) => {
   const nodes = recoverLearner();
   for (const id of ids) nodes.get(id).machine.isSealed = true;
   if (hasKeys) unseal(nodes, 4);
@@ -146,5 +146,5 @@ test.each([
   expect(standings(nodes)).toEqual(['member', 'member', 'member']);
   for (const id of ids) unseal(nodes, id);
   nodes.time.pass(0);
-  expect(standings(nodes)).toEqual([standing, standing, standing]);
+  expect(standings(nodes)).toEqual([membershipStatus, membershipStatus, membershipStatus]);
 });

@@ -14,19 +14,18 @@ import {
 } from '../members/test-members.fixture.ts';
 import type { TestNodes } from '../test-nodes.fixture.ts';
 
-/** One that does not lead. */
 function follower(nodes: TestNodes): number {
   return nodes.running.find(({ id }) => id !== nodes.leader().id)?.id ?? expect.unreachable();
 }
 
-test('a removed node that keeps campaigning with the old membership in hand disturbs nobody, and is told', () => {
+test('a removed node that campaigns with a stale membership is notified and causes no disruption', () => {
   const nodes = cluster(3);
   const gone = follower(nodes);
   nodes.cutOff.add(NodeId(gone));
   expect(change(nodes, nodes.leader(), { steps: [remove(gone)] })).toMatchObject({ kind: 'changed' });
   const leader = nodes.leader();
   const { term } = leader.node.status().raft;
-  // It hears nobody, and wants to be elected again and again.
+  // The partitioned node campaigns repeatedly.
   nodes.time.pass(10_000);
   nodes.cutOff.clear();
   const { node, events } = nodes.get(gone);
@@ -34,12 +33,12 @@ test('a removed node that keeps campaigning with the old membership in hand dist
   expect(events).toContain('removed');
   const { electionsStarted } = node.status();
   nodes.time.pass(20_000);
-  expect(node.status()).toMatchObject({ electionsStarted, standing: 'removed', raft: { role: 'follower' } });
+  expect(node.status()).toMatchObject({ electionsStarted, membershipStatus: 'removed', raft: { role: 'follower' } });
   expect(leader.node.status().raft).toMatchObject({ role: 'leader', term });
   write(nodes, leader, 'undisturbed');
 });
 
-test('is told again after a restart, and can’t come back but under a new id', () => {
+test('a removed node is notified after a restart and can rejoin only with a new id', () => {
   const nodes = cluster(3);
   const gone = follower(nodes);
   nodes.cutOff.add(NodeId(gone));
@@ -63,7 +62,7 @@ test('is told again after a restart, and can’t come back but under a new id', 
   expect(membershipOf(nodes.leader()).voters).toHaveLength(3);
 });
 
-test('of two nodes one is removed, and the other goes on alone', () => {
+test('a two-node cluster continues after one node is removed', () => {
   const nodes = cluster(2);
   const leader = nodes.leader();
   const other = follower(nodes);

@@ -10,15 +10,15 @@ const change = (kind: MembershipStep['kind'], node: number): MembershipChange =>
 });
 
 /** Ongaro, "bug in single-server membership changes", raft-dev, 10 July 2015. */
-test('two leaders in a row each want another change: the second is refused until an entry of its term is committed', () => {
+test('a new leader refuses membership changes until it commits an entry in its term', () => {
   const cluster = new TestCluster([1, 2, 3, 4]);
   cluster.add(5, { membership: membershipOf([]) });
   cluster.elect(1);
-  // The first leader appends its change, and nobody hears of it.
+  // The first leader appends its change but cannot replicate it.
   cluster.partition([1], [2, 3, 4], [5]);
   expect(cluster.raft(1).proposeMembership(change('add-voter', 5)).kind).toBe('appended');
   cluster.tick(1, [1]);
-  // The second leads without it, but has committed nothing yet.
+  // A second leader is elected without that change, and has not committed anything yet.
   cluster.drops = (message) => message.type === 'append' || message.from === 1 || message.to === 1;
   cluster.tick(30, [2, 3, 4]);
   const second = [2, 3, 4].find((id) => cluster.raft(id).role === 'leader') ?? expect.unreachable();
@@ -28,7 +28,7 @@ test('two leaders in a row each want another change: the second is refused until
     reason: 'membership-pending',
   });
   expect(cluster.raft(second).lastIndex).toBe(lastIndex);
-  // Once its no-op is committed, the first leader’s change can be no more, and the second’s may be.
+  // Once the no-op commits, the first change can never commit, so the second is safe.
   cluster.partition([1], [2, 3, 4], [5]);
   cluster.tick(2, [2, 3, 4]);
   expect(cluster.raft(second).proposeMembership(change('remove', 1)).kind).toBe('appended');

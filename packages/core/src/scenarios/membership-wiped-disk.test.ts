@@ -5,7 +5,7 @@ import type { TestNode, TestNodes } from '../test-nodes.fixture.ts';
 
 const ids = [1, 2, 3].map(NodeId);
 
-/** Node 3 comes back under its id, with nothing on its disk. */
+/** Restarts node 3 with the same id and an empty disk. */
 function wiped(nodes: TestNodes): TestNode {
   nodes.crash(3);
   return nodes.start(NodeId(3), ids, { incarnation: 999 });
@@ -15,7 +15,7 @@ function progressOf3(leader: TestNode): unknown {
   return leader.node.status().raft.progress.find(({ node }) => node === 3)?.match;
 }
 
-/** A cluster that 1 or 2 leads. */
+/** Starts a cluster led by node 1 or 2. */
 function ledByOthers(): TestNodes {
   const nodes = cluster(3);
   if (nodes.leader().id === 3) {
@@ -26,7 +26,7 @@ function ledByOthers(): TestNodes {
   return nodes;
 }
 
-test('a member whose disk was wiped is refused, and says so: neither its votes nor its acknowledgements count', () => {
+test('fences a member with a wiped disk and ignores its votes and acknowledgements', () => {
   const nodes = ledByOthers();
   const leader = nodes.leader();
   const { term } = leader.node.status().raft;
@@ -34,13 +34,13 @@ test('a member whose disk was wiped is refused, and says so: neither its votes n
   const { node, events } = wiped(nodes);
   nodes.until(() => node.status().standing === 'other-disk');
   expect(events).toContain('other-disk');
-  // Two of three still are a quorum.
+  // The other two nodes still form a quorum.
   write(nodes, leader, 'by two');
   nodes.time.pass(10_000);
   expect(progressOf3(leader)).toBe(matched);
   expect(leader.node.status().raft).toMatchObject({ role: 'leader', term });
   expect(node.status().raft).toMatchObject({ role: 'follower', lastIndex: 0 });
-  // One of three is none, whatever the wiped node would say.
+  // The wiped node must not complete a quorum with the one remaining node.
   const other = leader.id === 1 ? 2 : 1;
   nodes.crash(other);
   nodes.until(() => leader.node.status().raft.role !== 'leader');
@@ -48,7 +48,7 @@ test('a member whose disk was wiped is refused, and says so: neither its votes n
   expect(nodes.running.map(({ node: running }) => running.status().raft.role)).not.toContain('leader');
 });
 
-test('also when every other node has restarted since', () => {
+test('fences a wiped member after all other nodes restart', () => {
   const nodes = ledByOthers();
   nodes.crash(3);
   for (const id of [1, 2]) nodes.start(NodeId(id), ids, { incarnation: diskOf(id), ...nodes.crash(id) });
@@ -59,7 +59,7 @@ test('also when every other node has restarted since', () => {
   expect(back.machine.texts).toEqual([]);
 });
 
-test('the leader takes no other disk for a member, and the node joins under a new id', () => {
+test('refuses to replace a member’s incarnation, but lets it join with a new id', () => {
   const nodes = ledByOthers();
   wiped(nodes);
   const leader = nodes.leader();

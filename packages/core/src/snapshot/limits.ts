@@ -1,8 +1,8 @@
-/** Pulls of one snapshot in a row that may fail or hang before it is given up; the leader's next offer begins anew. */
+/** Maximum consecutive failed attempts to download a snapshot. The leader's next offer resets the count. */
 export const pullAttemptsMax = 5;
 
-/** Without a byte for so long a pull counts as hung: several round trips of a slow line. */
+/** Idle timeout of a snapshot download: several round trips on a slow link. */
 export const pullIdleMs = 5000;
 
-/** The wait before the next attempt. */
+/** Delay before a failed snapshot download is retried. */
 export const pullRetryMs = 500;

@@ -3,7 +3,7 @@ import { type SnapshotPullOptions, startSnapshotPull } from './snapshot-pull.ts'
 import type { Pull } from './snapshot-install.ts';
 import type { TurnLoop } from '../driver/turn-loop.ts';
 
-/** Pulls bring their chunks and timers into the node's loop. */
+/** Returns a snapshot downloader whose callbacks and timers run in the driver loop. */
 export function pullsInLoop({ machine, pullSnapshot, clock }: NodeOptions, loop: TurnLoop): Pull {
   const options: SnapshotPullOptions = {
     machine,

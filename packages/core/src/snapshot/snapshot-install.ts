@@ -6,7 +6,7 @@ import type { Message, SnapshotMeta } from '../raft/types.ts';
 
 type SnapshotMessage = Extract<Message, { type: 'snapshot' }>;
 
-/** Brings a snapshot's bytes to the state machine's `receiveSnapshot`. `done(true)`: all of them are there. */
+/** Downloads a snapshot into the state machine's `receiveSnapshot`. Calls `done(true)` once it is complete. */
 export type Pull = (
   offer: { readonly from: NodeId; readonly meta: SnapshotMeta },
   done: (ok: boolean) => void,
@@ -20,23 +20,26 @@ export interface SnapshotInstallOptions {
   readonly pull: Pull;
   readonly log: (event: string, fields: Readonly<Record<string, number>>) => void;
   readonly enter: (run: () => void) => void;
-  /** The state is another one, durably, at that entry. */
+  /** Called after the state is durably replaced by a snapshot at `index`. */
   readonly onStateReplaced: (index: LogIndex) => void;
 }
 
 type Install =
   | { readonly step: 'none' }
   | { readonly step: 'pulling'; readonly from: NodeId; readonly meta: SnapshotMeta; readonly cancel: () => void }
-  /** For a state that is damaged: it may go back, and the log stays where it holds the snapshot's place. */
+  /**
+   * Downloading a replacement for a corrupt state. The snapshot may be older, and the log is retained if it covers the
+   * snapshot's index.
+   */
   | { readonly step: 'replacing'; readonly cancel: () => void }
   | { readonly step: 'installing'; readonly meta: SnapshotMeta }
-  /** The state is the snapshot's; the log is not yet. */
+  /** The state has been replaced, but the log has not been reset yet. */
   | { readonly step: 'installed'; readonly meta: SnapshotMeta };
 
 /**
- * The follower's side of snapshots. Order, so that a crash at each step leaves the old or the new state: all bytes received;
- * the state switched, with the snapshot's place stored in the same step; only then does the core hear of it and resets the
- * log. A crash between the last two is repaired at start, by `recoverStart`.
+ * Installs snapshots on a follower, in a crash-safe order: download all bytes, atomically replace the state and record
+ * the snapshot's position, then let the core reset the log. `recoverStartupState` repairs a crash between the last two
+ * steps.
  */
 export class SnapshotInstall {
   readonly #options: SnapshotInstallOptions;
@@ -47,17 +50,20 @@ export class SnapshotInstall {
     this.#options = options;
   }
 
-  /** This node's log and state don't belong together just now: it must not campaign. */
+  /** Whether the log and the state are temporarily inconsistent. The node must not campaign during this time. */
   get isUnderWay(): boolean {
     return this.#install.step === 'installing' || this.#install.step === 'installed';
   }
 
-  /** The leader offers a snapshot. One that is not needed goes straight to the core, whose answer tells the leader how far this log is. */
+  /**
+   * Handles the leader's snapshot offer. An obsolete snapshot goes directly to the core, which responds with the local
+   * log position.
+   */
   offered(message: SnapshotMessage): void {
     const { core, feed, machine, log } = this.#options;
     const { meta, from } = message;
     if (meta.index <= core.commit) return core.step(message);
-    // Without it a crash in the middle of the install could not be repaired.
+    // Crash recovery during an installation requires `installedSnapshot`.
     if (machine.installedSnapshot === undefined) return log('snapshot-refused', { index: meta.index, from });
     if (this.#isBusyFor(from)) return;
     if (feed.applied >= meta.index) return this.#installed(meta, true);
@@ -66,12 +72,14 @@ export class SnapshotInstall {
     this.#install = { step: 'pulling', from, meta, cancel };
   }
 
-  /** A snapshot is on its way, or being swapped in. */
+  /** Whether a snapshot is being downloaded or installed. */
   get isBusy(): boolean {
     return this.#install.step !== 'none';
   }
 
-  /** Swaps a damaged state for another node's, even for an earlier one; entries after it come from this node's own log. */
+  /**
+   * Replaces a corrupt state with a peer's snapshot, even an older one. Later entries are replayed from the local log.
+   */
   replaceState(offer: { readonly from: NodeId; readonly meta: SnapshotMeta }, done: (ok: boolean) => void): void {
     const { pull, feed, machine, enter } = this.#options;
     const { meta } = offer;
@@ -95,14 +103,14 @@ export class SnapshotInstall {
     this.#install = { step: 'replacing', cancel };
   }
 
-  /** Once for each turn: tells the core of an installed state as soon as there is a leader in whose name to tell it. */
+  /** Passes an installed snapshot to the core once a leader is known. Call once per loop iteration. */
   deliver(): void {
     if (this.#install.step !== 'installed') return;
     const { core, feed, id } = this.#options;
     const { meta } = this.#install;
     if (core.commit < meta.index) {
       if (core.leader === 0 || core.leader === id) return;
-      // What a snapshot holds is committed, so it is in the log of every later leader: this one may have been offered by an earlier.
+      // An earlier leader may have sent the snapshot. It is committed, so it is valid for every later leader.
       core.step({ type: 'snapshot', from: core.leader, to: id, term: core.term, meta });
       if (core.commit < meta.index) return;
     }
@@ -115,7 +123,7 @@ export class SnapshotInstall {
     this.#install = { step: 'none' };
   }
 
-  /** A pull is finished before another begins, but for one from a node that leads no more. */
+  /** Returns whether to ignore an offer. Only an offer from a different leader interrupts a download. */
   #isBusyFor(from: NodeId): boolean {
     return this.#install.step !== 'none' && !(this.#install.step === 'pulling' && this.#install.from !== from);
   }
@@ -123,7 +131,7 @@ export class SnapshotInstall {
   #pulled(meta: SnapshotMeta, ok: boolean): void {
     if (this.#install.step !== 'pulling' || this.#install.meta !== meta) return;
     const { feed, machine, enter } = this.#options;
-    // Entries may have come meanwhile and brought the state further than the snapshot.
+    // The state may have advanced past the snapshot during the download.
     if (!ok || feed.applied >= meta.index) {
       this.#install = { step: 'none' };
       return;

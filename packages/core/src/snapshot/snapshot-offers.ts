@@ -12,7 +12,10 @@ interface Offer {
   readonly meta: SnapshotMeta;
   readonly attempts: number;
   readonly againMs: number;
-  /** The first snapshot that was offered: compaction leaves the log after it alone until `holdUntilMs`, so that the follower can go on. */
+  /**
+   * Index of the first snapshot offered. Later entries are retained until `holdUntilMs`, so that the follower can catch
+   * up.
+   */
   readonly heldIndex: LogIndex;
   readonly holdUntilMs: number;
 }
@@ -27,15 +30,15 @@ export interface SnapshotOffersOptions {
   readonly enter: (run: () => void) => void;
 }
 
-/** The leader's side of snapshots: takes one when a follower needs it, offers it, and offers it again until it is installed. */
+/** Takes snapshots on the leader for lagging followers, and repeats each offer until the snapshot is installed. */
 export class SnapshotOffers {
   readonly #options: SnapshotOffersOptions;
   readonly #wanted = new Map<NodeId, LogIndex>();
   readonly #offers = new Map<NodeId, Offer>();
-  /** Nodes with an offer whose connection has ended since they answered. */
+  /** Nodes with a pending offer that have disconnected since their last response. */
   readonly #lost = new Set<NodeId>();
   #latest: SnapshotMeta | undefined;
-  /** Set while a snapshot is being taken: it will be of this index or a later one. */
+  /** Lower bound on the index of the snapshot being taken. Undefined if none is in progress. */
   #takingFrom: LogIndex | undefined;
   takenCount = 0;
 
@@ -43,27 +46,27 @@ export class SnapshotOffers {
     this.#options = options;
   }
 
-  /** A follower needs a snapshot at `minIndex` or later. */
+  /** Requests a snapshot at `minIndex` or later for a follower. */
   wanted(to: NodeId, minIndex: LogIndex): void {
     this.#wanted.set(to, minIndex);
     this.#serve();
   }
 
-  /** A node that installs a snapshot may have ended with its connection. */
+  /** Records a disconnect, which may have interrupted the follower's installation. */
   disconnected(node: NodeId): void {
     if (this.#offers.has(node)) this.#lost.add(node);
   }
 
-  /** Such a node is back, and hears this one: it is offered the snapshot again at once, and goes on with what it has. */
+  /** Repeats the offer promptly after a follower reconnects, so that it resumes its download. */
   answeredBy(node: NodeId): void {
     if (!this.#lost.delete(node)) return;
     const offer = this.#offers.get(node);
-    // Nothing speaks against the snapshot itself, so that this attempt doesn't count.
+    // A disconnect does not indicate a bad snapshot, so do not count this attempt.
     if (offer !== undefined)
       this.#offers.set(node, { ...offer, attempts: offer.attempts - 1, againMs: this.#options.clock.nowMs() });
   }
 
-  /** The lowest index from which a follower that installs a snapshot will go on reading the log. */
+  /** Returns the lowest index after which a follower installing a snapshot still needs the log. */
   heldAt(): LogIndex | undefined {
     const nowMs = this.#options.clock.nowMs();
     let held = this.#takingFrom;
@@ -73,7 +76,7 @@ export class SnapshotOffers {
     return held;
   }
 
-  /** Once for each tick. */
+  /** Removes completed offers and repeats overdue ones. Call once per tick. */
   expire(): void {
     if (this.#options.core.role !== 'leader') {
       this.#wanted.clear();
@@ -93,11 +96,13 @@ export class SnapshotOffers {
     }
   }
 
-  /** The core asks for a snapshot again and gets this one again if it still fits: the follower resumes its pull. */
+  /**
+   * Makes the core request a snapshot again. The same snapshot is reused if possible, so that the follower can resume.
+   */
   #offerAgain(to: NodeId, offer: Offer, nowMs: number): void {
     const { core, timings } = this.#options;
     const attempts = offer.attempts + 1;
-    // The contents may be gone, or damaged: another one is taken.
+    // The snapshot may be missing or corrupt, so take a new one.
     if (attempts >= snapshotAttemptsMax && this.#latest === offer.meta) this.#latest = undefined;
     this.#offers.set(to, {
       ...offer,
@@ -116,7 +121,7 @@ export class SnapshotOffers {
     }
   }
 
-  /** The log must go on right after the snapshot, and the follower be a member in it: it takes no other. */
+  /** Returns whether the log continues from the snapshot and its membership includes the follower. */
   #fits(snapshot: SnapshotMeta, { to, minIndex }: { readonly to: NodeId; readonly minIndex: LogIndex }): boolean {
     const { firstIndex } = this.#options.core.status();
     const isLate = snapshot.index >= minIndex && snapshot.index >= firstIndex - 1;
@@ -151,7 +156,7 @@ export class SnapshotOffers {
     }
     for (const [to, minIndex] of this.#wanted) {
       if (isUsable && this.#latest !== undefined && this.#fits(this.#latest, { to, minIndex })) continue;
-      // The core asks again with its next message to that follower; by then the state may have got further.
+      // The core retries with its next message to the follower, when the state may have advanced.
       this.#wanted.delete(to);
       core.snapshotFailed(to);
     }

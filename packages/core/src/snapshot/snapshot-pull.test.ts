@@ -9,7 +9,7 @@ const n1 = NodeId(1);
 const n2 = NodeId(2);
 const bytes = Uint8Array.from({ length: 1_000_000 }, (_, at) => at % 251);
 
-/** Virtual time: `pass` runs what falls due. */
+/** Virtual timers. `pass` advances time and fires those that are due. */
 class Timers {
   #nowMs = 0;
   readonly #timers = new Set<{ readonly atMs: number; readonly run: () => void }>();
@@ -34,7 +34,7 @@ class Timers {
   }
 }
 
-/** A place for received bytes, which may fail or take its time. */
+/** In-memory store for received chunks that can simulate write failures. */
 class Store {
   readonly parts: Uint8Array[] = [];
   isBroken = false;
@@ -57,7 +57,7 @@ class Store {
   }
 }
 
-/** A follower at node 1 that pulls from node 2, over a network that the test delivers. */
+/** Starts a download by node 1 from node 2. The test controls frame delivery. */
 function follower(source: SnapshotSource['read']): {
   readonly timers: Timers;
   readonly store: Store;
@@ -88,7 +88,7 @@ const whole: SnapshotSource['read'] = (_id, offset, max, done) =>
   done({ data: bytes.subarray(offset, offset + max), total: bytes.length });
 
 describe('a snapshot pull', () => {
-  test('that always fails is given up after so many attempts, and leaves no timer', () => {
+  test('fails after the maximum attempts and leaves no timer', () => {
     let reads = 0;
     const { timers, outcomes, arriveAll, store } = follower((_id, _offset, _max, done) => {
       reads++;
@@ -103,7 +103,7 @@ describe('a snapshot pull', () => {
     expect([reads, timers.count, store.parts]).toEqual([pullAttemptsMax, 0, []]);
   });
 
-  test('that hangs is made again, and given up after so many attempts', () => {
+  test('retries after an idle timeout, up to the maximum attempts', () => {
     const { timers, outcomes, sent } = follower(whole);
     for (let attempt = 0; attempt < pullAttemptsMax; attempt++) {
       expect(outcomes).toEqual([]);
@@ -116,7 +116,7 @@ describe('a snapshot pull', () => {
     expect(timers.count).toBe(0);
   });
 
-  test('that the state machine refuses to store fails at once', () => {
+  test('fails immediately if a chunk cannot be stored', () => {
     const { store, outcomes, arriveAll, timers } = follower(whole);
     store.isBroken = true;
     arriveAll();
@@ -124,7 +124,7 @@ describe('a snapshot pull', () => {
     expect(timers.count).toBe(0);
   });
 
-  test('brings every byte in order and says so once', () => {
+  test('delivers all bytes in order and completes once', () => {
     const { store, outcomes, arriveAll, timers } = follower(whole);
     arriveAll();
     expect(store.bytes.equals(bytes)).toBe(true);
@@ -132,10 +132,10 @@ describe('a snapshot pull', () => {
     expect(timers.count).toBe(0);
   });
 
-  test('resumes where it broke, however often, as long as each attempt brings something', () => {
+  test('resumes after any number of disconnects while it makes progress', () => {
     const { store, outcomes, sent, net, arriveAll, timers } = follower(whole);
     for (let breaks = 0; store.bytes.length < bytes.length; breaks++) {
-      // Request and one chunk arrive, then the connection breaks with the next request on its way.
+      // Deliver the request and one chunk, then disconnect while the next request is in flight.
       sent.shift()?.arrive();
       sent.shift()?.arrive();
       expect(store.parts).toHaveLength(breaks + 1);
@@ -148,7 +148,7 @@ describe('a snapshot pull', () => {
     expect(outcomes).toEqual([true]);
   });
 
-  test('lost chunks cost an idle time each and no byte', () => {
+  test('recovers from lost chunks after the idle timeout', () => {
     const { store, outcomes, sent, timers } = follower(whole);
     let deliveries = 0;
     while (outcomes.length === 0) {
@@ -162,7 +162,7 @@ describe('a snapshot pull', () => {
     expect(store.bytes.equals(bytes)).toBe(true);
   });
 
-  test('that is cancelled calls nobody and leaves no timer', () => {
+  test('runs no callback and leaves no timer after cancellation', () => {
     const { store, outcomes, sent, arriveAll, timers, cancel } = follower(whole);
     sent.shift()?.arrive();
     sent.shift()?.arrive();
@@ -172,7 +172,7 @@ describe('a snapshot pull', () => {
     expect([store.parts.length, outcomes.length, timers.count]).toEqual([1, 0, 0]);
   });
 
-  test('ignores what an attempt that was given up still delivers, and a pull that ends before it returns', () => {
+  test('ignores abandoned attempts and handles synchronous failure', () => {
     const handlers: PullHandlers[] = [];
     const cancelled: number[] = [];
     const pull: PullSnapshot = (_from, _id, _offset, given) => {

@@ -6,15 +6,15 @@ import { pullAttemptsMax, pullIdleMs, pullRetryMs } from './limits.ts';
 export interface SnapshotPullOptions {
   readonly pull: PullSnapshot;
   readonly machine: Pick<StateMachine, 'receiveSnapshot' | 'receivedBytes'>;
-  /** Runs `run` once after so many milliseconds, unless the returned function is called before. */
+  /** Calls `run` once after `ms`. Returns a function that cancels the timer. */
   readonly setTimer: (ms: number, run: () => void) => () => void;
 }
 
 /**
- * Brings the bytes of snapshot `id` that are missing here to the state machine, in order, each chunk after the one before it is
- * stored. The transport has checked each chunk's checksum. A pull that breaks or hangs is made again from where it stopped; an
- * attempt that brought bytes does not count against the bound. `done(true)`: all bytes are there; it is called once, unless
- * the pull was cancelled.
+ * Downloads the missing bytes of a snapshot into the state machine, one chunk at a time. The transport verifies
+ * checksums. A failed or idle download resumes at its last offset, and progress resets the retry count.
+ *
+ * @param done - Called once unless cancelled, with true if the snapshot is complete.
  */
 export function startSnapshotPull(
   options: SnapshotPullOptions,
@@ -31,7 +31,7 @@ type State =
   | { readonly step: 'waiting' }
   | { readonly step: 'over' };
 
-/** Compared by identity: what comes from an earlier attempt is ignored. */
+/** One download attempt. It is compared by identity, so that callbacks of earlier attempts are ignored. */
 interface Attempt {
   cancel: () => void;
 }
@@ -65,7 +65,7 @@ class SnapshotPull {
       onEnd: (error) => this.#ended(attempt, error),
     });
     attempt.cancel = cancel;
-    // It may have ended before it returned.
+    // The attempt may have ended synchronously.
     if (!this.#isCurrent(attempt)) cancel();
   }
 
@@ -87,7 +87,7 @@ class SnapshotPull {
       this.#failed();
       return;
     }
-    // The time that the disk takes is not the peer's.
+    // Local disk time does not count toward the idle timeout.
     this.#stopTimer();
     this.#state = { step: 'storing', attempt };
     machine.receiveSnapshot({ id, offset: chunk.offset, data: chunk.data }, (ok) => {

@@ -14,7 +14,7 @@ const entry = (index: number): Entry => ({
   data: Buffer.of(index),
 });
 
-/** A feed over a log that holds `entries`, and a state that notes what it takes while `isOpen`. */
+/** Creates a feed over `entries`, with a state machine that records applied indexes while `isOpen` is true. */
 function feedOver(entries: readonly Entry[]) {
   const applied: number[] = [];
   const taker = { isOpen: true };
@@ -43,7 +43,7 @@ function feedOver(entries: readonly Entry[]) {
   return { feed, applied, taker };
 }
 
-test('a state that is being replaced takes nothing, even when its node is unsealed meanwhile', () => {
+test('applies nothing while paused, even after resume()', () => {
   const entries = [entry(1), entry(2)];
   const { feed, applied } = feedOver(entries);
   feed.pause();
@@ -54,7 +54,7 @@ test('a state that is being replaced takes nothing, even when its node is unseal
   expect(applied).toEqual([1, 2]);
 });
 
-test('a state that refused is asked again once it can take entries', () => {
+test('retries refused entries after resume()', () => {
   const entries = [entry(1), entry(2)];
   const { feed, applied, taker } = feedOver(entries);
   taker.isOpen = false;
@@ -66,7 +66,7 @@ test('a state that refused is asked again once it can take entries', () => {
   expect(applied).toEqual([1, 2]);
 });
 
-test('a state that refused is asked again when another has taken its place', () => {
+test('resumes after a state that refused entries is replaced', () => {
   const entries = [entry(1), entry(2), entry(3)];
   const { feed, applied, taker } = feedOver(entries);
   taker.isOpen = false;

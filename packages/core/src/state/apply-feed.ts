@@ -9,28 +9,29 @@ export interface ApplyFeedOptions {
   readonly store: LogStore;
   readonly machine: StateMachine;
   readonly stored: Pick<StoredLog, 'snapshot' | 'termRuns'>;
-  /** What the state holds. */
+  /** Applied index of the state machine. */
   readonly applied: LogIndex;
-  /** Up to here control entries have taken effect, and everything is in the log. */
+  /** Index through which entries are stored and control entries have taken effect. */
   readonly known: LogIndex;
-  /** Runs what a callback brings in the driver's own turn. */
+  /** Queues a callback for the next iteration of the driver loop. */
   readonly enter: (run: () => void) => void;
   readonly onApplied: (entries: readonly Entry[]) => void;
 }
 
 /**
- * Brings committed entries to the state machine, in order, each once. Usually straight from the core; a state that is behind
- * (sealed, installing a snapshot, or waiting for a membership to be saved) gets them later, out of the log.
+ * Delivers committed entries to the state machine, in order and exactly once. Entries normally come from the Raft core.
+ * They are read back from the log if the state fell behind while sealed, installing a snapshot or waiting for a
+ * membership to be saved.
  */
 export class ApplyFeed {
   readonly #options: ApplyFeedOptions;
-  /** What the state holds. */
+  /** Applied index of the state machine. */
   #applied: LogIndex;
-  /** What is committed and durable here. */
+  /** Highest index that is committed and locally durable. */
   #known: LogIndex;
-  /** Up to where control entries were offered by themselves. */
+  /** Index through which control entries have been passed to `machine.control`. */
   #controlled: LogIndex;
-  /** Index of the first membership entry whose effect is not saved yet: the state must not get ahead of it. */
+  /** Indexes of membership entries that are not yet saved. The state machine must not pass them. */
   #unsaved: LogIndex[] = [];
   #isRefused = false;
   #isPaused = false;
@@ -55,12 +56,15 @@ export class ApplyFeed {
     return this.#known;
   }
 
-  /** The machine has answered that it can't take entries now. */
+  /** Whether the state machine is currently refusing entries. */
   get isRefused(): boolean {
     return this.#isRefused;
   }
 
-  /** The core's next committed entries. Those of type `membership` listed in `unsaved` block the state until `saved`. */
+  /**
+   * Delivers newly committed entries. Membership entries listed in `unsaved` block the state machine until `saved` is
+   * called.
+   */
   committed(entries: readonly Entry[], unsaved: readonly LogIndex[]): void {
     const [first, last] = [entries.at(0), entries.at(-1)];
     if (first === undefined || last === undefined) return;
@@ -73,19 +77,19 @@ export class ApplyFeed {
     this.advance();
   }
 
-  /** The membership after entry `index` is durable. */
+  /** Unblocks delivery once the membership at `index` is durable. */
   saved(index: LogIndex): void {
     this.#unsaved = this.#unsaved.filter((unsaved) => unsaved !== index);
     this.advance();
   }
 
-  /** The state machine can take entries again (it was sealed, or behind). A pause stays: what it can take is not what it may. */
+  /** Retries entries that the state machine refused, for example after unseal. Does not undo `pause`. */
   resume(): void {
     this.#isRefused = false;
     this.advance();
   }
 
-  /** No entries until `unpause`: the state is being replaced, and entries that it took meanwhile would be lost with it. */
+  /** Stops delivery until `unpause`, because entries applied during a state replacement would be lost. */
   pause(): void {
     this.#isPaused = true;
   }
@@ -95,28 +99,28 @@ export class ApplyFeed {
     this.advance();
   }
 
-  /** The state was replaced by one at `index`: an earlier one only where it was damaged. */
+  /** Records that a snapshot at `index` replaced the state. The index decreases only if the state was corrupt. */
   replaced(index: LogIndex): void {
     this.#applied = index;
     this.#controlled = LogIndex(Math.max(this.#controlled, index));
-    // What the state before it refused may be over with it: nobody else would offer this one anything.
+    // The old state's refusal no longer applies, and nothing else would restart delivery.
     this.#isRefused = false;
   }
 
-  /** The log was reset to begin after a snapshot. */
+  /** Records that the log was reset to start after a snapshot. */
   logReset(index: LogIndex, term: Term): void {
     this.#known = LogIndex(Math.max(this.#known, index));
     this.#terms.splice(0, this.#terms.length, { firstIndex: index, term });
   }
 
-  /** The term of a committed entry that is still in the log, or of the one just before it. */
+  /** Returns the term of a committed entry in the log, or of the last compacted entry. */
   termAt(index: LogIndex): Term {
     const run = this.#terms.findLast((candidate) => candidate.firstIndex <= index);
-    assert(run !== undefined, `the term at ${index} is asked for after compaction`);
+    assert(run !== undefined, `the term at ${index} was requested after compaction`);
     return run.term;
   }
 
-  /** As `termAt`; undefined for what the log no longer tells, or is not committed. */
+  /** Like `termAt`, but returns undefined for a compacted or uncommitted index. */
   knownTermAt(index: LogIndex): Term | undefined {
     const isKnown = index <= this.#known && index >= (this.#terms[0]?.firstIndex ?? 0);
     return isKnown ? this.termAt(index) : undefined;
@@ -130,7 +134,7 @@ export class ApplyFeed {
     this.#terms.splice(0, this.#terms.length, { firstIndex: index, term }, ...later);
   }
 
-  /** Reads on from the log if something there has not been offered yet. */
+  /** Reads undelivered entries from the log, if there are any. */
   advance(): void {
     const from = this.#nextUnread();
     if (this.#isReading || from === undefined) return;
@@ -147,7 +151,7 @@ export class ApplyFeed {
   #read(from: LogIndex, entries: readonly Entry[] | 'compacted'): void {
     this.#isReading = false;
     if (entries === 'compacted') {
-      // Only a snapshot that came meanwhile may have taken them away.
+      // The entries may be missing only if a snapshot was installed during the read.
       assert(from <= this.#applied, `entry ${from} was compacted before the state had it`);
     } else {
       this.#offerControl(entries);
@@ -182,7 +186,7 @@ export class ApplyFeed {
     return !this.#isRefused && !this.#isPaused;
   }
 
-  /** The last index that the state may take. */
+  /** Returns the highest index that the state machine may apply. */
   #applicable(): LogIndex {
     const unsaved = this.#unsaved.reduce((least, index) => Math.min(least, index), Number.POSITIVE_INFINITY);
     return unsaved <= this.#known ? LogIndex(unsaved - 1) : this.#known;

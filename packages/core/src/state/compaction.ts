@@ -11,7 +11,7 @@ import type { LogStore } from '../log/log-store.ts';
 import type { MembershipHistory } from '../members/membership-history.ts';
 import type { Entry, SnapshotMeta } from '../raft/types.ts';
 
-/** When to compact and what to leave. The simulator makes them small. */
+/** Thresholds for log compaction and the size of the retained tail. The simulator uses small values. */
 export interface CompactionPolicy {
   readonly everyEntries: number;
   readonly everyBytes: number;
@@ -31,17 +31,17 @@ export interface CompactionOptions {
   readonly feed: ApplyFeed;
   readonly memberships: MembershipHistory;
   readonly policy: CompactionPolicy;
-  /** The log begins after this. */
+  /** Index of the last compacted entry. */
   readonly floor: LogIndex;
-  /** The lowest index that a follower's snapshot still needs the log from. */
+  /** Returns the index after which a snapshot transfer still needs the log, if any. */
   readonly heldAt: () => LogIndex | undefined;
   readonly enter: (run: () => void) => void;
   readonly onCompacted: (snapshot: SnapshotMeta) => void;
 }
 
 /**
- * Forgets the old part of the log: never past what the state machine has fsynced, nor past what a follower that installs a
- * snapshot still needs, and leaving a tail for followers that were away for a moment.
+ * Discards old log entries. It never passes the state machine's durable index or entries needed after a snapshot
+ * transfer, and it retains a tail for briefly disconnected followers.
  */
 export class Compaction {
   readonly #options: CompactionOptions;
@@ -49,7 +49,7 @@ export class Compaction {
   #synced: LogIndex = LogIndex(0);
   #bytes = 0;
   #isRunning = false;
-  /** Bytes applied before each of some indexes, to find where the tail reaches its bytes. */
+  /** Samples of the cumulative applied size, used to enforce `tailBytes`. */
   readonly #sizes: { readonly index: LogIndex; readonly bytesBefore: number }[] = [];
   #bytesTotal = 0;
   count = 0;
@@ -59,17 +59,17 @@ export class Compaction {
     this.#floor = options.floor;
   }
 
-  /** The log begins after this entry, or will when the compaction under way is done. */
+  /** Index of the last compacted entry, including any compaction in progress. */
   get floor(): LogIndex {
     return this.#floor;
   }
 
-  /** The state was replaced, durably, by one at `index`, which may be an earlier one. */
+  /** Resets the durable index after a state replacement. The index may decrease. */
   stateReplaced(index: LogIndex): void {
     this.#synced = index;
   }
 
-  /** The state's own database is fsynced up to here. */
+  /** Records that the state machine is durable through `index`. */
   synced(index: LogIndex): void {
     this.#synced = LogIndex(Math.max(this.#synced, index));
   }
@@ -89,7 +89,7 @@ export class Compaction {
     this.#bytes = 0;
   }
 
-  /** Once for each tick: compacts if the policy asks for it. */
+  /** Compacts if a policy threshold is reached. Call once per tick. */
   maybeCompact(): void {
     const { feed, policy } = this.#options;
     const isDue =
@@ -97,7 +97,7 @@ export class Compaction {
     if (isDue) this.#compactTo(Math.min(this.#possible(), feed.applied - this.#tailEntries()));
   }
 
-  /** Now, leaving no tail. Answers where the log will begin. */
+  /** Compacts immediately, retaining no tail. Returns the index of the last compacted entry. */
   compactNow(): LogIndex {
     this.#compactTo(this.#possible());
     return this.#floor;
@@ -119,7 +119,7 @@ export class Compaction {
     if (this.#isRunning || target <= this.#floor) return;
     const index = LogIndex(target);
     const membership = this.#options.memberships.at(index);
-    // The state lies behind a membership change of an earlier run: it will be possible when the state has caught up.
+    // The membership at this index predates the last restart and is unknown. Wait for the state to catch up.
     if (membership === undefined) return;
     const snapshot: SnapshotMeta = { id: '', index, term: this.#options.feed.termAt(index), membership };
     this.#isRunning = true;

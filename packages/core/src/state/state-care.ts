@@ -4,7 +4,10 @@ import type { CareMessage } from '../peers/care-codec.ts';
 import { StateComparison } from './state-comparison.ts';
 import { StateRefetch, type StateRefetchOptions } from './state-refetch.ts';
 
-/** All that this node does about states that are damaged: its own is compared and replaced, another's is replaced by this one. */
+/**
+ * Compares the local state with peers, replaces it if it is corrupt, and serves snapshots to peers with a corrupt
+ * state.
+ */
 export class StateCare {
   readonly #refetch: StateRefetch;
   readonly #comparison: StateComparison;
@@ -16,12 +19,12 @@ export class StateCare {
     if (machine.isDamaged?.() ?? false) this.#refetch.begin();
   }
 
-  /** The state can't be used, and is being replaced. */
+  /** Whether the state is corrupt and is being replaced. */
   get isRefetching(): boolean {
     return this.#refetch.isUnderWay;
   }
 
-  /** States that were replaced since the process started. */
+  /** Number of state replacements since the process started. */
   get refetchedCount(): number {
     return this.#refetch.count;
   }
@@ -35,7 +38,7 @@ export class StateCare {
     return this.#refetch.heldAt();
   }
 
-  /** Once for each tick. */
+  /** Continues a state replacement or compares digests. Call once per tick. */
   tick(): void {
     this.#refetch.tick();
     if (!this.#refetch.isUnderWay) this.#comparison.compare();

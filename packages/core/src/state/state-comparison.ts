@@ -12,21 +12,20 @@ export interface StateComparisonOptions {
 }
 
 /**
- * Holds this node's state against what the others say of theirs. A state that differs from one that a majority of the voters
- * share, at the same entry, is wrong; one that differs from another's, without a majority to tell which is right, is told to the
- * host, which can look for damage on its own disk.
+ * Compares local state digests with those that peers report. The local state is wrong if a majority of voters agree on
+ * a different digest at the same index. Other mismatches are reported too, so that the host can check its disk.
  */
 export class StateComparison {
   readonly #options: StateComparisonOptions;
   readonly #told = new Map<NodeId, StateCheckpoint[]>();
-  /** What was said of each node, so that it is said once. */
+  /** Peers whose mismatch has already been reported. */
   readonly #differing = new Set<NodeId>();
 
   constructor(options: StateComparisonOptions) {
     this.#options = options;
   }
 
-  /** A node told of its state at one entry. */
+  /** Stores a peer's state digest, discarding the oldest one at the limit. */
   told(from: NodeId, checkpoint: StateCheckpoint): void {
     const known = this.#told.get(from) ?? [];
     if (known.at(-1)?.index === checkpoint.index) return;
@@ -35,20 +34,20 @@ export class StateComparison {
     this.#told.set(from, known);
   }
 
-  /** Once for each tick. */
+  /** Compares the stored digests with the local ones. Call once per tick. */
   compare(): void {
     const { machine } = this.#options;
     if (machine.digestAt === undefined || machine.differs === undefined) return;
     for (const [node, checkpoints] of this.#told) this.#compareWith(node, checkpoints);
   }
 
-  /** The state was replaced: what was said before is of no use. */
+  /** Discards all checkpoints when the state is replaced. */
   forget(): void {
     this.#told.clear();
     this.#differing.clear();
   }
 
-  /** The newest that both know says how it is; of those that differ one may be known to a majority. */
+  /** Reports a mismatch if the newest shared checkpoint differs. Earlier mismatches are also checked for a majority. */
   #compareWith(node: NodeId, checkpoints: readonly StateCheckpoint[]): void {
     const { machine, log } = this.#options;
     const differing: StateCheckpoint[] = [];
@@ -71,7 +70,7 @@ export class StateComparison {
     machine.differs?.({ index, node, isOutvoted: outvoting !== undefined });
   }
 
-  /** Whether a majority of the voters told this digest at this entry. */
+  /** Returns whether a majority of voters reported `digest` at `index`. */
   #hasMajority(index: number, digest: Uint8Array): boolean {
     const { voters } = this.#options.membership();
     const agreeing = voters.filter((voter) =>

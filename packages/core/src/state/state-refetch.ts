@@ -19,7 +19,7 @@ export interface StateRefetchOptions {
   readonly memberships: MembershipHistory;
   readonly install: SnapshotInstall;
   readonly disk: Pick<DiskCare, 'successor'>;
-  /** The log begins after it, or will soon. */
+  /** Returns the index of the last compacted entry, including any compaction in progress. */
   readonly floor: () => LogIndex;
   readonly send: (to: NodeId, message: PeerMessage) => void;
   readonly enter: (run: () => void) => void;
@@ -27,9 +27,9 @@ export interface StateRefetchOptions {
 }
 
 /**
- * Replaces a state that is damaged by another node's, while the log stays: asks the others, the leader first, for a snapshot from
- * which this log goes on, again and again until one is installed. And gives such snapshots to those who ask. A leader whose own
- * state is damaged hands over, since it could order nothing.
+ * Replaces a corrupt state with a peer's snapshot while retaining the local log. It requests snapshots, from the leader
+ * first, until one is installed, and serves such requests from peers. A leader with a corrupt state transfers
+ * leadership.
  */
 export class StateRefetch {
   readonly #options: StateRefetchOptions;
@@ -37,19 +37,19 @@ export class StateRefetch {
   #askedMs = Number.NEGATIVE_INFINITY;
   #asked: NodeId | undefined;
   #serving = new Set<NodeId>();
-  /** States that were replaced so since the process started. */
+  /** Number of state replacements since the process started. */
   count = 0;
 
   constructor(options: StateRefetchOptions) {
     this.#options = options;
   }
 
-  /** The state can't be used, and is being replaced. */
+  /** Whether the state is corrupt and is being replaced. */
   get isUnderWay(): boolean {
     return this.#isWanted;
   }
 
-  /** The host has found its state damaged. */
+  /** Starts replacing the state after the host detects corruption. */
   begin(): void {
     if (this.#isWanted) return;
     this.#isWanted = true;
@@ -57,12 +57,12 @@ export class StateRefetch {
     this.#options.log('state-refetch', { floor: this.#options.floor() });
   }
 
-  /** While a state is replaced the log is not compacted, so that it goes on from whatever comes. */
+  /** Returns the compaction limit during a replacement, so that the log still continues from the requested snapshot. */
   heldAt(): LogIndex | undefined {
     return this.#isWanted ? this.#options.floor() : undefined;
   }
 
-  /** Once for each tick. */
+  /** Sends the next snapshot request if it is due. Call once per tick. */
   tick(): void {
     if (!this.#isWanted) return;
     const { clock, core, disk, install } = this.#options;
@@ -79,8 +79,8 @@ export class StateRefetch {
   }
 
   /**
-   * The answer to `state-ask`: a snapshot that can be pulled from there; undefined where there is none. It may have been asked for a while
-   * ago, since to make one takes its time, and others were asked meanwhile: the first that has one is taken.
+   * Installs the first usable snapshot offered. Taking a snapshot is slow, so the offer may respond to an earlier
+   * request.
    */
   offered(from: NodeId, meta: SnapshotMeta | undefined): void {
     const { install, floor, machine } = this.#options;
@@ -94,7 +94,9 @@ export class StateRefetch {
     });
   }
 
-  /** Another node asks. One answer to each at a time, since a snapshot is work: whoever asks again gets the one that is being made. */
+  /**
+   * Takes a snapshot for a peer. Snapshots are expensive, so the peer's repeated requests share the one in progress.
+   */
   asked(from: NodeId, minIndex: LogIndex): void {
     const { id, machine, send, enter } = this.#options;
     const refuse = (): void => send(from, { kind: 'state-offer', from: id, meta: undefined });
@@ -118,7 +120,7 @@ export class StateRefetch {
     return { id, index, term: feed.termAt(index), membership };
   }
 
-  /** The leader, if it is another node; otherwise one after the other. */
+  /** Selects the leader if it was not just tried, and otherwise the next voter. */
   #nextToAsk(): NodeId | undefined {
     const { core, id, memberships } = this.#options;
     if (core.leader !== 0 && core.leader !== id && core.leader !== this.#asked) return core.leader;

@@ -4,7 +4,7 @@ import { refetchAskMs, reportMs } from '../limits.ts';
 import { type TestNode, TestNodes } from '../test-nodes.fixture.ts';
 import { defaultTimings } from '../clocks/timings.ts';
 
-/** Until a commit is applied on every node: who does not wait for it may hear of it with the next tick. */
+/** Time for every node to apply a commit. Commit updates may be deferred by one tick. */
 const everywhereMs = 2 * defaultTimings.tickMs;
 const electionMs = defaultTimings.tickMs * defaultTimings.electionTicks;
 
@@ -30,14 +30,14 @@ function leaderOf(nodes: TestNodes): TestNode {
 const textsOf = (node: TestNode): readonly string[] =>
   node.machine.texts.map((text) => text.slice(text.indexOf(':') + 1));
 
-/** As a host does that finds its state damaged. */
+/** Simulates a host that detects state corruption. */
 function damage(node: TestNode): void {
   node.machine.isStateDamaged = true;
   node.node.refetchState();
 }
 
-describe('a damaged state', () => {
-  test('takes no entry, is replaced by another node’s, and goes on from its own log', () => {
+describe('a corrupt state', () => {
+  test('applies nothing until a peer’s snapshot replaces it, then resumes from the local log', () => {
     const nodes = led();
     write(nodes, 'a', 'b');
     const follower = nodes.get(3);
@@ -52,16 +52,16 @@ describe('a damaged state', () => {
     write(nodes, 'd');
     expect(textsOf(follower)).toEqual(['a', 'b', 'c', 'd']);
     expect(follower.node.status()).toMatchObject({ isStateRefetching: false, statesRefetched: 1 });
-    // The log was not touched: it is as long as the others'.
+    // The log was not reset.
     expect(follower.node.status().raft.firstIndex).toBe(firstIndex);
     expect(follower.errors).toEqual([]);
   });
 
-  test('may be replaced by one of an earlier entry: the rest comes from the log', () => {
+  test('can be replaced by an older snapshot and a log replay', () => {
     const nodes = led();
     write(nodes, 'a', 'b');
     const [leader, other] = [nodes.get(1), nodes.get(2)];
-    // The only one that can be asked is behind.
+    // The only healthy snapshot source is behind.
     other.machine.isSealed = true;
     write(nodes, 'c', 'd');
     other.machine.isSealed = false;
@@ -76,7 +76,7 @@ describe('a damaged state', () => {
     expect([leader.errors, follower.errors]).toEqual([[], []]);
   });
 
-  test('on the leader makes it hand over, and no candidate of it', () => {
+  test('on the leader causes a leadership transfer', () => {
     const nodes = led();
     write(nodes, 'a');
     damage(nodes.get(1));
@@ -88,7 +88,7 @@ describe('a damaged state', () => {
     expect(nodes.get(1).node.status().isStateRefetching).toBe(false);
   });
 
-  test('is replaced after a restart too, though it holds less than the log begins after', () => {
+  test('is replaced after a restart, even if it is behind the compacted log', () => {
     const nodes = led();
     write(nodes, 'a', 'b', 'c');
     const follower = nodes.get(3);
@@ -111,7 +111,7 @@ describe('a damaged state', () => {
     expect(again.errors).toEqual([]);
   });
 
-  test('keeps its log from being compacted past what may come', () => {
+  test('blocks log compaction until it is replaced', () => {
     const nodes = led();
     write(nodes, 'a', 'b', 'c');
     const follower = nodes.get(3);
@@ -120,12 +120,12 @@ describe('a damaged state', () => {
     nodes.time.pass(1);
     expect(follower.node.compactNow()).toBe(0);
     nodes.time.pass(refetchAskMs + 500);
-    // What was fsynced before was of the state that is gone.
+    // The earlier durable index belonged to the replaced state.
     write(nodes, 'd');
     expect(follower.node.compactNow()).toBe(follower.machine.installed?.index);
   });
 
-  test('is replaced though the others take longer to make a snapshot than it waits before it asks again', () => {
+  test('is replaced even if taking a snapshot outlasts the retry interval', () => {
     const nodes = led();
     write(nodes, 'a', 'b');
     const takeMs = refetchAskMs + 500;
@@ -140,11 +140,11 @@ describe('a damaged state', () => {
     nodes.time.pass(4 * takeMs);
     write(nodes, 'c');
     expect(textsOf(follower)).toEqual(['a', 'b', 'c']);
-    // The first that was asked, and the one that was asked meanwhile.
+    // One snapshot for the first request and one for the retry.
     expect(takes).toBe(2);
   });
 
-  test('is not offered to others, and goes on asking until one has another', () => {
+  test('is never offered to peers, which keep retrying', () => {
     const nodes = led();
     write(nodes, 'a');
     for (const node of nodes.nodes) damage(node);
@@ -154,8 +154,8 @@ describe('a damaged state', () => {
   });
 });
 
-describe('states are compared', () => {
-  /** Node 3 has something in its state that the others have not, from the next entry on. */
+describe('state digest comparison', () => {
+  /** Starts a cluster in which the last node's state diverges from the others. */
   function withOddity(count: number): TestNodes {
     const nodes = led(count);
     write(nodes, 'a');
@@ -165,14 +165,14 @@ describe('states are compared', () => {
     return nodes;
   }
 
-  test('and where all are the same nothing is found', () => {
+  test('reports nothing for identical states', () => {
     const nodes = led();
     write(nodes, 'a', 'b', 'c');
     nodes.time.pass(5 * reportMs);
     expect(nodes.nodes.flatMap(({ machine }) => machine.found)).toEqual([]);
   });
 
-  test('one that differs from what most have is told that it is wrong; the others are not', () => {
+  test('marks only the minority state as outvoted', () => {
     const nodes = withOddity(3);
     expect(nodes.get(3).machine.found.some(({ isOutvoted }) => isOutvoted)).toBe(true);
     for (const id of [1, 2]) expect(nodes.get(id).machine.found).toEqual([{ index: 3, node: 3, isOutvoted: false }]);
@@ -186,7 +186,7 @@ describe('states are compared', () => {
     expect(nodes.get(1).machine.found.length).toBe(before);
   });
 
-  test('of two that differ nobody can tell which is right: both are told, once', () => {
+  test('reports a mismatch once on both nodes if there is no majority', () => {
     const nodes = withOddity(2);
     nodes.time.pass(5 * reportMs);
     expect(nodes.get(1).machine.found).toEqual([{ index: 3, node: 2, isOutvoted: false }]);

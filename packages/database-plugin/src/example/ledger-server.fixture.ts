@@ -1,4 +1,4 @@
-// The Ledger: what a system that nobody supports may look like. It keeps accounts in memory, and speaks lines over TCP.
+// Ledger, a toy server for the example plugin. It stores accounts in memory and uses a line-based TCP protocol.
 import { createHash, createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type Socket } from 'node:net';
@@ -30,7 +30,7 @@ export async function startLedger(
   }).listen(port, '127.0.0.1');
   await once(server, 'listening');
   const address = server.address();
-  if (address === null || typeof address === 'string') throw new Error('the Ledger does not listen');
+  if (address === null || typeof address === 'string') throw new Error('the Ledger server is not listening');
   return {
     address: `127.0.0.1:${address.port}`,
     accounts,

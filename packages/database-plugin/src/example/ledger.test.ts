@@ -44,9 +44,9 @@ const kit = conformanceChecks(() => ({
   brokenStatements: ['fly:away'],
   drawUsername: () => `v-${drawName(randomBytes, 20)}`,
 }));
-test.for(kit)('the example: $name', async ({ run }) => await run());
+test.for(kit)('example plugin: $name', async ({ run }) => await run());
 
-test('a file that is not the pinned one is not run', async () => {
+test('does not run a file whose SHA-256 differs from the pinned hash', async () => {
   const other = openPlugin({ name: 'ledger', path: file, sha256: '0'.repeat(64) });
   const verified = other.open(details).verify(AbortSignal.timeout(10_000));
   await expect(verified).rejects.toThrow(/has the SHA-256 [0-9a-f]{64} on this node, and its configuration pins 000/);
@@ -54,15 +54,15 @@ test('a file that is not the pinned one is not run', async () => {
 });
 
 test.each([
-  ['it imports another file', "import './other.ts';", /a plugin is one file/],
-  ['it exports nothing', '', /exports no `plugin`/],
-  ['it reads a file', "import { readFileSync } from 'node:fs'; readFileSync('/etc/hostname');", /restricted/],
+  ['imports another file', "import './other.ts';", /must be a single file/],
+  ['exports nothing', '', /does not export `plugin`/],
+  ['reads a file', "import { readFileSync } from 'node:fs'; readFileSync('/etc/hostname');", /restricted/],
   [
-    'a password is in its error',
+    'throws an error that contains the password',
     'export const plugin = { verify: (c) => { throw new Error(c.password); } };',
     /^\[secret\]$/,
   ],
-])('%s: refused', async (_name, source, why) => {
+])('fails safely if the plugin %s', async (_name, source, why) => {
   const odd = written(source);
   const password = Secret.fromText('the-password');
   await expect(odd.open({ fields: {}, password }).verify(AbortSignal.timeout(10_000))).rejects.toThrow(why);
@@ -70,31 +70,31 @@ test.each([
 });
 
 test.each([
-  ['no message', "writeSync(3, 'nonsense\\n')"],
-  ['an answer that nobody asked for', 'writeSync(3, \'{"id": 77}\\n\')'],
+  ['invalid JSON', "writeSync(3, 'nonsense\\n')"],
+  ['an unsolicited response', 'writeSync(3, \'{"id": 77}\\n\')'],
   ['a message that is too long', "throw new Error('x'.repeat(9 * 1024 * 1024))"],
-])('a plugin that sends %s is ended', async (_name, send) => {
+])('kills a plugin that sends %s', async (_name, send) => {
   const odd = written(`import { writeSync } from 'node:fs';
     export const plugin = { verify: async () => { ${send}; await new Promise(() => {}); } };`);
   const verified = odd.open(details).verify(AbortSignal.timeout(20_000));
-  await expect(verified).rejects.toThrow(/violated the protocol .* has ended \(SIGKILL\)/);
+  await expect(verified).rejects.toThrow(/violated the protocol .* exited \(SIGKILL\)/);
   await odd.close();
 });
 
-test('a plugin that dies or hangs ends its own calls alone, and is started again', async () => {
+test('fails pending calls and restarts the plugin after a crash or hang', async () => {
   const odd = written(`export const plugin = {
     verify: async () => process.exit(3),
     dropUser: async () => { for (;;); },
-    listUsers: async () => ['somebody'],
+    listUsers: async () => ['alice'],
   };`);
   const database = odd.open(details);
   const list = async (): Promise<unknown> => await database.listUsers?.(AbortSignal.timeout(20_000));
   await expect(database.verify(AbortSignal.timeout(10_000))).rejects.toMatchObject({ code: 'unavailable' });
-  expect(await list()).toEqual(['somebody']);
+  expect(await list()).toEqual(['alice']);
   const dropped = database.dropUser({ username: 'x', statements: [] }, AbortSignal.timeout(100));
   await expect(dropped).rejects.toThrow(/did not answer in time/);
-  // Asked while the process is stuck: it ends with it.
-  await expect(list()).rejects.toThrow(/has ended \(SIGKILL\)/);
-  expect(await list()).toEqual(['somebody']);
+  // A call sent to the hung process fails when the process is killed.
+  await expect(list()).rejects.toThrow(/exited \(SIGKILL\)/);
+  expect(await list()).toEqual(['alice']);
   await odd.close();
 }, 30_000);

@@ -1,5 +1,5 @@
-// Accounts of the Ledger, which speaks lines: it greets with a nonce, and whoever knows the password answers with an HMAC of it. A role's
-// statements are rights, such as "read:orders".
+// Example plugin for Ledger, a server with a line-based protocol. The server sends a nonce, and the client logs in with
+// an HMAC of it, keyed by the password's hash. A role's statements are permissions, such as "read:orders".
 import { createHash, createHmac } from 'node:crypto';
 import { connect, type Socket } from 'node:net';
 import {
@@ -50,7 +50,7 @@ export const plugin: DatabasePlugin = defineDatabasePlugin({
 
 type Ask = (command: string) => Promise<string>;
 
-/** Logs in as `account`, and works until `work` is done. */
+/** Logs in as `account`, runs `work` and disconnects. */
 async function withSession<T>(
   { settings, signal, tell }: PluginConnection,
   account: PluginAccount,
@@ -63,15 +63,15 @@ async function withSession<T>(
   const lines = linesOf(socket);
   const next = async (): Promise<string> => {
     const { value, done } = await lines.next();
-    if (done === true) throw new Error('the Ledger hung up');
+    if (done === true) throw new Error('the Ledger closed the connection');
     return value;
   };
   const ask: Ask = async (command) => {
-    // Keys are as good as passwords.
+    // Mask derived keys, because they are sufficient to log in.
     tell(command.replace(/ [0-9a-f]{64}$/, ' ********'));
     socket.write(`${command}\n`);
     const answer = await next();
-    if (!answer.startsWith('OK')) throw new Error(`the Ledger says: ${answer}`);
+    if (!answer.startsWith('OK')) throw new Error(`the Ledger returned an error: ${answer}`);
     return answer.slice('OK '.length);
   };
   try {
@@ -98,8 +98,8 @@ function keyOf(password: string): string {
   return createHash('sha256').update(password).digest('hex');
 }
 
-/** A space or a line's end would begin another word or command. */
+/** Returns the username if it is safe to send. Spaces or newlines would allow command injection. */
 function nameOf(username: string): string {
   if (/^[\w.@-]+$/.test(username)) return username;
-  throw new Error('names in the Ledger have letters, digits, dots, dashes, underscores and @ only');
+  throw new Error('Ledger usernames may contain only letters, digits, dots, dashes, underscores and @');
 }

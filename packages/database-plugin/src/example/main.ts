@@ -1,4 +1,4 @@
-// The server of docs/engines/database-plugins.md, to try the page on.
+// Starts the example server used in docs/engines/database-plugins.md.
 import { startLedger } from './ledger-server.fixture.ts';
 
 await startLedger({ username: 'admin', password: 'change-me' }, 7070);

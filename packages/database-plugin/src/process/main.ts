@@ -1,4 +1,5 @@
-// The process that a plugin runs in: plugin-process.ts starts it, and talks to it through descriptor 3. Its first message is the plugin.
+// Entry point of a script plugin's process. plugin-process.ts starts it and communicates over file descriptor 3. The
+// first message contains the plugin's source.
 import { registerHooks, stripTypeScriptTypes } from 'node:module';
 import { Socket } from 'node:net';
 import { isObject } from '@lockstep/contract/fields';
@@ -13,7 +14,7 @@ serve(new Socket({ fd: 3, readable: true, writable: true }));
 function serve(node: Socket): void {
   const underWay = new Map<unknown, AbortController>();
   let plugin: Promise<Message> | undefined;
-  // The node has ended, or wants this to end.
+  // The pipe closes when the node exits or stops the plugin.
   node.on('close', () => process.exit(0));
   node.on('error', () => process.exit(1));
   onMessages(
@@ -21,7 +22,7 @@ function serve(node: Socket): void {
     (message) => {
       if (plugin === undefined) {
         plugin = load(String(message['source']), message['isTypeScript'] === true);
-        // Each call tells of it.
+        // A load failure is reported in the response to each call.
         plugin.catch(() => undefined);
       } else if (message['giveUp'] === undefined) {
         const giveUp = new AbortController();
@@ -36,7 +37,10 @@ function serve(node: Socket): void {
   );
 }
 
-/** A plugin is one file, since its hash stands for all of it: it may import what Node and Lockstep bring along, and nothing else. */
+/**
+ * Loads the plugin from source. Only Node.js and Lockstep modules may be imported, because the pinned hash must cover
+ * all plugin code.
+ */
 async function load(source: string, isTypeScript: boolean): Promise<Message> {
   registerHooks({
     resolve: (specifier, context, next) => {
@@ -44,7 +48,7 @@ async function load(source: string, isTypeScript: boolean): Promise<Message> {
       if (context.parentURL !== address || specifier.startsWith('node:')) return next(specifier, context);
       if (/^@lockstep\/(database-plugin|contract)\//.test(specifier))
         return next(specifier, { ...context, parentURL: import.meta.url });
-      throw new Error(`it imports "${specifier}": a plugin is one file, so bundle what it needs into it`);
+      throw new Error(`cannot import "${specifier}": a plugin must be a single file, so bundle its dependencies`);
     },
     load: (url, context, next) =>
       url === address
@@ -53,7 +57,7 @@ async function load(source: string, isTypeScript: boolean): Promise<Message> {
   });
   const loaded: Message = await import(address);
   if (isObject(loaded['plugin'])) return loaded['plugin'];
-  throw new Error('it exports no `plugin`');
+  throw new Error('the file does not export `plugin`');
 }
 
 async function answer(loading: Promise<Message>, message: Message, signal: AbortSignal): Promise<Message> {
@@ -62,12 +66,12 @@ async function answer(loading: Promise<Message>, message: Message, signal: Abort
   try {
     const work = loading.then(async (loaded) => {
       const run = loaded[String(method)];
-      // Accounts of such a system don't end by themselves.
+      // `extendUser` is optional, because not every system expires accounts.
       if (run === undefined && method === 'extendUser') return undefined;
-      if (typeof run !== 'function') throw new Error(`it has no ${String(method)}`);
+      if (typeof run !== 'function') throw new Error(`the plugin does not implement ${String(method)}`);
       const given = isObject(connection) ? connection : {};
-      const tell = (statement: string): void => void told.push(String(statement));
-      return await run.call(loaded, { ...given, signal, tell }, user);
+      const logStatement = (statement: string): void => void told.push(String(statement));
+      return await run.call(loaded, { ...given, signal, logStatement }, user);
     });
     const value: unknown = await untilAborted(work, signal);
     return { id, value, told };
@@ -78,7 +82,7 @@ async function answer(loading: Promise<Message>, message: Message, signal: Abort
 
 function kindOf(error: unknown): string {
   if (error instanceof LoginRefused) return 'login-refused';
-  // Of the system's calls for sockets: ECONNREFUSED, ETIMEDOUT.
+  // System call errors, such as ECONNREFUSED and ETIMEDOUT, mean that the database is unreachable.
   return error instanceof Error && 'syscall' in error ? 'unavailable' : 'refused';
 }
 

@@ -18,10 +18,10 @@ import {
 import { unavailable, within } from '../within.ts';
 import { type Message, onMessages, sendMessage } from './messages.ts';
 
-/** Where what a plugin prints goes. It may hold passwords: a node shows it to nobody. */
+/** Destination of a plugin's stdout and stderr. Nodes use `ignore`, because the output may contain passwords. */
 export type PluginOutput = 'ignore' | 'inherit';
 
-/** One plugin in a process of its own, which is started when it is needed, and again after it has died. */
+/** Runs a script plugin in a child process, which is started on demand and restarted after a crash. */
 export class PluginProcess {
   readonly #file: PluginFile;
   readonly #output: PluginOutput;
@@ -34,7 +34,7 @@ export class PluginProcess {
     this.#output = output;
   }
 
-  /** Rejects with `unavailable` where there is no answer in time, whatever the plugin does. */
+  /** Sends a request to the plugin. Rejects with `unavailable` if no response arrives before the deadline. */
   async ask(question: Message, signal: AbortSignal): Promise<Message> {
     const deadline = AbortSignal.any([signal, AbortSignal.timeout(callDeadlineMs)]);
     const running = await within(
@@ -73,7 +73,7 @@ export class PluginProcess {
   }
 }
 
-/** What was checked is what runs: the file isn't read again. */
+/** Reads the source and verifies its hash. The file is read only once, so the verified code is the code that runs. */
 async function readPinned({ name, path, sha256 }: PluginFile): Promise<string> {
   const refuse = (why: string, cause?: unknown): LockstepError =>
     new LockstepError('failed-precondition', `the plugin "${name}" ${why}`, { cause });
@@ -95,7 +95,7 @@ interface Waiting {
   readonly reject: (error: LockstepError) => void;
 }
 
-/** One life of the process. */
+/** One plugin process, from spawn to exit. */
 class RunningPlugin {
   readonly #name: string;
   readonly #process: ChildProcess;
@@ -130,9 +130,9 @@ class RunningPlugin {
       this.#kill();
     };
     this.#process.once('exit', (code, signal) =>
-      end(`${violation}has ended (${signal ?? `exit code ${code}`}), and starts again`),
+      end(`${violation}exited (${signal ?? `exit code ${code}`}) and will be restarted`),
     );
-    // Whatever it did to its stream, no answer can come any more.
+    // No response can arrive once the pipe is broken, so kill the process.
     stream.on('error', () => this.#kill());
     stream.on('close', () => this.#kill());
     onMessages(
@@ -149,8 +149,8 @@ class RunningPlugin {
   }
 
   async ask(question: Message, signal: AbortSignal): Promise<Message> {
-    if (this.#waiting.size >= callsAtOnceMax) throw unavailable(this.#name, `has ${callsAtOnceMax} calls under way`);
-    if (!this.#stream.writable) throw unavailable(this.#name, 'has just ended');
+    if (this.#waiting.size >= callsAtOnceMax) throw unavailable(this.#name, `already has ${callsAtOnceMax} calls in flight`);
+    if (!this.#stream.writable) throw unavailable(this.#name, 'has just exited');
     this.#lastId += 1;
     const id = this.#lastId;
     const answered = new Promise<Message>((resolve, reject) => {
@@ -181,7 +181,10 @@ class RunningPlugin {
   }
 }
 
-/** It gets no environment, no file but Lockstep's own few, no process and no thread: the network is all that it needs. */
+/**
+ * Spawns a plugin process with network access but no environment, child processes or threads. It can read only the
+ * Lockstep packages that it needs.
+ */
 function startProcess(output: PluginOutput): ChildProcess {
   const own = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
   const contract = dirname(dirname(createRequire(import.meta.url).resolve('@lockstep/contract/errors')));

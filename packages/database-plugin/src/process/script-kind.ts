@@ -9,7 +9,7 @@ import { errorLengthMax } from '../limits.ts';
 import { LoginRefused } from '../login-refused.ts';
 import { type PluginOutput, PluginProcess } from './plugin-process.ts';
 
-/** A plugin that is made with `defineDatabasePlugin`. */
+/** Opens a plugin written with `defineDatabasePlugin`. */
 export function openScript(
   file: PluginFile,
   output: PluginOutput,
@@ -54,10 +54,10 @@ function openDatabase(
     listUsers: async (signal) => {
       const names = await ask('listUsers', {}, signal);
       if (Array.isArray(names)) return names.map(String);
-      throw new LockstepError('failed-precondition', 'the plugin lists no accounts');
+      throw new LockstepError('failed-precondition', 'the plugin\'s listUsers did not return an array');
     },
     canLogIn: async (account, signal) => (await ask('canLogIn', plainAccount(account), signal)) === true,
-    // The process serves other connections too.
+    // The process stays running, because other connections share it.
     close: async () => undefined,
   };
 }
@@ -68,5 +68,5 @@ function plainAccount(account: { readonly username: string; readonly password: S
 
 function passwordOf(credential: Credential): string {
   if (credential.type === 'password') return credential.password.revealText();
-  throw new LockstepError('failed-precondition', 'accounts of plugins have passwords only');
+  throw new LockstepError('failed-precondition', 'script plugins support only password credentials');
 }

@@ -5,7 +5,7 @@ import type { Handshake } from './handshake.ts';
 import { type Method, streamOutput } from './messages.ts';
 import type { OwnCertificate } from './own-certificate.ts';
 
-/** What a plugin said no with, or why there was no answer. */
+/** A failed gRPC call: an error returned by the plugin, or a transport failure. */
 export class CallFailed extends Error {
   readonly status: status;
 
@@ -15,7 +15,7 @@ export class CallFailed extends Error {
   }
 }
 
-/** The gRPC channel to one process. Both ends show certificates that they made for each other. */
+/** A gRPC client for one plugin process, using mutual TLS with ephemeral certificates. */
 export class Calls {
   readonly #client: Client;
 
@@ -35,7 +35,7 @@ export class Calls {
     });
   }
 
-  /** Rejects with CallFailed. */
+  /** Makes a unary call. Rejects with `PluginCallError` on failure. */
   async ask<Q, R>(
     { path, request, reply }: Method<Q, R>,
     asked: Q,
@@ -43,7 +43,7 @@ export class Calls {
   ): Promise<R> {
     const metadata = new Metadata();
     if (instance !== undefined) metadata.set('multiplex_id', instance);
-    // So the database gives up by itself, even where this node can't tell it to any more.
+    // The deadline makes the plugin abandon the call even if this node can no longer cancel it.
     metadata.set('grpc-timeout', `${callDeadlineMs}m`);
     const answer = Promise.withResolvers<R>();
     const call = this.#client.makeUnaryRequest(
@@ -54,7 +54,7 @@ export class Calls {
       metadata,
       (error: ServiceError | null, value?: R) => {
         if (error !== null) answer.reject(new CallFailed(error.code, error.details));
-        else if (value === undefined) answer.reject(new CallFailed(status.INTERNAL, 'there is no answer'));
+        else if (value === undefined) answer.reject(new CallFailed(status.INTERNAL, 'missing response'));
         else answer.resolve(value);
       },
     );
@@ -68,12 +68,12 @@ export class Calls {
     }
   }
 
-  /** What the plugin prints has to be fetched, or it would wait for that in the middle of its work. */
+  /** Consumes the plugin's output stream. Otherwise the plugin would block when it prints. */
   hearOutput(hear: (length: number) => void): void {
     const { path, request, reply } = streamOutput;
     const stream = this.#client.makeServerStreamRequest(path, request.encode, reply.decode, {});
     stream.on('data', ({ data }: { readonly data: Uint8Array }) => hear(data.length));
-    // Older plugins don't have it.
+    // Older plugins do not implement the output stream.
     stream.on('error', () => undefined);
   }
 

@@ -1,15 +1,16 @@
-// How a plugin of Vault's is started (go-plugin): it gets its orders by the environment, and says on one line of its output where it listens.
+// The go-plugin handshake used by Vault plugins: the plugin reads its settings from the environment and prints one line
+// with its listening address.
 import { LockstepError } from '@lockstep/contract/errors';
 
-/** Tells a plugin that it is started as one. */
+/** The go-plugin magic cookie, which confirms to the executable that it was launched as a plugin. */
 const magicCookie = { VAULT_DATABASE_PLUGIN: '926a0820-aea2-be28-51d6-83cdf00e8edb' };
 
-/** Of the databases' protocol: 5 serves one connection a process, 6 any number. */
+/** Supported protocol versions. Version 5 serves one connection per process; version 6 supports multiplexing. */
 const versions: readonly number[] = [5, 6];
 
 export function handshakeEnvironment(of: {
   readonly certificatePem: string;
-  /** Where the plugin puts its socket. */
+  /** Directory in which the plugin creates its socket. */
   readonly folder: string;
 }): { readonly [name: string]: string } {
   return {
@@ -18,10 +19,10 @@ export function handshakeEnvironment(of: {
     PLUGIN_CLIENT_CERT: of.certificatePem,
     PLUGIN_UNIX_SOCKET_DIR: of.folder,
     TMPDIR: of.folder,
-    // For systems without unix sockets.
+    // TCP port range for systems without Unix sockets.
     PLUGIN_MIN_PORT: '10000',
     PLUGIN_MAX_PORT: '25000',
-    // Without a version from 0.9.4 on, older plugins don't speak gRPC.
+    // Older plugins use gRPC only if the Vault version is at least 0.9.4.
     VAULT_VERSION: '1.15.0',
     VAULT_PLUGIN_AUTOMTLS_ENABLED: 'true',
     VAULT_PLUGIN_METADATA_MODE: 'false',
@@ -30,30 +31,30 @@ export function handshakeEnvironment(of: {
 
 export interface Handshake {
   readonly version: number;
-  /** For a gRPC channel. */
+  /** The plugin's address, as a gRPC target. */
   readonly target: string;
-  /** The only one that the plugin's end may show; in DER. */
+  /** DER certificate that the plugin must present. */
   readonly certificate: Buffer;
 }
 
-/** Reads `1|6|unix|/tmp/plugin1|grpc|MII…`. Throws `failed-precondition` with what is wrong about it. */
+/** Parses a handshake line such as `1|6|unix|/tmp/plugin1|grpc|MII…`. Throws `failed-precondition` if it is invalid. */
 export function readHandshake(line: string, folder: string): Handshake {
   const [core, version, network, address = '', protocol, certificate = ''] = line.trim().split('|');
   const refuse = (why: string): never => {
     throw new LockstepError('failed-precondition', why);
   };
   if (core !== '1' || version === undefined || network === undefined)
-    refuse("does not speak Vault's plugin protocol: its first line must be 1|5|unix|…");
+    refuse('does not implement Vault\'s plugin protocol: its first line must be 1|5|unix|…');
   if (!versions.includes(Number(version)))
     refuse(
-      `speaks version ${JSON.stringify(version)} of the protocol of databases, and ${versions.join(' or ')} is needed`,
+      `uses version ${JSON.stringify(version)} of the database protocol, but ${versions.join(' or ')} is required`,
     );
-  if (protocol !== 'grpc') refuse(`speaks ${JSON.stringify(protocol ?? 'netrpc')}, and gRPC is needed`);
-  if (certificate === '') refuse('shows no certificate of its own, and would be talked to in plain text');
-  if (!/^[A-Za-z0-9+/]+={0,2}$/.test(certificate)) refuse('shows a certificate that is not base64');
+  if (protocol !== 'grpc') refuse(`uses ${JSON.stringify(protocol ?? 'netrpc')}, but gRPC is required`);
+  if (certificate === '') refuse('provided no certificate, but TLS is required');
+  if (!/^[A-Za-z0-9+/]+={0,2}$/.test(certificate)) refuse('provided a certificate that is not valid base64');
   return {
     version: Number(version),
-    target: targetOf(network, address, folder) ?? refuse('listens elsewhere than in its folder, or on this machine'),
+    target: targetOf(network, address, folder) ?? refuse('must listen on loopback or on a socket in its own directory'),
     certificate: Buffer.from(certificate, 'base64'),
   };
 }

@@ -2,7 +2,7 @@ import type { Readable } from 'node:stream';
 import { isObject } from '@lockstep/contract/fields';
 import { lastLineLengthMax, lastLinesMax } from '../limits.ts';
 
-/** The last lines of what a program says of its errors, of which one tells why it ended. */
+/** Retains the last lines of a process's stderr, to explain why it exited. */
 export class LastWords {
   readonly #lines: string[] = [];
   #rest = '';
@@ -11,13 +11,13 @@ export class LastWords {
     from.setEncoding('utf8');
     from.on('data', (piece: string) => {
       const lines = (this.#rest + piece).split('\n');
-      // Of a longer line there is only the beginning.
+      // Truncate long lines to bound memory use.
       this.#rest = (lines.pop() ?? '').slice(0, lastLineLengthMax);
       for (const line of lines.slice(-lastLinesMax)) this.#hear(line);
     });
   }
 
-  /** What went wrong by its own words, or nothing. */
+  /** The likely cause of the exit: a Go panic line, otherwise the last line, or an empty string. */
   get reason(): string {
     const lines = this.#rest === '' ? this.#lines : [...this.#lines, this.#rest];
     return lines.find((line) => /^(panic|fatal error): /.test(line)) ?? lines.at(-1) ?? '';
@@ -31,7 +31,7 @@ export class LastWords {
   }
 }
 
-/** Plugins log objects of JSON. What is not worth a warning explains no end. */
+/** Extracts the message from a JSON log line. Entries below warning level yield an empty string. */
 function wordsOf(line: string): string {
   if (!line.startsWith('{')) return line;
   try {

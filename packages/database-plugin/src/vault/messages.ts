@@ -1,4 +1,4 @@
-// The gRPC services that a plugin of Vault's has, by their names and numbers on the wire.
+// Method paths and protobuf messages of the gRPC services that a Vault database plugin implements.
 import type { Json, JsonObject } from '@lockstep/contract/json';
 import {
   bool,
@@ -13,40 +13,39 @@ import {
   uint,
 } from '@lockstep/contract/wire';
 
-/** One call: what goes in, and what comes out. */
+/** A gRPC method's path and its request and response codecs. */
 export interface Method<Request, Reply> {
   readonly path: string;
   readonly request: Codec<Request>;
   readonly reply: Codec<Reply>;
 }
 
-/** An empty message. */
 export type Nothing = { readonly [name: string]: never };
 
-/** As the role or the connection has them; the plugin puts the name and the password in. */
+/** Statements as configured on the role or connection. The plugin substitutes the username and password. */
 export interface Statements {
   readonly commands: readonly string[];
 }
 
-/** google.protobuf.Timestamp. */
+/** A `google.protobuf.Timestamp` with whole seconds. */
 export interface Timestamp {
   readonly seconds: number;
 }
 
 export interface NewUserRequest {
-  /** What a plugin makes the account's name of. */
+  /** Inputs to the plugin's username template. */
   readonly name: { readonly displayName: string; readonly roleName: string } | undefined;
   readonly password: string;
   readonly expiration: Timestamp | undefined;
   readonly statements: Statements | undefined;
   readonly rollbackStatements: Statements | undefined;
   readonly credentialType: number;
-  /** PEM. */
+  /** PEM-encoded public key. */
   readonly publicKey: Uint8Array;
   readonly subject: string;
 }
 
-/** As Vault's SDK counts them. */
+/** Numeric values of the credential types in Vault's SDK. */
 export const credentialTypes = { password: 0, rsa_private_key: 1, client_certificate: 2 } as const;
 
 export interface UpdateUserRequest {
@@ -109,14 +108,14 @@ export const deleteUser: Method<DeleteUserRequest, Nothing> = {
 
 export const closeDatabase: Method<Nothing, Nothing> = { path: database('Close'), request: nothing, reply: nothing };
 
-/** Whether one process serves many connections, told apart by the metadata `multiplex_id`. */
+/** Queries whether one process can serve several connections, identified by the `multiplex_id` metadata. */
 export const multiplexingSupport: Method<Nothing, { readonly isSupported: boolean }> = {
   path: '/pluginutil.multiplexing.PluginMultiplexing/MultiplexingSupport',
   request: nothing,
   reply: message({ isSupported: bool(1) }),
 };
 
-/** Answers 1 where the service is well. */
+/** The standard gRPC health check. Status 1 means SERVING. */
 export const health: Method<{ readonly name: string }, { readonly status: number }> = {
   path: '/grpc.health.v1.Health/Check',
   request: message({ name: text(1) }),
@@ -129,14 +128,14 @@ export const shutdown: Method<Nothing, Nothing> = {
   reply: nothing,
 };
 
-/** What the plugin prints after its first line, piece by piece. */
+/** Streams the output that the plugin prints after the handshake. */
 export const streamOutput: Method<Nothing, { readonly data: Uint8Array }> = {
   path: '/plugin.GRPCStdio/StreamStdio',
   request: nothing,
   reply: message({ data: bytes(2) }),
 };
 
-/** google.protobuf.Struct: an object as a map of values. */
+/** Encodes a JSON object as a `google.protobuf.Struct`. */
 export function encodeStruct(object: JsonObject): Buffer {
   return Buffer.concat(
     Object.entries(object).flatMap(([name, value]) =>
@@ -147,7 +146,7 @@ export function encodeStruct(object: JsonObject): Buffer {
   );
 }
 
-/** google.protobuf.Value. */
+/** Encodes a JSON value as a `google.protobuf.Value`. */
 function encodeValue(value: Json): Buffer {
   if (value === null) return Buffer.from([0x08, 0]);
   if (typeof value === 'boolean') return Buffer.from([0x20, value ? 1 : 0]);

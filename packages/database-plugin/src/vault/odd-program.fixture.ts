@@ -4,7 +4,7 @@ import { createRequire } from 'node:module';
 import type { PluginFile } from '@lockstep/contract/plugin-file';
 import { makeCertificate } from './own-certificate.ts';
 
-/** A program with this text, as operators would pin it. */
+/** Writes an executable and returns its plugin entry, pinned to its SHA-256. */
 export function writeProgram(path: string, text: string): PluginFile {
   writeFileSync(path, text);
   chmodSync(path, 0o700);
@@ -13,8 +13,10 @@ export function writeProgram(path: string, text: string): PluginFile {
 }
 
 /**
- * A program that shakes hands as plugins of Vault do, and then does what `methods` say: functions of `(request, reply)` by the names of the
- * protocol's methods, as the text of an object. A request's bytes are as they came, and so is what is replied.
+ * Returns the source of a fake Vault plugin that completes the handshake and serves `methods`.
+ *
+ * @param methods - Source of an object that maps gRPC method names to `(request, reply)` handlers, which receive and
+ * send raw bytes.
  */
 export async function oddProgram(methods: string): Promise<string> {
   const { certificate, key } = await makeCertificate();

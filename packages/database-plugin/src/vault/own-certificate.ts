@@ -8,14 +8,14 @@ import { signatureAlgorithm, signingKey } from '@lockstep/x509/sign-der';
 import { subjectName } from '@lockstep/x509/subject';
 import { writeCertificate } from '@lockstep/x509/write-certificate';
 
-/** What this node proves itself by to one process, which trusts nobody else; in PEM. */
+/** The PEM certificate and key that authenticate this node to one plugin process, which trusts no other client. */
 export interface OwnCertificate {
   readonly certificate: string;
   readonly key: string;
 }
 
 const spec = { type: 'ec', bits: 256 } as const;
-/** The key is gone with the process, so no clock need be asked. */
+/** Effectively unlimited validity. The key is discarded with the process, so no clock is needed. */
 const always = { notBeforeMs: 0, notAfterMs: Date.UTC(2999, 0) };
 const purposes = {
   server_flag: true,
@@ -45,5 +45,5 @@ export async function makeCertificate(): Promise<OwnCertificate> {
 }
 
 function neverOffloaded(): never {
-  throw new Error('invariant broken: a curve’s key needs no worker');
+  throw new Error('invariant broken: EC key generation must not use a worker');
 }

@@ -3,14 +3,14 @@ import type { DatabaseKind } from '../database.ts';
 import { VaultDatabase } from './vault-database.ts';
 import { VaultPlugin } from './vault-plugin.ts';
 
-/** A program that speaks Vault's protocol of databases: it runs as it is. */
+/** Opens an unmodified executable that implements Vault's database plugin protocol. */
 export function openProgram(file: PluginFile): DatabaseKind & { readonly close: () => Promise<void> } {
   const plugin = new VaultPlugin(file);
   return {
     names: [file.name],
-    // A plugin refuses what it doesn't know.
+    // Allow all credential types; the plugin rejects those it does not support.
     credentialTypes: ['password', 'rsa_private_key', 'client_certificate'],
-    // Thirty characters of the plainest kind: there is no asking what the database takes.
+    // At most 30 simple characters, because the protocol does not expose the database's username limits.
     usernameTemplate: '{{ printf "v_%s_%s" (.RoleName | truncate 7 | replace "-" "_") (random 20) }}',
     usernameLengthMax: 255,
     open: (details, told) => new VaultDatabase(plugin, details, told),

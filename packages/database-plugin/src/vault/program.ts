@@ -7,23 +7,23 @@ export interface ProgramStart {
   readonly path: string;
   readonly args: readonly string[];
   readonly env: { readonly [name: string]: string };
-  /** Its own, and gone with it. */
+  /** Private working directory, deleted when the process exits. */
   readonly folder: string;
 }
 
 /**
- * Becomes the program, and before that leaves somebody in its group who waits for the end of the node, which closes the input, and ends the
- * group then. Who came later could come too late.
+ * Shell script that forks a watchdog, then execs the program. When the node exits, stdin closes and the watchdog
+ * deletes the directory and kills the process group. The watchdog starts first, so the program is never unsupervised.
  */
 const script = `exec 3<&0
 (read -r line <&3; PATH=/usr/bin:/bin rm -rf "$0"; kill -9 -$$) >/dev/null 2>&1 &
 exec "$@" </dev/null 3<&-`;
 
-/** A program of somebody else's, which ends when the node does, however that ends, with all that it has started. */
+/** A third-party process that is killed, along with its children, when the node exits or crashes. */
 export class Program {
-  /** The first line that it prints. Rejects where it has ended, or prints something else. */
+  /** The first line of stdout. Rejects if the process exits before printing one. */
   readonly firstLine: Promise<string>;
-  /** Resolves with how it has ended: `has ended (exit code 1): no such option`. */
+  /** Resolves on exit with a description such as `exited (exit code 1): no such option`. */
   readonly ended: Promise<string>;
   readonly #child: ChildProcess;
 
@@ -31,7 +31,7 @@ export class Program {
     const child = spawn('/bin/sh', ['-c', script, folder, path, ...args], {
       env,
       cwd: folder,
-      // A group of its own.
+      // Start a new process group.
       detached: true,
       stdio: 'pipe',
     });
@@ -42,7 +42,7 @@ export class Program {
     child.once('error', (error) => ended.resolve(`can't be started: ${error.message}`));
     const words = new LastWords(child.stderr);
     child.once('exit', () => {
-      // What it has started may hold its output open.
+      // Surviving child processes could keep the output pipes open.
       this.kill();
       setTimeout(() => {
         child.stdout.destroy();
@@ -50,11 +50,11 @@ export class Program {
       }, 100).unref();
     });
     child.once('close', (code, signal) => {
-      const how = `has ended (${signal ?? `exit code ${code}`})`;
+      const how = `exited (${signal ?? `exit code ${code}`})`;
       ended.resolve(words.reason === '' ? how : `${how}: ${words.reason}`);
     });
     this.firstLine = firstLineOf(child.stdout, this.ended);
-    // Whoever starts it hears of the end as well.
+    // Avoid an unhandled rejection. The exit is also reported through `ended`.
     this.firstLine.catch(() => undefined);
     const meter = new OutputMeter(() => this.kill());
     for (const stream of [child.stdout, child.stderr]) stream.on('data', (piece: string) => meter.count(piece.length));
@@ -67,7 +67,7 @@ export class Program {
     try {
       process.kill(-pid, 'SIGKILL');
     } catch {
-      // It has ended already.
+      // The process group has already exited.
     }
   }
 }
@@ -93,7 +93,7 @@ async function firstLineOf(from: Readable, ended: Promise<string>): Promise<stri
   ]);
 }
 
-/** Calls `onFlood` where more comes in a while than anybody needs. */
+/** Calls `onFlood` if output exceeds `outputBytesMax` within one `outputWindowMs` window. */
 export class OutputMeter {
   readonly #timer: NodeJS.Timeout;
   readonly #onFlood: () => void;

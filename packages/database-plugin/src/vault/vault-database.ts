@@ -21,7 +21,10 @@ import { credentialTypes, deleteUser, type Method, newUser, updateUser } from '.
 import type { VaultPlugin } from './vault-plugin.ts';
 import { VaultSession } from './vault-session.ts';
 
-/** A database as a plugin of Vault's protocol knows it. What that protocol has no word for is found out by logging in. */
+/**
+ * A `Database` backed by a Vault plugin. The protocol has no `verify` or `canLogIn`, so both open a new session to test
+ * the login.
+ */
 export class VaultDatabase implements Database {
   readonly #plugin: VaultPlugin;
   readonly #config: JsonObject;
@@ -34,7 +37,7 @@ export class VaultDatabase implements Database {
     this.#plugin = plugin;
     this.#password = password?.revealText() ?? '';
     this.#told = told;
-    // The account's name is drawn before the plugin is asked, and comes to it as the role's.
+    // Lockstep generates the username and passes it as the role name. This template makes the plugin use it unchanged.
     this.#config = { ...fields, password: this.#password, username_template: '{{.RoleName}}' };
   }
 
@@ -55,7 +58,7 @@ export class VaultDatabase implements Database {
     };
     const made = await this.#ask(newUser, asked, { signal, secret: credential.password });
     if (made.username === '')
-      throw new LockstepError('failed-precondition', `the plugin "${this.#plugin.name}" names no account`);
+      throw new LockstepError('failed-precondition', `the plugin "${this.#plugin.name}" returned no username`);
     return made.username === username ? undefined : made.username;
   }
 
@@ -96,10 +99,10 @@ export class VaultDatabase implements Database {
       return true;
     } catch (error) {
       if (!(error instanceof LoginRefused)) throw error;
-      // It came in, and may not do what the plugin tries next.
+      // NOPERM means that the login succeeded, but the account may not run the plugin's next command.
       if (/NOPERM/.test(error.message)) return true;
     }
-    // Whether it is the account that is refused, or everybody.
+    // Verify the administrator's login, to rule out a database that rejects everyone.
     await this.verify(signal);
     return false;
   }
@@ -113,9 +116,9 @@ export class VaultDatabase implements Database {
     this.#told([`${method} ${username}`, ...statements].join('\n'));
   }
 
-  /** Rejects with LoginRefused where the database can be asked, and doesn't take this login. */
+  /** Tests a login. Rejects with `LoginRefused` if the database is reachable but rejects it. */
   async #logIn(config: JsonObject, signal: AbortSignal): Promise<void> {
-    if (signal.aborted) throw unavailable(this.#plugin.name, 'was not asked in time');
+    if (signal.aborted) throw unavailable(this.#plugin.name, 'was not called because the request was aborted');
     try {
       const opening = VaultSession.open(this.#plugin, config, { isVerified: true, signal });
       const close = opening.then((session) => session.close());
@@ -131,7 +134,7 @@ export class VaultDatabase implements Database {
     asked: Q,
     { signal, secret }: { readonly signal: AbortSignal; readonly secret?: string },
   ): Promise<R> {
-    if (signal.aborted) throw unavailable(this.#plugin.name, 'was not asked in time');
+    if (signal.aborted) throw unavailable(this.#plugin.name, 'was not called because the request was aborted');
     const opening = this.#open();
     try {
       const session = await within(signal, this.#plugin.name, opening);
@@ -139,7 +142,7 @@ export class VaultDatabase implements Database {
     } catch (error) {
       const refusal = this.#refusal(error, secret);
       if (refusal.code === 'unavailable') this.#leave(opening);
-      // The plugin doesn't tell whom the database refuses.
+      // Plugin errors do not identify login failures, so check the administrator's login separately.
       else await this.verify(signal);
       throw refusal;
     }
@@ -155,7 +158,7 @@ export class VaultDatabase implements Database {
     return opening;
   }
 
-  /** The next call logs in anew. */
+  /** Closes the session, so that the next call opens a new one. */
   #leave(opening: Promise<VaultSession>): void {
     if (this.#session !== opening) return;
     this.#session = undefined;
@@ -172,20 +175,20 @@ export class VaultDatabase implements Database {
     const isUnreachable = unanswered.has(error.status) || unreachable.test(said);
     return new LockstepError(
       isUnreachable ? 'unavailable' : 'failed-precondition',
-      `the plugin "${this.#plugin.name}" says: ${said}`,
+      `the plugin "${this.#plugin.name}" failed: ${said}`,
       { cause: error },
     );
   }
 }
 
-/** Of the call itself, whatever the database did. */
+/** gRPC statuses that indicate a transport failure rather than a database error. */
 const unanswered: ReadonlySet<status> = new Set([
   status.CANCELLED,
   status.DEADLINE_EXCEEDED,
   status.RESOURCE_EXHAUSTED,
   status.UNAVAILABLE,
 ]);
-/** What Go's network says, in the middle of a plugin's own words. */
+/** Matches Go network errors within a plugin's error message. */
 const unreachable =
   /connection refused|connection reset|broken pipe|no such host|no route to host|network is unreachable|i\/o timeout|deadline exceeded|context canceled|server misbehaving|unexpected EOF/i;
 
@@ -193,7 +196,7 @@ function secondsOf(ms: number): { readonly seconds: number } {
   return { seconds: Math.floor(ms / 1_000) };
 }
 
-/** Of each kind of credential the plugin is told what the database is to know. */
+/** Converts a credential to the fields of a plugin request. */
 function wordsOf(credential: Credential): {
   readonly password: string;
   readonly publicKey: Buffer;

@@ -32,65 +32,65 @@ function create(database: Database, signal = soon()): Promise<string | void> {
   return database.createUser(user, signal);
 }
 
-/** Where nobody fetches how it has ended, an entry of it is left for a while. */
+/** Returns whether a process is running. An unreaped zombie counts as dead. */
 function isAlive(pid: number): boolean {
   try {
     process.kill(pid, 0);
     return !readFileSync(`/proc/${pid}/stat`, 'utf8').includes(') Z ');
   } catch (error) {
-    // Systems without /proc have only the signal's word.
+    // Without /proc, rely on the result of signal 0 alone.
     return error instanceof Error && 'code' in error && error.code === 'ENOENT' && !existsSync('/proc');
   }
 }
 
 test.each([
-  ['prints nonsense', 'echo hello', /must be 1\|5\|unix/],
-  ['speaks an older protocol', "echo '1|4|unix|/tmp/x|netrpc|'", /speaks version "4"/],
-  ['shows no certificate', "echo '1|5|unix|/tmp/x|grpc|'", /shows no certificate/],
-  ['listens on the network', "echo '1|5|tcp|10.0.0.1:80|grpc|MIIB'", /listens elsewhere/],
-  ['ends with a word', "echo 'no such option' >&2; exit 3", /has ended \(exit code 3\): no such option/],
-  ['repeats a setting', 'echo "panic: $SETTING" >&2; exit 2', /panic: \[secret\]$/],
-  ['prints a line without an end', 'exec tr "\\0" a < /dev/zero', /must be 1\|5\|unix/],
-])('a program that %s is no plugin', patient, async (_name, script, why) => {
+  ['prints an invalid handshake', 'echo hello', /must be 1\|5\|unix/],
+  ['uses an older protocol', "echo '1|4|unix|/tmp/x|netrpc|'", /uses version "4"/],
+  ['provides no certificate', "echo '1|5|unix|/tmp/x|grpc|'", /provided no certificate/],
+  ['listens on the network', "echo '1|5|tcp|10.0.0.1:80|grpc|MIIB'", /must listen on loopback/],
+  ['exits with an error message', "echo 'no such option' >&2; exit 3", /exited \(exit code 3\): no such option/],
+  ['prints a secret environment variable', 'echo "panic: $SETTING" >&2; exit 2', /panic: \[secret\]$/],
+  ['prints an endless line', 'exec tr "\\0" a < /dev/zero', /must be 1\|5\|unix/],
+])('rejects an executable that %s', patient, async (_name, script, why) => {
   const file = writeProgram(join(folder, 'script'), `#!/bin/sh\n${script}\n`);
   const verified = open({ ...file, env: ['SETTING=the-setting'] }).verify(soon());
   await expect(verified).rejects.toMatchObject({ code: 'unavailable', message: expect.stringMatching(why) });
 });
 
-test('a program that never says where it listens holds nobody up', patient, async () => {
+test('times out if the executable never prints a handshake', patient, async () => {
   const database = open(writeProgram(join(folder, 'silent'), '#!/bin/sh\nexec sleep 1000\n'));
   await expect(database.verify(AbortSignal.timeout(300))).rejects.toThrow(/did not answer in time/);
 });
 
-test('one that dies at each start is started less and less often', patient, async () => {
+test('backs off if the plugin crashes on every start', patient, async () => {
   const database = open(writeProgram(join(folder, 'dying'), '#!/bin/sh\nexit 1\n'));
-  for (const _ of [1, 2, 3]) await expect(database.verify(soon())).rejects.toThrow(/has ended \(exit code 1\)/);
-  await expect(database.verify(soon())).rejects.toThrow(/has ended 3 times in a row, and starts again in \d s/);
+  for (const _ of [1, 2, 3]) await expect(database.verify(soon())).rejects.toThrow(/exited \(exit code 1\)/);
+  await expect(database.verify(soon())).rejects.toThrow(/exited 3 times in a row, and restarts in \d s/);
 });
 
 test.each([
-  ['dies in the middle', '{ NewUser: () => process.exit(7) }', /has ended \(exit code 7\)/],
-  ['has a huge answer', '{ NewUser: (_request, reply) => reply(Buffer.alloc(2e6)) }', /larger than max/],
-  ['answers nonsense', '{ NewUser: (_request, reply) => reply(Buffer.from([255])) }', /cut short/],
-  ['names no account', '{ NewUser: (_request, reply) => reply(Buffer.alloc(0)) }', /names no account/],
+  ['crashes during the call', '{ NewUser: () => process.exit(7) }', /exited \(exit code 7\)/],
+  ['sends an oversized response', '{ NewUser: (_request, reply) => reply(Buffer.alloc(2e6)) }', /larger than max/],
+  ['sends a malformed response', '{ NewUser: (_request, reply) => reply(Buffer.from([255])) }', /cut short/],
+  ['returns no username', '{ NewUser: (_request, reply) => reply(Buffer.alloc(0)) }', /returned no username/],
   [
     'floods its output',
     '{ NewUser: () => require("child_process").spawnSync("yes", { stdio: "inherit" }) }',
-    /has ended \(SIGKILL\)/,
+    /exited \(SIGKILL\)/,
   ],
   [
-    'repeats passwords',
+    'echoes passwords',
     '{ NewUser: (request, _reply, done) => done({ code: 13, details: String(request) + "the-admin-password" }) }',
-    /^(?!.*(the-password|the-admin)).*says: .*\[secret\]/s,
+    /^(?!.*(the-password|the-admin)).*failed: .*\[secret\]/s,
   ],
-])('a plugin that %s fails what was asked of it, and is asked again', patient, async (_name, methods, why) => {
+])('fails the call and recovers if the plugin %s', patient, async (_name, methods, why) => {
   const file = writeProgram(join(folder, 'odd'), await oddProgram(methods));
   const database = open(file);
   await expect(create(database)).rejects.toThrow(why);
   await database.verify(soon());
 });
 
-test('a call that is never answered ends with its deadline, and others go on', patient, async () => {
+test('times out a call without a response and serves later calls', patient, async () => {
   const methods = '{ NewUser: () => {}, DeleteUser: (_request, reply) => reply(Buffer.alloc(0)) }';
   const database = open(writeProgram(join(folder, 'mute'), await oddProgram(methods)));
   await database.dropUser({ username: 'v_1', statements: [] }, soon());
@@ -98,7 +98,7 @@ test('a call that is never answered ends with its deadline, and others go on', p
   await database.dropUser({ username: 'v_1', statements: [] }, soon());
 });
 
-test('a plugin whose process is stuck is ended, and started again', patient, async () => {
+test('kills and restarts a hung plugin', patient, async () => {
   const methods = '{ NewUser: () => { for (;;); }, DeleteUser: (_request, reply) => reply(Buffer.alloc(0)) }';
   const database = open(writeProgram(join(folder, 'stuck'), await oddProgram(methods)));
   await database.verify(soon());
@@ -106,20 +106,20 @@ test('a plugin whose process is stuck is ended, and started again', patient, asy
   await database.dropUser({ username: 'v_1', statements: [] }, soon());
 });
 
-test('what runs is what is pinned, and only its owner may write it', patient, async () => {
+test('runs only a regular file that matches the pinned hash and is writable only by its owner', patient, async () => {
   const file = writeProgram(join(folder, 'pinned'), '#!/bin/sh\nexit 1\n');
   const refused = async (changed: PluginFile, why: RegExp): Promise<void> =>
     await expect(open(changed).verify(soon())).rejects.toThrow(why);
   await refused({ ...file, sha256: '0'.repeat(64) }, /has the SHA-256 [0-9a-f]{64} on this node, and 0{64} is pinned/);
   symlinkSync(file.path, join(folder, 'link'));
   await refused({ ...file, path: join(folder, 'link') }, /is a symbolic link/);
-  await refused({ ...file, path: folder }, /is no file/);
+  await refused({ ...file, path: folder }, /is not a regular file/);
   await refused({ ...file, path: join(folder, 'missing') }, /can't be read/);
   chmodSync(file.path, 0o722);
-  await refused(file, /may be written by others/);
+  await refused(file, /writable by group or others/);
 });
 
-test('a plugin ends with its node, however that ends', patient, async () => {
+test('kills the plugin when the node is killed', patient, async () => {
   const path = join(folder, 'orphan');
   const file = writeProgram(path, '#!/bin/sh\necho $$ > "$PIDS"\nexec sleep 1000\n');
   const pids = join(folder, 'pids');

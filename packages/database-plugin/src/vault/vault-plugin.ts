@@ -4,18 +4,18 @@ import { callDeadlineMs, processesMax, restartAfterMs, restartAfterMsMax, soundA
 import { unavailable } from '../within.ts';
 import { startVaultProcess, type VaultProcess } from './vault-process.ts';
 
-/** A place in a process for one connection to a database. */
+/** The assignment of one database connection to a plugin process. */
 export interface Seat {
   readonly process: VaultProcess;
-  /** Names the connection to a process that serves many. */
+  /** The connection's `multiplex_id`, or undefined if the process serves only this connection. */
   readonly instance: string | undefined;
 }
 
-/** A program that speaks Vault's protocol, and its processes on this node: started when they are needed, and again after they have died. */
+/** Manages the processes of one Vault plugin on this node. Starts them on demand and restarts them after a crash. */
 export class VaultPlugin {
   readonly #file: PluginFile;
   readonly #processes = new Set<VaultProcess>();
-  /** Started last, and free for who comes next. */
+  /** The most recently started process, if it can accept another connection. */
   #next: Promise<VaultProcess> | undefined;
   #starting = 0;
   #seats = 0;
@@ -31,7 +31,10 @@ export class VaultPlugin {
     return this.#file.name;
   }
 
-  /** Rejects with `unavailable` where the plugin dies at each start, and with what else is wrong about it. */
+  /**
+   * Assigns a process to a new connection, starting one if needed. Rejects with `unavailable` during a crash loop, or
+   * with the startup error.
+   */
   async takeSeat(): Promise<Seat> {
     this.#next ??= this.#start();
     const next = this.#next;
@@ -43,7 +46,7 @@ export class VaultPlugin {
       this.#seats += 1;
       return { process, instance: `lockstep-${this.#seats}` };
     }
-    // It serves one connection only. Several may have waited for it: the first one gets it, the others start their own.
+    // Without multiplexing, the first waiter gets the process and the others start their own.
     if (this.#next !== next) return await this.takeSeat();
     this.#next = undefined;
     return { process, instance: undefined };
@@ -51,7 +54,7 @@ export class VaultPlugin {
 
   async close(): Promise<void> {
     const running = [...this.#processes].map((process) => process.end());
-    // Whatever they are at, and what is being started too.
+    // Kill all processes, including those that are busy or still starting.
     this.#closing.abort();
     await this.#next?.catch(() => undefined);
     await Promise.all(running);
@@ -69,7 +72,7 @@ export class VaultPlugin {
         this.#starting -= 1;
       }
     } catch (error) {
-      // What is wrong with the file is no death, and is over once the file is right.
+      // A file verification error does not count as a crash, so a corrected file works immediately.
       if (!(error instanceof LockstepError) || error.code === 'unavailable') this.#mourn();
       throw error;
     }
@@ -95,7 +98,7 @@ export class VaultPlugin {
     this.#restUntilMs = performance.now() + pauseMs;
   }
 
-  /** Short pauses are waited for; in a long one there is an answer at once. */
+  /** Waits out a short restart backoff. Throws `unavailable` immediately during a long one. */
   async #rest(): Promise<void> {
     if (this.#closing.signal.aborted) throw unavailable(this.name, 'is closed');
     const restMs = this.#restUntilMs - performance.now();
@@ -103,7 +106,7 @@ export class VaultPlugin {
     if (restMs > callDeadlineMs / 10)
       throw unavailable(
         this.name,
-        `has ended ${this.#deaths} times in a row, and starts again in ${Math.ceil(restMs / 1_000)} s`,
+        `exited ${this.#deaths} times in a row, and restarts in ${Math.ceil(restMs / 1_000)} s`,
       );
     await new Promise((resolve) => {
       setTimeout(resolve, restMs);

@@ -14,9 +14,9 @@ import { health, type Method, multiplexingSupport, shutdown } from './messages.t
 import { makeCertificate } from './own-certificate.ts';
 import { OutputMeter, Program } from './program.ts';
 
-/** One life of a plugin that speaks Vault's protocol. */
+/** One running process of a Vault plugin. */
 export class VaultProcess {
-  /** Whether it serves many connections at once. */
+  /** Whether the process can serve several database connections. */
   readonly isMultiplexed: boolean;
   readonly #name: string;
   readonly #program: Program;
@@ -34,23 +34,25 @@ export class VaultProcess {
     this.isMultiplexed = parts.isMultiplexed;
   }
 
-  /** Resolves with how it has ended. */
+  /** Resolves with a description of how the process exited. */
   get ended(): Promise<string> {
     return this.#program.ended;
   }
 
-  /** It was told to end. */
+  /** Whether `stop` was called, in which case an exit is not a crash. */
   get isEnding(): boolean {
     return this.#isEnding;
   }
 
-  /** Rejects with CallFailed where the plugin says no, and with `unavailable` where it says nothing. */
+  /**
+   * Calls the plugin. Rejects with `PluginCallError` if it returns an error, or `unavailable` if it does not respond.
+   */
   async ask<Q, R>(
     method: Method<Q, R>,
     asked: Q,
     { signal, instance }: { readonly signal: AbortSignal; readonly instance: string | undefined },
   ): Promise<R> {
-    if (this.#underWay >= callsAtOnceMax) throw unavailable(this.#name, `has ${callsAtOnceMax} calls under way`);
+    if (this.#underWay >= callsAtOnceMax) throw unavailable(this.#name, `already has ${callsAtOnceMax} calls in flight`);
     this.#underWay += 1;
     try {
       return await within(signal, this.#name, this.#unlessEnded(this.#calls.ask(method, asked, { signal, instance })));
@@ -64,7 +66,7 @@ export class VaultProcess {
 
   async end(): Promise<void> {
     this.#isEnding = true;
-    // It may have something to finish; whoever can't be asked is ended all the same.
+    // Request a graceful shutdown, then kill the process regardless of the result.
     await this.#calls.ask(shutdown, {}, { signal: AbortSignal.timeout(giveUpMs) }).catch(() => undefined);
     this.#program.kill();
     await this.ended;
@@ -74,14 +76,14 @@ export class VaultProcess {
     try {
       return await answer;
     } catch (error) {
-      // The broken connection is heard of first, and how it ended says more.
+      // The connection error arrives first, but the exit status is more informative, so wait briefly for it.
       if (!(error instanceof CallFailed) || error.status !== status.UNAVAILABLE) throw error;
       const how = await Promise.race([this.ended, pause(endHeardMs)]);
       throw unavailable(this.#name, how ?? `can't be reached: ${error.message}`);
     }
   }
 
-  /** A plugin that doesn't even say that it is well answers nobody any more. */
+  /** Kills the process if it fails a health check. */
   async #endIfStuck(): Promise<void> {
     try {
       await this.#calls.ask(health, { name: 'plugin' }, { signal: AbortSignal.timeout(giveUpMs) });
@@ -97,7 +99,9 @@ async function pause(ms: number): Promise<undefined> {
   });
 }
 
-/** Starts what the file holds now, if that is what is pinned. Rejects with why there is no plugin, and soon after `signal` aborts. */
+/**
+ * Verifies the executable's hash, starts it and completes the handshake. Rejects if a step fails or `signal` aborts.
+ */
 export async function startVaultProcess(file: PluginFile, signal: AbortSignal): Promise<VaultProcess> {
   const folder = await mkdtemp(join(tmpdir(), 'lockstep-plugin-'));
   const removed = (): Promise<void> => rm(folder, { recursive: true, force: true });
@@ -124,7 +128,7 @@ export async function startVaultProcess(file: PluginFile, signal: AbortSignal): 
     };
     try {
       const handshake = await shakeHands(program, folder);
-      // The program runs, and needs its file no more.
+      // The running process no longer needs the copy of its executable.
       await rm(path, { force: true });
       const calls = new Calls(handshake, own);
       void program.ended.then(() => calls.close());
@@ -143,7 +147,7 @@ export async function startVaultProcess(file: PluginFile, signal: AbortSignal): 
 async function shakeHands(program: Program, folder: string): Promise<Handshake> {
   const late = pause(startDeadlineMs);
   const line = await Promise.race([program.firstLine, late]);
-  if (line === undefined) throw new Error(`did not say in ${startDeadlineMs / 1_000} s where it listens`);
+  if (line === undefined) throw new Error(`did not complete the handshake within ${startDeadlineMs / 1_000} s`);
   return readHandshake(line, folder);
 }
 

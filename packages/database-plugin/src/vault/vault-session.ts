@@ -3,7 +3,7 @@ import { giveUpMs } from '../limits.ts';
 import { closeDatabase, encodeStruct, initialize, type Method } from './messages.ts';
 import type { Seat, VaultPlugin } from './vault-plugin.ts';
 
-/** One login to a database that a plugin was told of. */
+/** One initialized database connection within a Vault plugin process. */
 export class VaultSession {
   readonly #seat: Seat;
   #underWay = 0;
@@ -13,7 +13,9 @@ export class VaultSession {
     this.#seat = seat;
   }
 
-  /** The plugin logs in at once where it `isVerified`, and with the first call otherwise. */
+  /**
+   * Initializes a connection. The plugin logs in immediately if `isVerified` is set, and otherwise on the first call.
+   */
   static async open(
     plugin: VaultPlugin,
     config: JsonObject,
@@ -40,19 +42,19 @@ export class VaultSession {
     }
   }
 
-  /** What is under way may finish. */
+  /** Closes the session after the calls in flight finish. */
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
     if (this.#underWay === 0) this.#leave();
   }
 
-  /** Nobody waits for it. */
+  /** Closes the connection, or stops its dedicated process, in the background. */
   #leave(): void {
     const { process, instance } = this.#seat;
     const signal = AbortSignal.timeout(giveUpMs);
     const left = instance === undefined ? process.end() : process.ask(closeDatabase, {}, { signal, instance });
-    // Where it has ended there is nothing to leave.
+    // Ignore failures: the process may have exited already.
     left.catch(() => undefined);
   }
 }

@@ -4,15 +4,15 @@ import { answerBytesMax } from '../limits.ts';
 const lookEveryMs = 50;
 
 /**
- * Ends a connection whose server says more than any answer needs. Drivers gather what comes until it is whole, and would fill the node's
- * memory. What was read is counted on the socket itself, since it is no driver's and lies under TLS too.
+ * Destroys the socket if a response exceeds `responseBytesMax`. Drivers buffer whole responses, which could exhaust
+ * memory. Counting on the raw socket works with any driver and with TLS.
  */
 export function boundAnswers(socket: Socket): void {
   let [asked, from] = [socket.bytesWritten, socket.bytesRead];
   const looking = setInterval(() => {
     if (socket.bytesWritten !== asked) [asked, from] = [socket.bytesWritten, socket.bytesRead];
     else if (socket.bytesRead - from > answerBytesMax)
-      socket.destroy(new Error(`the server answers with more than ${answerBytesMax} bytes`));
+      socket.destroy(new Error(`the server response exceeds ${answerBytesMax} bytes`));
   }, lookEveryMs);
   looking.unref();
   socket.once('close', () => clearInterval(looking));

@@ -4,7 +4,7 @@ import { nameField } from '../names.ts';
 import { planFields } from '../rotations/rotation-plan.ts';
 import { statementsField } from '../statements/statement-fields.ts';
 
-/** What every connection has. The rest of the body is for the kind of database to read. */
+/** Fields common to all connections. The rest of the request body is passed to the database implementation. */
 export const connectionFields: typeof planFields & {
   readonly name: FieldSpec<string>;
   readonly plugin_name: FieldSpec<string | undefined>;
@@ -17,20 +17,20 @@ export const connectionFields: typeof planFields & {
   readonly details: FieldSpec<JsonObject>;
 } = {
   name: nameField,
-  plugin_name: textField({ description: 'The kind of database, such as postgresql-database-plugin' }),
-  plugin_version: textField({ description: 'The version of the plugin; built-in ones have none' }),
-  verify_connection: booleanField({ description: 'Log in before the configuration is stored', default: true }),
+  plugin_name: textField({ description: 'Database plugin, such as postgresql-database-plugin' }),
+  plugin_version: textField({ description: 'Plugin version; empty for built-in plugins' }),
+  verify_connection: booleanField({ description: 'Verify the login before storing the configuration', default: true }),
   allowed_roles: listField({
-    description: 'Roles that may use the connection; "*" stands for any text. None may unless named',
+    description: 'Roles allowed to use the connection; "*" is a wildcard. Defaults to none',
   }),
-  root_rotation_statements: statementsField("What changes the administrator's password, in place of the default"),
-  password_policy: textField({ description: 'Passwords are drawn by this policy of sys/policies/password' }),
+  root_rotation_statements: statementsField('Custom statements that rotate the root password'),
+  password_policy: textField({ description: 'Policy in sys/policies/password used to generate passwords' }),
   ...planFields,
-  disable_automated_rotation: booleanField({ description: "Leave the administrator's password as it is for now" }),
-  details: bodyField({ description: 'connection_url, username, password, and what else the kind of database takes' }),
+  disable_automated_rotation: booleanField({ description: 'Suspend automatic rotation of the root password' }),
+  details: bodyField({ description: 'Database-specific settings, such as connection_url, username and password' }),
 };
 
-/** Not part of what the kind of database reads. */
+/** Request fields that are excluded from the database-specific settings. */
 export const ownFields: ReadonlySet<string> = new Set([
   ...Object.keys(connectionFields).filter((name) => name !== 'details'),
   'password',

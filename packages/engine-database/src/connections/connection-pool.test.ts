@@ -5,13 +5,13 @@ import { waitingForConnectionMax } from '../limits.ts';
 import { ConnectionPool, type Link } from './connection-pool.ts';
 
 class FakeLink implements Link {
-  state: 'open' | 'broken' | 'left' | 'cut' = 'open';
+  state: 'open' | 'broken' | 'closed' | 'destroyed' = 'open';
   isSound = (): boolean => this.state === 'open';
   leave = (): void => {
-    this.state = 'left';
+    this.state = 'closed';
   };
   cut = (): void => {
-    this.state = 'cut';
+    this.state = 'destroyed';
   };
 }
 
@@ -29,17 +29,17 @@ function poolOf(of: Partial<typeof size> = {}): { pool: ConnectionPool<FakeLink>
   return { pool: new ConnectionPool(connect, { ...size, ...of }), links };
 }
 
-test('one connection serves all, one after the other, in the order that they came in', async () => {
+test('reuses one connection for all callers in FIFO order', async () => {
   const { pool, links } = poolOf();
   const served: number[] = [];
   const work = async (at: number): Promise<void> => void served.push(at);
   await Promise.all([1, 2, 3].map((at) => pool.use(signal, () => work(at))));
   expect(served).toEqual([1, 2, 3]);
   pool.close();
-  expect(links.map(({ state }) => state)).toEqual(['left']);
+  expect(links.map(({ state }) => state)).toEqual(['closed']);
 });
 
-test('who gives up frees his place, though the driver never says a word again', async () => {
+test('frees the slot on abort even if the driver hangs', async () => {
   const { pool, links } = poolOf();
   const giveUp = new AbortController();
   const stuck = pool.use(giveUp.signal, () => never);
@@ -47,10 +47,10 @@ test('who gives up frees his place, though the driver never says a word again', 
   giveUp.abort(new Error('enough'));
   await expect(stuck).rejects.toThrow('enough');
   expect(await next).toBe('served');
-  expect(links.map(({ state }) => state)).toEqual(['cut', 'open']);
+  expect(links.map(({ state }) => state)).toEqual(['destroyed', 'open']);
 });
 
-test('a connection that fails its work, or broke while nobody used it, is not used again', async () => {
+test('discards a connection after a failed operation or a disconnect', async () => {
   const { pool, links } = poolOf();
   await expect(pool.use(signal, () => Promise.reject(new Error('no')))).rejects.toThrow('no');
   await pool.use(signal, async (link) => {
@@ -59,12 +59,12 @@ test('a connection that fails its work, or broke while nobody used it, is not us
   expect(await pool.use(signal, async (link) => link === links[2])).toBe(true);
 });
 
-test('a place that could not be connected is free for the next', async () => {
+test('frees the slot after a failed connection attempt', async () => {
   const pool = new ConnectionPool<FakeLink>(() => Promise.reject(new Error('unreachable')), size);
   for (const _ of [1, 2, 3]) await expect(pool.use(signal, () => never)).rejects.toThrow('unreachable');
 });
 
-test('a connection that is made too late is cut', async () => {
+test('destroys a connection that is established after an abort', async () => {
   const late = Promise.withResolvers<FakeLink>();
   const pool = new ConnectionPool(() => late.promise, size);
   const giveUp = new AbortController();
@@ -73,10 +73,10 @@ test('a connection that is made too late is cut', async () => {
   await expect(asked).rejects.toThrow('enough');
   const link = new FakeLink();
   late.resolve(link);
-  await expect.poll(() => link.state).toBe('cut');
+  await expect.poll(() => link.state).toBe('destroyed');
 });
 
-test('so many may wait, and one more is refused at once', async () => {
+test('rejects callers immediately when the wait queue is full', async () => {
   const { pool } = poolOf();
   const giveUp = new AbortController();
   const waiting = Array.from({ length: waitingForConnectionMax + 1 }, () => pool.use(giveUp.signal, () => never));
@@ -86,7 +86,7 @@ test('so many may wait, and one more is refused at once', async () => {
   expect(await pool.use(signal, async () => 'served')).toBe('served');
 });
 
-// In a process of its own: the test runner takes what nobody caught for itself.
+// Runs in a child process, because the test runner intercepts uncaught exceptions.
 const program = `
   const { failForeignCode } = await import(${JSON.stringify(import.meta.resolve('@lockstep/contract/foreign-code'))});
   const { ConnectionPool } = await import(${JSON.stringify(new URL('connection-pool.ts', import.meta.url).href)});
@@ -95,7 +95,7 @@ const program = `
   const pool = new ConnectionPool(async () => {
     const socket = new EventTarget();
     const timer = setInterval(() => socket.dispatchEvent(new Event('data')), 1);
-    return { socket, isSound: () => true, leave: () => clearInterval(timer), cut: () => clearInterval(timer) };
+    return { socket, isHealthy: () => true, close: () => clearInterval(timer), destroy: () => clearInterval(timer) };
   }, { openMax: 1, idleMax: 1, lifetimeSeconds: 0 });
   const { signal } = new AbortController();
   await pool.use(signal, async () => undefined);
@@ -108,7 +108,7 @@ const program = `
   process.exit();
 `;
 
-test('what the driver throws while it reads fails who uses that connection, and frees its place', async () => {
+test('fails the caller and frees the slot if the driver throws in an event handler', async () => {
   const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '--eval', program]);
   expect(stdout.trim().split('\n')).toEqual(['the driver can not read it', 'served']);
 });

@@ -3,41 +3,42 @@ import { ownForeignCode } from '@lockstep/contract/foreign-code';
 import { untilAborted } from '@lockstep/contract/until-aborted';
 import { idleConnectionMs, waitingForConnectionMax } from '../limits.ts';
 
-/** One connection of a driver's. */
+/** A driver connection that `ConnectionPool` can manage. */
 export interface Link {
-  /** Not so once it broke. */
+  /** Returns false once the connection is broken. */
   readonly isSound: () => boolean;
-  /** Says farewell, and closes. */
+  /** Closes the connection gracefully. */
   readonly leave: () => void;
-  /** Closes at once. Whoever waits for an answer need not hear of it. */
+  /** Closes the connection immediately. Pending queries may never settle. */
   readonly cut: () => void;
 }
 
 export interface PoolSize {
   readonly openMax: number;
-  /** Kept open for the next who needs one. */
+  /** Maximum idle connections retained for reuse. */
   readonly idleMax: number;
-  /** 0 is for ever. */
+  /** Maximum connection lifetime. 0 means unlimited. */
   readonly lifetimeSeconds: number;
 }
 
 interface Open<L> {
   readonly link: L;
   readonly sinceMs: number;
-  /** Rejects where the driver threw in the middle of a socket's event. */
+  /** Rejects if the driver throws inside a socket event handler. */
   readonly failed: Promise<never>;
   idle: NodeJS.Timeout | undefined;
 }
 
 /**
- * Connections to one server under one login. Each piece of work has one of its own, and waits for it no longer than its signal allows. A
- * place is free again as soon as its connection is given up: nothing here waits for a server's answer to that, or for a driver's word.
+ * A pool of connections to one server with one login. Each operation has exclusive use of a connection, and waits for
+ * one until its signal aborts. Discarding a connection frees its slot immediately, without waiting for the server or
+ * driver.
  */
 export class ConnectionPool<L extends Link> {
   readonly #connect: (signal: AbortSignal) => Promise<L>;
   readonly #size: PoolSize;
   readonly #idle: Open<L>[] = [];
-  /** In the order that they came in. Each gets a connection, or the place of one. */
+  /** Waiters in FIFO order. Each receives a connection, or undefined if it may open a new one. */
   readonly #waiting = new Set<(given: Open<L> | undefined) => void>();
   #places = 0;
   #isClosed = false;
@@ -47,7 +48,7 @@ export class ConnectionPool<L extends Link> {
     this.#size = size;
   }
 
-  /** After an error the connection is closed, with whatever was left behind in its session. */
+  /** Runs `work` on a pooled connection. On error, destroys the connection to discard its session state. */
   async use<T>(signal: AbortSignal, work: (link: L) => Promise<T>): Promise<T> {
     const open = await this.#take(signal);
     try {
@@ -60,7 +61,7 @@ export class ConnectionPool<L extends Link> {
     }
   }
 
-  /** What is under way may finish. */
+  /** Closes idle connections now, and busy ones when their operations finish. */
   close(): void {
     this.#isClosed = true;
     for (const open of this.#idle.splice(0)) this.#end(open);
@@ -94,7 +95,7 @@ export class ConnectionPool<L extends Link> {
 
   async #turn(signal: AbortSignal): Promise<Open<L> | undefined> {
     if (this.#waiting.size >= waitingForConnectionMax)
-      throw new LockstepError('rate-limited', 'too many requests wait for this database');
+      throw new LockstepError('rate-limited', 'too many requests are waiting for this database');
     return await new Promise((resolve, reject) => {
       const leave = (): void => {
         this.#waiting.delete(turn);

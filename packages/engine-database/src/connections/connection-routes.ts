@@ -17,12 +17,12 @@ const named = { name: nameField };
 
 // biome-ignore format: a table, one row for each route
 export const connectionRoutes: readonly Route<DatabaseFact>[] = [
-  route({ operation: 'list', path: 'config', summary: 'names of the connections', fields: listPageFields, handle: async (call, page) => ({ reply: { data: { keys: await listNames(call, connectionPrefix, page) } } }) }),
-  route({ operation: 'write', path: 'config/:name', summary: 'configure a connection to a database', fields: connectionFields, exists: (call, fields) => findConnection(call.state, fields.name) !== undefined, handle: writeConnection }),
-  route({ operation: 'read', path: 'config/:name', summary: 'read a connection, without its secrets', fields: named, handle: readConnection }),
-  route({ operation: 'delete', path: 'config/:name', summary: 'delete a connection', fields: named, handle: deleteConnection }),
-  route({ operation: 'write', path: 'reset/:name', summary: 'connect anew, on every node', fields: named, handle: resetConnection }),
-  route({ operation: 'write', path: 'rotate-root/:name', summary: "change the administrator's password to one that only the cluster knows", fields: named, handle: rotateRoot }),
+  route({ operation: 'list', path: 'config', summary: 'List connections', fields: listPageFields, handle: async (call, page) => ({ reply: { data: { keys: await listNames(call, connectionPrefix, page) } } }) }),
+  route({ operation: 'write', path: 'config/:name', summary: 'Configure a database connection', fields: connectionFields, exists: (call, fields) => findConnection(call.state, fields.name) !== undefined, handle: writeConnection }),
+  route({ operation: 'read', path: 'config/:name', summary: 'Read a connection, without its secrets', fields: named, handle: readConnection }),
+  route({ operation: 'delete', path: 'config/:name', summary: 'Delete a connection', fields: named, handle: deleteConnection }),
+  route({ operation: 'write', path: 'reset/:name', summary: 'Reconnect to the database on every node', fields: named, handle: resetConnection }),
+  route({ operation: 'write', path: 'rotate-root/:name', summary: 'Rotate the root password to a value that only the cluster knows', fields: named, handle: rotateRoot }),
 ];
 
 function readConnection(call: Call, { name }: { readonly name: string }): Decision<DatabaseFact> {
@@ -46,7 +46,7 @@ function readConnection(call: Call, { name }: { readonly name: string }): Decisi
   };
 }
 
-/** Fields of any kind of database that hold private keys. */
+/** Connection settings that contain private keys, across all database types. */
 const secretDetails: ReadonlySet<string> = new Set([
   'private_key',
   'tls_certificate_key',

@@ -5,7 +5,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { openConnectionsDefault, openConnectionsMax } from '../limits.ts';
 import type { PoolSize } from './connection-pool.ts';
 
-/** Reads one of a connection's own fields: any type that Vault's clients send for it. */
+/** Returns a connection setting as a string, empty if unset. Accepts numbers too, because Vault clients send both. */
 export function textDetail(fields: JsonObject, name: string): string {
   const value = fields[name];
   if (value === undefined || value === null) return '';
@@ -30,7 +30,10 @@ export function durationDetail(fields: JsonObject, name: string): number {
   return value === undefined || value === null ? 0 : parseDuration(name, value);
 }
 
-/** As in Vault: 0 keeps as many as may be open, and a negative number none. */
+/**
+ * Parses the pool limits. As in Vault, a `max_idle_connections` of 0 means `max_open_connections`, and a negative value
+ * means none.
+ */
 export function poolSize(fields: JsonObject): PoolSize {
   const openMax = integerDetail(fields, 'max_open_connections', openConnectionsDefault) || openConnectionsDefault;
   if (openMax < 1 || openMax > openConnectionsMax)

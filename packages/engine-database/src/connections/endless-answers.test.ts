@@ -5,13 +5,13 @@ import { mysql } from '../mysql/mysql.ts';
 import { postgresql } from '../postgresql/postgresql.ts';
 import { redis } from '../redis/redis.ts';
 
-// Whoever may configure a connection may lead it to a server of his own. Nothing that this one says may fill the node's memory.
+// A connection can be configured to point at a malicious server. Its responses must not exhaust the node's memory.
 
-/** Says what a server must say before it is asked; answers what it says then, again and again. */
+/** Behavior of a fake server: it sends the greeting and responses, then repeats `chunk` forever. */
 interface Endless {
   readonly kind: DatabaseKind;
   readonly greeting?: Buffer;
-  /** To the first messages of a client, one after the other. */
+  /** Responses to the client's first messages, in order. */
   readonly answers: readonly Buffer[];
   readonly piece: Buffer;
 }
@@ -40,47 +40,47 @@ const mysqlDone = Buffer.from([0, 0, 0, 2, 0, 0, 0]);
 const redisDone = Buffer.from('+OK\r\n');
 
 const endless: { readonly [what: string]: Endless } = {
-  'PostgreSQL that answers rows': {
+  'PostgreSQL sending endless rows': {
     kind: postgresql,
     answers: [postgresReady, postgresColumn],
     piece: postgresRow,
   },
-  'PostgreSQL that never ends a message': {
+  'PostgreSQL sending an endless message': {
     kind: postgresql,
     answers: [postgresReady, Buffer.from([0x44, 0x7f, 0xff, 0xff, 0xff])],
     piece: filler,
   },
-  'PostgreSQL that never ends its greeting': {
+  'PostgreSQL sending an endless greeting': {
     kind: postgresql,
     answers: [Buffer.from([0x52, 0x7f, 0xff, 0xff, 0xff])],
     piece: filler,
   },
-  'MySQL that never ends a message': {
+  'MySQL sending an endless message': {
     kind: mysql,
     greeting: mysqlPacket(0, mysqlGreeting),
     answers: [mysqlPacket(2, mysqlDone), mysqlPacket(1, mysqlDone)],
     piece: Buffer.concat([Buffer.from([0xff, 0xff, 0xff, 1]), Buffer.alloc(0xffffff, 'x')]),
   },
-  'Redis that never ends a text': {
+  'Redis sending an endless string': {
     kind: redis,
     answers: [redisDone, Buffer.from('$2000000000\r\n')],
     piece: filler,
   },
-  'Redis that never ends a list': {
+  'Redis sending an endless array': {
     kind: redis,
     answers: [redisDone, Buffer.from('*2000000000\r\n')],
     piece: Buffer.from(`+${'x'.repeat(60_000)}\r\n`),
   },
 };
 
-test.each(Object.entries(endless))('%s is cut off', { timeout: 60_000 }, async (_, said) => {
-  expect(await refusalBy(said)).toContain('answers with more than');
+test.each(Object.entries(endless))('disconnects from %s', { timeout: 60_000 }, async (_, said) => {
+  expect(await refusalBy(said)).toContain('response exceeds');
 });
 
-test('of a long error its beginning is told', { timeout: 60_000 }, async () => {
+test('truncates a long server error', { timeout: 60_000 }, async () => {
   const error = postgresMessage('E', Buffer.concat([Buffer.from('SERROR\0C42601\0M'), filler, Buffer.from('\0\0')]));
   const refusal = await refusalBy({ kind: postgresql, answers: [postgresReady, error], piece: Buffer.alloc(0) });
-  expect(refusal).toMatch(/refuses: x{1000} \(SQLSTATE 42601\)$/);
+  expect(refusal).toMatch(/returned an error: x{1000} \(SQLSTATE 42601\)$/);
 });
 
 async function refusalBy({ kind, ...said }: Endless): Promise<string> {

@@ -20,14 +20,14 @@ export function findConnection(
   return value === undefined ? undefined : { connection: parse(value), unchanged };
 }
 
-/** In Vault's words. */
+/** Returns the connection, or throws `failed-precondition` with Vault's message if it does not exist. */
 export function requireConnection(state: Pick<ReadableState, 'get' | 'version'>, name: string): FoundConnection {
   const found = findConnection(state, name);
   if (found !== undefined) return found;
   throw new LockstepError('failed-precondition', `failed to find entry for connection with name: "${name}"`);
 }
 
-/** The connection that a role may use. */
+/** Returns the role's connection. Throws `failed-precondition` unless `allowed_roles` matches the role. */
 export function requireAllowed(
   call: Call,
   role: { readonly name: string; readonly connection: string },
@@ -36,7 +36,7 @@ export function requireAllowed(
   if (!found.connection.allowedRoles.some((pattern) => matchesGlob(pattern, role.name)))
     throw new LockstepError(
       'failed-precondition',
-      `"${role.name}" is not an allowed role: the connection "${role.connection}" names those in allowed_roles`,
+      `"${role.name}" is not an allowed role: add it to allowed_roles of the connection "${role.connection}"`,
     );
   return found;
 }

@@ -14,7 +14,7 @@ import { passwordInUrl } from './password-in-url.ts';
 
 type Opened = Pick<Connection, 'name' | 'pluginName' | 'pluginVersion' | 'details' | 'password' | 'resets'>;
 
-/** Opens a database by its configuration, which need not be recorded yet. The caller closes it. */
+/** Opens a database from a configuration, which need not be stored yet. The caller must close it. */
 export function openDatabase(
   call: Catalog,
   { pluginName, pluginVersion, details, password }: Omit<Opened, 'name' | 'resets'>,
@@ -64,12 +64,12 @@ function contained(name: string, database: Database, secrets: readonly unknown[]
 }
 
 interface OpenedDatabase {
-  readonly of: Opened;
+  readonly config: Opened;
   readonly kind: DatabaseKind;
   readonly database: Database;
 }
 
-/** What this node has open of a mount's databases, by connection and by the password that it logs in with. */
+/** This node's open databases for one mount, keyed by connection name and password slot (current or next). */
 class OpenDatabases implements Kept {
   readonly #open = new Map<string, OpenedDatabase>();
   #closing: Promise<unknown> = Promise.resolve();
@@ -77,12 +77,12 @@ class OpenDatabases implements Kept {
   of(call: Catalog, connection: Opened, slot: 'current' | 'next'): Database {
     const place = `${slot}/${connection.name}`;
     const known = this.#open.get(place);
-    // A plugin that was started anew knows nothing of what the last one had open.
+    // Compare the plugin instance too, because a reloaded plugin loses its predecessor's connections.
     const kind = requireKind(call, connection);
-    if (known !== undefined && known.kind === kind && isSame(known.of, connection)) return known.database;
+    if (known !== undefined && known.kind === kind && isSame(known.config, connection)) return known.database;
     const database = openDatabase(call, connection);
-    this.#open.set(place, { of: connection, kind, database });
-    // What is under way there may finish.
+    this.#open.set(place, { config: connection, kind, database });
+    // Close the replaced database in the background. Its calls in flight may finish.
     if (known !== undefined) this.#closing = Promise.allSettled([this.#closing, known.database.close()]);
     return database;
   }
@@ -102,7 +102,10 @@ function isSame(one: Opened, other: Opened): boolean {
 }
 const nothing = Buffer.alloc(0);
 
-/** Works on a configured database. While the administrator's password is being changed, either of the two may be the one that it takes. */
+/**
+ * Runs `work` on the connection's cached database. If the login fails during a root rotation, retries with the pending
+ * password.
+ */
 export async function useDatabase<T>(
   call: Catalog,
   connection: Connection,
@@ -118,7 +121,7 @@ export async function useDatabase<T>(
   }
 }
 
-/** As `openDatabase`, for what is asked of a database once. */
+/** Opens a database, runs `work` and closes it, bypassing the cache. */
 export async function tryDatabase<T>(
   call: Catalog,
   connection: Omit<Opened, 'name' | 'resets'>,
@@ -132,7 +135,7 @@ export async function tryDatabase<T>(
   }
 }
 
-/** What a database said no to, told as part of what was asked. */
+/** Prepends context to the message of a `LockstepError`. Returns other errors unchanged. */
 export function because(error: unknown, wanted: string): unknown {
   return error instanceof LockstepError ? new LockstepError(error.code, `${wanted}: ${error.message}`) : error;
 }

@@ -3,7 +3,7 @@ import { type ConnectionOptions, connect as connectTls, type TLSSocket } from 'n
 import { untilAborted } from '@lockstep/contract/until-aborted';
 import { boundAnswers } from './bound-answers.ts';
 
-/** Connects by TCP, or to a local socket. It is closed when `signal` aborts before that. */
+/** Opens a TCP or Unix socket. Destroys it if `signal` aborts before it connects. */
 export async function openSocket(
   to: { readonly host: string; readonly port: number } | { readonly path: string },
   signal: AbortSignal,
@@ -14,7 +14,7 @@ export async function openSocket(
   return await ready(socket, { event: 'connect', signal, begin: () => void socket.connect(to) });
 }
 
-/** Goes on by TLS on a socket that is open. */
+/** Performs a TLS handshake on a connected socket. */
 export async function secured(socket: Socket, options: ConnectionOptions, signal: AbortSignal): Promise<TLSSocket> {
   const stream = connectTls({ ...options, socket });
   return await ready(stream, { event: 'secureConnect', signal, begin: () => undefined });
@@ -27,7 +27,7 @@ async function ready<S extends Socket>(
   const { promise, resolve, reject } = Promise.withResolvers<undefined>();
   const closed = (): void => reject(new Error('the connection was closed'));
   stream.once(of.event, resolve).once('error', reject).once('close', closed);
-  // Whoever goes on with it hears of later errors by himself.
+  // Prevent unhandled error events. The caller attaches its own listener for later errors.
   stream.on('error', () => undefined);
   of.begin();
   try {

@@ -19,6 +19,6 @@ test.each([
   expect(passwordInUrl(url)).toBe(password);
 });
 
-test.each([':', '@', 'password=', "password='", 'a://:', '@tcp('])('a long row of %s is read at once', (piece) => {
+test.each([':', '@', 'password=', "password='", 'a://:', '@tcp('])('handles many repetitions of %s quickly', (piece) => {
   for (const start of ['', 'a://', 'u:']) passwordInUrl(start + piece.repeat(100_000));
 });

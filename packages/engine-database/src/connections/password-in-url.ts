@@ -1,16 +1,16 @@
 /**
- * The password that somebody wrote into a `connection_url` of any kind, where `{{password}}` should stand; spelled as it stands there. Each form
- * is read once through: what comes here is as long as a caller likes.
+ * Returns the literal password in a `connection_url` of any format, without decoding it. Returns undefined if there is
+ * none or it is `{{password}}`. Runs in linear time, because the client controls the input length.
  */
 export function passwordInUrl(url: string): string | undefined {
   const found = pair.exec(url)?.[1] ?? afterColon(loginIn(url));
   return found === '' || /^'?\{\{\s*password\s*\}\}'?$/.test(found) ? undefined : found;
 }
 
-/** `host=db1 password='…'`, and a URL's parameter. */
+/** Matches the password in `host=db1 password='…'` or in a URL query parameter. */
 const pair = /\bpassword\s*=\s*('(?:[^'\\]|\\.)*'|\S+)/;
 
-/** What stands before the `@`: in `postgresql://login@host/database`, or in MySQL's `login@tcp(host)/database`. */
+/** Returns the part before `@` in `postgresql://login@host/database` or MySQL's `login@tcp(host)/database`. */
 function loginIn(url: string): string {
   const authority = /^[a-z][a-z0-9+.-]*:\/\/([^/?#]*)/i.exec(url)?.[1];
   const end = authority?.lastIndexOf('@') ?? Math.max(...['@tcp(', '@unix(', '@/'].map((at) => url.lastIndexOf(at)));

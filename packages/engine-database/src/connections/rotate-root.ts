@@ -9,7 +9,10 @@ import { textDetail } from './detail-fields.ts';
 import { findConnection, requireConnection } from './find-connection.ts';
 import { because, tryDatabase, useDatabase } from './open-databases.ts';
 
-/** The new password is recorded, then set, then tried, and then the old one is forgotten. Where that breaks off, it is gone on with. */
+/**
+ * Rotates the administrator's password: records the new one, sets it, verifies it, then discards the old one. An
+ * interrupted rotation resumes later.
+ */
 export function rotateRoot(call: Call, { name }: { readonly name: string }): Decision<DatabaseFact> {
   const { connection, unchanged } = requireConnection(call.state, name);
   requireRotatable(connection);
@@ -20,7 +23,7 @@ export function rotateRoot(call: Call, { name }: { readonly name: string }): Dec
   return { facts: begun, expects: [unchanged], reply: {}, effect: (during) => finishRootRotation(during, name) };
 }
 
-/** Its time has come, or somebody began and didn't finish. */
+/** Starts a scheduled root rotation, or resumes an unfinished one. */
 export function rotateRootDue(call: Call, name: string): Decision<DatabaseFact> {
   const connection = findConnection(call.state, name)?.connection;
   if (connection === undefined) return { reply: {} };
@@ -32,7 +35,7 @@ export function rotateRootDue(call: Call, name: string): Decision<DatabaseFact> 
   return { facts: [{ type: 'rootRotationPostponed', connection: name, rotateAtMs: next }], reply: {} };
 }
 
-/** Throws where a new password would have no place to go. */
+/** Throws `failed-precondition` if the connection has no username or its URL lacks the `{{password}}` placeholder. */
 export function requireRotatable(connection: Connection): void {
   const details = JSON.parse(connection.details);
   const refuse = (why: string): never => {
@@ -48,7 +51,7 @@ function drawn(call: Call, connection: Connection): Uint8Array {
   return Buffer.from(drawPassword(call.random, passwordPolicyOf(call, connection)));
 }
 
-/** Sets the password that was drawn, whether or not the database has it already. */
+/** Sets the pending root password on the database and verifies it. Safe to repeat. */
 export async function finishRootRotation(call: Call, name: string): Promise<Decision<DatabaseFact>> {
   const connection = findConnection(call.state, name)?.connection;
   const next = connection?.nextPassword;
@@ -61,7 +64,7 @@ export async function finishRootRotation(call: Call, name: string): Promise<Deci
     );
     await tryDatabase(call, { ...connection, password: next }, (database) => database.verify(call.signal));
   } catch (error) {
-    throw because(error, 'the password is not changed yet, and will be tried again');
+    throw because(error, 'the password rotation is incomplete and will be retried');
   }
   const rotateAtMs = nextRotationMs(connection, call.now);
   return {

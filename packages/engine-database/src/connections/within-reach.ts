@@ -1,6 +1,6 @@
 import { connectTimeoutMs } from '../limits.ts';
 
-/** For connecting: a server that is up answers far sooner than a request's deadline. */
+/** Adds the connect timeout to `signal`. A healthy server accepts connections well before the request deadline. */
 export function withinReach(signal: AbortSignal): AbortSignal {
   return AbortSignal.any([signal, AbortSignal.timeout(connectTimeoutMs)]);
 }

@@ -15,7 +15,9 @@ import { requireRotatable } from './rotate-root.ts';
 import { changedPlan, isPlanned, isSamePlan, nextRotationMs, noPlan } from '../rotations/rotation-plan.ts';
 import { because, tryDatabase } from './open-databases.ts';
 
-/** Makes a connection, or changes what is given of one. The database is asked before anything is stored, unless told otherwise. */
+/**
+ * Creates a connection or updates the provided fields. Verifies the login first, unless `verify_connection` is false.
+ */
 export async function writeConnection(
   call: Call,
   fields: FieldValues<typeof connectionFields>,
@@ -41,17 +43,17 @@ export async function writeConnection(
     rootRotationStatements: fields.root_rotation_statements ?? before?.rootRotationStatements ?? [],
     passwordPolicy: fields.password_policy ?? before?.passwordPolicy ?? '',
     resets: before?.resets ?? 0,
-    // A password that is given now is the right one, whatever was under way.
+    // An explicit password supersedes any rotation in progress.
     nextPassword: given === '' ? before?.nextPassword : undefined,
     ...plan,
     isRotationDisabled: fields.disable_automated_rotation ?? before?.isRotationDisabled ?? false,
-    // Who writes the same configuration again and again puts nothing off.
+    // Rewriting the same schedule must not postpone the next rotation.
     rotateAtMs: before !== undefined && isSamePlan(plan, before) ? before.rotateAtMs : nextRotationMs(plan, call.now),
   };
   if (textDetail(details, 'connection_url').length > urlLengthMax)
     throw fieldError('connection_url', `must be at most ${urlLengthMax} characters long`);
   if (changed.details.length > detailsLengthMax)
-    throw new LockstepError('too-large', `a connection has at most ${detailsLengthMax} characters of settings`);
+    throw new LockstepError('too-large', `connection settings must not exceed ${detailsLengthMax} characters`);
   if (isPlanned(plan)) requireRotatable(changed);
   checkUsernameTemplate(textDetail(details, 'username_template'));
   await check(call, changed, fields.verify_connection);
@@ -79,7 +81,7 @@ async function check(call: Call, connection: Connection, isVerified: boolean): P
       if (isVerified) await database.verify(call.signal);
     });
   } catch (error) {
-    // A refusal of the configuration, not of the caller's request to a database that he knows: 400, as in Vault.
+    // During verification, an unreachable database is a configuration error: return 400, as Vault does.
     if (error instanceof LockstepError && error.code === 'unavailable')
       throw new LockstepError('failed-precondition', `error verifying connection: ${error.message}`);
     throw isVerified && error instanceof LockstepError && error.field === undefined

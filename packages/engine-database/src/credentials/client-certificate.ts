@@ -21,11 +21,11 @@ import type { Setting } from '../facts.generated.ts';
 import { authorityBytesMax, certificateBackdatedMs } from '../limits.ts';
 
 export interface ClientCertificate {
-  /** PEM. */
+  /** PEM-encoded certificate. */
   readonly certificate: string;
   readonly privateKey: Secret;
   readonly keyType: string;
-  /** As Vault's plugins get it. */
+  /** Subject in the format that Vault plugins expect: `CN=<username>`. */
   readonly subject: string;
 }
 
@@ -38,7 +38,7 @@ const purposes = {
   ext_key_usage_oids: [],
 };
 
-/** Makes a key, and a certificate for it whose common name is the account's. */
+/** Generates a key pair and a client certificate with the username as its common name. */
 export async function drawCertificate(
   call: Call,
   of: { readonly username: string; readonly settings: readonly Setting[]; readonly untilMs: number },
@@ -81,22 +81,25 @@ interface Issuer {
   readonly spec: KeySpec;
 }
 
-/** Of a role's credential_config. Throws `invalid-input` where nothing could be signed by it. */
+/**
+ * Parses the CA and key settings in a role's `credential_config`. Throws `invalid-input` if they cannot be used for
+ * signing.
+ */
 export function readIssuer(settings: readonly Setting[]): Issuer {
-  const of = (name: string): string => settings.find((setting) => setting.name === name)?.value ?? '';
+  const getSetting = (name: string): string => settings.find((setting) => setting.name === name)?.value ?? '';
   const certificateRules = { field: 'ca_cert', labels: ['CERTIFICATE'], bytesMax: authorityBytesMax };
-  const authority = parseCertificate(derFromPem(of('ca_cert'), certificateRules), 'ca_cert');
+  const authority = parseCertificate(derFromPem(getSetting('ca_cert'), certificateRules), 'ca_cert');
   if (!authority.isAuthority) refuse('ca_cert is not a CA certificate');
-  const [block = refuse('ca_private_key is missing')] = pemBlocks(of('ca_private_key'), 'ca_private_key');
+  const [block = refuse('ca_private_key is missing')] = pemBlocks(getSetting('ca_private_key'), 'ca_private_key');
   const { key, publicKey } = importPrivateKey(block, 'ca_private_key');
   if (!Buffer.from(publicKey.spki).equals(authority.publicKey.spki))
-    refuse('ca_private_key belongs to another certificate than ca_cert');
-  const signatureBits = Number(of('signature_bits') || 0);
+    refuse('ca_private_key does not match ca_cert');
+  const signatureBits = Number(getSetting('signature_bits') || 0);
   if (!signatureBitsAllowed.includes(signatureBits))
     refuse(`signature_bits must be one of ${signatureBitsAllowed.join(', ')}`);
-  const type = of('key_type') || 'rsa';
+  const type = getSetting('key_type') || 'rsa';
   if (type !== 'rsa' && type !== 'ec' && type !== 'ed25519') return refuse('key_type must be rsa, ec or ed25519');
-  return { authority, signer: signingKey(key), signatureBits, spec: keySpec(type, Number(of('key_bits') || 0)) };
+  return { authority, signer: signingKey(key), signatureBits, spec: keySpec(type, Number(getSetting('key_bits') || 0)) };
 }
 
 function refuse(why: string): never {

@@ -11,7 +11,7 @@ const settingsOf: { readonly [type in CredentialType]: readonly string[] } = {
   client_certificate: ['common_name_template', 'ca_cert', 'ca_private_key', 'key_type', 'key_bits', 'signature_bits'],
 };
 
-/** Checks what a role says of its credentials, and fills in the defaults. */
+/** Validates a role's `credential_type` and `credential_config`, and applies defaults. */
 export function credentialConfig(
   type: string,
   given: { readonly [name: string]: string },
@@ -22,7 +22,7 @@ export function credentialConfig(
     throw new LockstepError('invalid-input', `credential_config validation failed: ${rule}`);
   };
   for (const name of Object.keys(given))
-    if (!settingsOf[type].includes(name)) refuse(`${type} has no "${name}", only ${settingsOf[type].join(', ')}`);
+    if (!settingsOf[type].includes(name)) refuse(`${type} does not support "${name}"; valid settings: ${settingsOf[type].join(', ')}`);
   if (type === 'client_certificate') {
     const settings = listed(given);
     readIssuer(settings);
@@ -40,7 +40,7 @@ function listed(settings: { readonly [name: string]: string }): readonly Setting
   return Object.entries(settings).map(([name, value]) => ({ name, value }));
 }
 
-/** As Vault shows it: numbers are numbers, private keys stay hidden, and there is nothing where nothing is set. */
+/** Formats `credential_config` as Vault does: bit sizes as numbers, no private key, and omitted if empty. */
 export function shownConfig(settings: readonly Setting[]): JsonObject {
   if (settings.length === 0) return {};
   const shown = settings.filter(({ name }) => name !== 'ca_private_key');

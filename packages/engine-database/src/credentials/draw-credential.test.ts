@@ -14,7 +14,7 @@ const terms = {
   settings: [{ name: 'key_bits', value: '3072' }],
 };
 
-test('of an RSA key its owner gets the private half, and the database the public one', async () => {
+test('returns the RSA private key to the client and only the public key to the database', async () => {
   const { credential, reply } = await drawCredential(engine.call(), { ...terms, credentialType: 'rsa_private_key' });
   const { rsa_private_key: pem } = reply();
   if (credential.type !== 'rsa_private_key' || typeof pem !== 'string') return expect.unreachable();
@@ -25,7 +25,7 @@ test('of an RSA key its owner gets the private half, and the database the public
   expect(credential.publicKey).not.toContain('PRIVATE');
 });
 
-test('what a kind of database has no such accounts for is refused', async () => {
+test('rejects a credential type that the database does not support', async () => {
   const drawn = drawCredential(engine.call(), { ...terms, credentialType: 'password' });
   await expect(drawn).rejects.toThrow('unsupported credential_type: "password" for postgresql-database-plugin');
 });

@@ -12,12 +12,12 @@ import type { Connection, Setting } from '../facts.generated.ts';
 import { drawCertificate } from './client-certificate.ts';
 import { passwordPolicyOf } from './password-policy.ts';
 
-/** What the database is told of it, and what its owner is. */
+/** A generated credential, in the forms needed by the database and by the client. */
 export interface DrawnCredential {
   readonly credential: Credential;
   /** The password, or the private key as PEM. */
   readonly secret: Secret;
-  /** By the names that Vault's clients read. */
+  /** Returns the response data, with Vault's field names. */
   readonly reply: () => JsonObject;
 }
 
@@ -26,7 +26,7 @@ export interface CredentialTerms {
   readonly kind: DatabaseKind;
   readonly credentialType: string;
   readonly settings: readonly Setting[];
-  /** Whose it is, and how long it is good at most: a certificate says both. */
+  /** Account name. A client certificate uses it as the common name, and `untilMs` as the expiry. */
   readonly username: string;
   readonly untilMs: number;
 }
@@ -61,7 +61,7 @@ export async function drawCredential(call: Call, terms: CredentialTerms): Promis
   }
 }
 
-/** One that was drawn before, and is all in its secret. */
+/** Builds a credential from an existing password or RSA private key. */
 export function knownCredential(type: string, secret: Secret): DrawnCredential {
   if (type !== 'rsa_private_key')
     return {

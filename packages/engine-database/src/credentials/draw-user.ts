@@ -10,11 +10,11 @@ import { drawUsername } from './username.ts';
 export interface DrawnUser {
   readonly username: string;
   readonly drawn: DrawnCredential;
-  /** Of the lease: how to drop it again. */
+  /** Lease payload with the information needed to drop the account. */
   readonly payload: Uint8Array;
 }
 
-/** An account by a role, of which the database knows nothing yet. */
+/** Generates a username and credential for a role, without contacting the database. */
 export async function drawUser(
   call: Call,
   { role, connection }: { readonly role: Role; readonly connection: Connection },
@@ -36,7 +36,10 @@ export async function drawUser(
   return { username, drawn, payload };
 }
 
-/** A renewal doesn't bring another certificate: the first one is good for as long as its lease may become. */
+/**
+ * Returns the latest time to which the lease can be renewed. A certificate must last that long, because renewal does
+ * not reissue it.
+ */
 function longestLifeMs({ mount, now }: Call, { maxTtlSeconds }: Role): number {
   const asked = { ttlSeconds: mount.maxLeaseTtlSeconds, periodSeconds: 0, ageSeconds: 0 };
   return now + grantTtl(mount, { ...asked, explicitMaxTtlSeconds: maxTtlSeconds }).seconds * 1_000 + expiryLeewayMs;

@@ -7,7 +7,7 @@ import { expiryLeewayMs } from '../limits.ts';
 import { findRole, requireKnown } from '../roles/find-role.ts';
 import { drawUser } from './draw-user.ts';
 
-/** Draws an account and leases it. It is made once the lease is recorded, which says how to drop it again. */
+/** Issues a leased credential. The account is created only after the lease is recorded, so it can always be revoked. */
 export async function issueCredential(
   call: Call,
   { name }: { readonly name: string },
@@ -37,6 +37,6 @@ export async function issueCredential(
 }
 
 function requireLease({ lease }: Call): NonNullable<Call['lease']> {
-  if (lease === undefined) throw new Error('an account is made without a lease');
+  if (lease === undefined) throw new Error('cannot create an account without a lease');
   return lease;
 }

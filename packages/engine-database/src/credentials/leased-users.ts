@@ -8,7 +8,7 @@ import { expiryLeewayMs, extraSweepEveryMs, settledAfterMs } from '../limits.ts'
 import { findRole } from '../roles/find-role.ts';
 import { givenName } from './given-name.ts';
 
-/** The database is told of the longer time first: an account may outlive its lease, which ends it, and never the other way round. */
+/** Renews a lease. Extends the account in the database first, so that it never expires before its lease. */
 export async function renewUser(
   call: Call,
   held: Held & { readonly incrementSeconds: number },
@@ -43,7 +43,10 @@ export async function dropUser(call: Call, held: Held): Promise<Decision<Databas
   return { facts: [{ type: 'userDropped', username, connection: name, sweepAtMs: sweepAfter(call, held) }], reply: {} };
 }
 
-/** The call that makes an account may outlive its request, and even its node. */
+/**
+ * Returns when to run an extra orphan sweep, or 0 for none. A create call can outlive its request or node and complete
+ * after the revocation.
+ */
 function sweepAfter({ now }: Call, { issuedMs }: Held): number {
   const settledMs = issuedMs + settledAfterMs;
   return settledMs <= now ? 0 : Math.ceil(settledMs / extraSweepEveryMs) * extraSweepEveryMs;

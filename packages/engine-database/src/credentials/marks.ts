@@ -2,19 +2,22 @@ import { createHmac } from 'node:crypto';
 import { drawName } from '@lockstep/contract/draw-name';
 import { markedNameLengthMax } from '../limits.ts';
 
-/** What is random in an account's name ends in a keyed check of the rest: so it can be told, on the database, that the account is ours. */
+/**
+ * Length of the ownership mark in a username: random characters followed by their truncated HMAC. The mark identifies
+ * accounts that this mount created.
+ */
 export const markedLength = 20;
 const checkLength = 8;
 const alphanumeric = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789';
 
-/** Random letters and digits; marked where there are enough of them. */
+/** Generates random letters and digits, ending in an ownership mark if `length` has room for one. */
 export function drawMarked(key: Uint8Array, random: (size: number) => Buffer, length: number): string {
   if (length < markedLength) return drawName(random, length);
   const block = drawName(random, markedLength - checkLength);
   return drawName(random, length - markedLength) + block + checkOf(key, block);
 }
 
-/** Whether an account's name was drawn with this key. Templates may have changed its case. */
+/** Returns whether a username contains a mark generated with `key`. Ignores case, because templates may change it. */
 export function isMarked(key: Uint8Array, username: string): boolean {
   if (username.length > markedNameLengthMax) return false;
   const runs = username.match(/[A-Za-z0-9]{20,}/g) ?? [];

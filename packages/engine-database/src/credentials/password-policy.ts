@@ -3,7 +3,7 @@ import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Connection, Setting } from '../facts.generated.ts';
 
-/** The role's own policy, or its connection's, or Vault's default. */
+/** Returns the role's password policy, falling back to the connection's and then to Vault's default. */
 export function passwordPolicyOf(
   call: Pick<Call, 'passwordPolicy'>,
   connection: Pick<Connection, 'passwordPolicy'>,

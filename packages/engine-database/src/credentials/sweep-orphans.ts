@@ -9,8 +9,8 @@ import { namesAtOnceMax, orphansAtOnceMax } from '../limits.ts';
 import { isMarked } from './marks.ts';
 
 /**
- * Finds accounts that Lockstep made and that no lease stands for: a call that came too late to the database, or a state that was restored
- * from before them. The accounts are listed first and the leases read after, since each lease is there before its account.
+ * Drops accounts that Lockstep created but that have no lease, as left by a delayed create call or a snapshot restore.
+ * Lists accounts before reading leases, because a lease is always recorded before its account exists.
  */
 export function sweepOrphans(call: Call, name: string): Decision<DatabaseFact> {
   if (findConnection(call.state, name) === undefined) return { reply: {} };
@@ -26,14 +26,14 @@ async function find(call: Call, name: string): Promise<Decision<DatabaseFact>> {
   const orphans = ours.filter((username) => !isLeased(call.state, username)).slice(0, orphansAtOnceMax);
   if (orphans.length === 0) return { reply: {} };
   return {
-    // Once this is applied, so is every lease whose account was listed.
+    // This fact is a barrier: once it is applied, the leases of all listed accounts are visible locally.
     facts: [{ type: 'orphansFound', connection: name, usernames: orphans }],
     reply: {},
     effect: (during) => drop(during, connection, orphans),
   };
 }
 
-/** A server may name any number of accounts; requests are served meanwhile. */
+/** Returns the usernames with this mount's ownership mark. Yields to the event loop, because the list can be long. */
 async function marked(usernames: readonly string[], key: Uint8Array): Promise<readonly string[]> {
   const ours: string[] = [];
   for (const [at, username] of usernames.entries()) {

@@ -13,15 +13,15 @@ import type { DrawnCredential } from './draw-credential.ts';
 
 interface Trial {
   readonly role: Role;
-  /** A plugin may give it another name. */
+  /** The test account. Mutable, because the plugin may assign a different username. */
   readonly account: { username: string };
   readonly drawn: DrawnCredential;
   readonly expiresMs: number;
 }
 
 /**
- * Makes an account by a role, logs in, renews and drops it, and tells each statement and what came of it. It has a lease as every other, so
- * that nothing stays whatever breaks off.
+ * Tests a role by creating an account, logging in, renewing and dropping it. Reports each step's statements and result.
+ * The account is leased, so it is cleaned up even if the test is interrupted.
  */
 export async function tryRole(
   call: Call,
@@ -29,7 +29,7 @@ export async function tryRole(
 ): Promise<Decision<DatabaseFact>> {
   const { role } = requireKnown(findRole(call.state, roleName), roleName);
   if (role.connection !== name)
-    throw new LockstepError('invalid-input', `the role "${roleName}" makes accounts through "${role.connection}"`);
+    throw new LockstepError('invalid-input', `the role "${roleName}" uses the connection "${role.connection}"`);
   const { connection } = requireAllowed(call, role);
   const { username, drawn, payload } = await drawUser(call, { role, connection });
   return {
@@ -72,7 +72,7 @@ async function runSteps(
       },
     );
     steps.push({ step: name, error, statements: [...statements] });
-    // Without an account there is nothing to go on with.
+    // The remaining steps need the account.
     if (error !== '' && name === 'create') break;
   }
   return steps;
@@ -82,7 +82,7 @@ type Step = readonly [name: string, run: (database: Database, signal: AbortSigna
 
 function stepsOf({ role, account, drawn, expiresMs }: Trial): readonly Step[] {
   const { credential } = drawn;
-  // Keys and certificates are for their owners to try: there the steps are left out.
+  // Only password logins can be tested, so skip these steps for keys and certificates.
   const logsIn = (name: string, wanted: boolean): readonly Step[] =>
     credential.type !== 'password'
       ? []
@@ -91,7 +91,7 @@ function stepsOf({ role, account, drawn, expiresMs }: Trial): readonly Step[] {
             name,
             async (database, signal) => {
               if ((await database.canLogIn({ ...account, password: credential.password }, signal)) === wanted) return;
-              const why = wanted ? 'the account can not log in' : 'the account still logs in';
+              const why = wanted ? 'the account cannot log in' : 'the account can still log in';
               throw new LockstepError('failed-precondition', why);
             },
           ],

@@ -9,7 +9,7 @@ import { postgresql } from '../postgresql/postgresql.ts';
 import { redis } from '../redis/redis.ts';
 import { isMarked } from './marks.ts';
 
-// An account that can't be made is dropped with its lease. So no name may be one that somebody has.
+// A failed creation revokes the lease and drops the username, so a generated name must never match an existing account.
 
 async function configured(username_template: string, role = 'billing'): Promise<TriedEngine> {
   const engine = tryEngine(database, { random: randomBytes });
@@ -24,26 +24,26 @@ async function configured(username_template: string, role = 'billing'): Promise<
 }
 
 test.each(['{{.RoleName}}', 'billing', '{{ printf "%s-%s" .RoleName (random 20) | truncate 2 }}'])(
-  'a template that always comes to one name is refused: %s',
+  'rejects a template that always produces the same name: %s',
   async (template) => {
-    await expect(configured(template)).rejects.toThrow(/username_template can't be used: it comes to the same name/);
+    await expect(configured(template)).rejects.toThrow(/username_template can't be used: it produces the same name/);
   },
 );
 
-test('a name whose random part is cut off behind a long role is refused, and leases nothing', async () => {
+test('creates no lease if a long role name truncates the random part', async () => {
   const role = 'r'.repeat(63);
   const engine = await configured('{{ printf "%s-%s" .RoleName (random 20) | truncate 63 }}', role);
-  await expect(engine.request('read', `creds/${role}`)).rejects.toThrow('comes to the same name each time');
+  await expect(engine.request('read', `creds/${role}`)).rejects.toThrow('produces the same name every time');
   expect(engine.leases()).toEqual([]);
 });
 
-test('a name that is leased is not leased again', async () => {
+test('rejects a username that is already leased', async () => {
   const engine = await configured('{{.RoleName}}-{{unix_time}}');
   engine.record(await engine.decide('read', 'creds/billing'));
-  await expect(engine.decide('read', 'creds/billing')).rejects.toThrow('is leased already');
+  await expect(engine.decide('read', 'creds/billing')).rejects.toThrow('is already leased');
 });
 
-test.each([postgresql, mysql, redis])('accounts of $names.0 are known again, however long names are', async (kind) => {
+test.each([postgresql, mysql, redis])('the default template of $names.0 preserves the ownership mark with long names', async (kind) => {
   const { caller = expect.unreachable() } = tryEngine(database, { random: randomBytes }).call();
   const displayName = 'kubernetes-production-payments-api';
   const engine = tryEngine(database, { random: randomBytes, caller: { ...caller, displayName } });

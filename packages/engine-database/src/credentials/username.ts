@@ -9,21 +9,21 @@ import { templateLengthMax } from '../limits.ts';
 import { renderTemplate } from '../templates/render.ts';
 import { drawMarked } from './marks.ts';
 
-/** A new account's name, by the connection's template or the one that its kind of database has. */
+/** Generates a username from the role's template, the connection's, or the database type's default, in that order. */
 export function drawUsername(
   call: Call,
   of: {
     readonly connection: Connection;
     readonly kind: DatabaseKind;
     readonly roleName: string;
-    /** The role's own. */
+    /** Role-specific username template. */
     readonly template?: string | undefined;
   },
 ): string {
   const ofConnection = textDetail(JSON.parse(of.connection.details), 'username_template');
   const template = of.template || ofConnection || of.kind.usernameTemplate;
   const mark = call.state.get(markKey);
-  // Names of people and pods hold what an account's name can't.
+  // Display names of users and pods can contain characters that are invalid in a username.
   const fields = {
     DisplayName: (call.caller?.displayName ?? '').replace(/[^\w.@-]/g, '-'),
     RoleName: of.roleName,
@@ -36,15 +36,15 @@ export function drawUsername(
   if (isAlwaysSame(template, fields))
     throw new LockstepError('failed-precondition', `username_template ${alwaysSame}: "${username}"`);
   if (call.state.get(userKey(username)) !== undefined)
-    throw new LockstepError('failed-precondition', `username_template comes to "${username}", which is leased already`);
+    throw new LockstepError('failed-precondition', `username_template produced "${username}", which is already leased`);
   if (username.length > 0 && Buffer.byteLength(username) <= of.kind.usernameLengthMax) return username;
   throw new LockstepError(
     'failed-precondition',
-    `username_template comes to a name of ${username.length} characters: it must have from 1 to ${of.kind.usernameLengthMax}`,
+    `username_template produced a name of ${username.length} characters: the length must be from 1 to ${of.kind.usernameLengthMax}`,
   );
 }
 
-/** Throws `invalid-input` for what no name could be drawn by. */
+/** Throws `invalid-input` if the template is too long, is malformed or always produces the same name. */
 export function checkUsernameTemplate(template: string): void {
   if (template.length > templateLengthMax)
     throw fieldError('username_template', `must be at most ${templateLengthMax} characters long`);
@@ -57,9 +57,12 @@ export function checkUsernameTemplate(template: string): void {
   }
 }
 
-const alwaysSame = 'comes to the same name each time, and needs {{random 20}} where it is not cut off';
+const alwaysSame = 'produces the same name every time; add {{random 20}} where it is not truncated';
 
-/** Then an account that is there already, and is somebody's, would be dropped with the lease of one that could not be made. */
+/**
+ * Returns whether the template always produces the same name. That name could belong to an existing account, which the
+ * cleanup after a failed creation would drop.
+ */
 function isAlwaysSame(template: string, fields: { readonly [name: string]: string }): boolean {
   const [one, other] = ['x', 'y'].map((letter, at) =>
     renderTemplate(template, { fields, draw: (length) => letter.repeat(length), nowMs: at * 1e12 }),

@@ -18,7 +18,7 @@ afterAll(async () => {
   await server?.stop();
 });
 
-// Passwords are escaped for servers whose backslashes escape: this one has it otherwise unless it is told.
+// Password escaping relies on backslash escapes. Disable them globally to check that each session enables them again.
 const backslashesAreLetters = `SET GLOBAL sql_mode = 'NO_BACKSLASH_ESCAPES,STRICT_TRANS_TABLES'`;
 
 const kit = conformanceChecks(() => {
@@ -41,7 +41,7 @@ test.for(kit)('$name', async ({ run }, context) => {
   await run();
 });
 
-test('an account that may come from elsewhere only is taken over all the same', async (context) => {
+test('rotates an account that may log in only from another host', async (context) => {
   if (server === undefined) return context.skip('mariadbd is not installed');
   await server.query(`CREATE USER 'far'@'10.1.2.3' IDENTIFIED BY 'old'`);
   const engine = tryEngine(database, { random: randomBytes });
@@ -55,7 +55,7 @@ test('an account that may come from elsewhere only is taken over all the same', 
     FROM mysql.user WHERE User = 'far'`);
   expect(row?.['kept']).toBe(row?.['hash']);
 
-  // What one role's statements set in the session is gone for the next.
+  // Session settings changed by a role's statements must not affect the next request.
   const statements = [`CREATE USER '{{name}}'@'%' IDENTIFIED BY '{{password}}'`, 'SET SESSION TRANSACTION READ ONLY'];
   await engine.request('write', 'roles/rude', { db_name: 'db', creation_statements: statements });
   await engine.request('read', 'creds/rude');
@@ -72,7 +72,7 @@ test.each([
   ['{{username}}:{{password}}@unix(/run/mysqld.sock)/', { socketPath: '/run/mysqld.sock' }],
   ['{{username}}:{{password}}@/', { host: '127.0.0.1', port: 3306 }],
   ['root:p@ss@tcp(db1)/?tls=true', { user: 'root', password: 'p@ss', ssl: { rejectUnauthorized: true } }],
-])('%s leads to the server', (url, expected) => {
+])('parses %s', (url, expected) => {
   expect(serverAddress(url, login, noTls)).toMatchObject({ user: 'admin', password: login.password, ...expected });
 });
 
@@ -82,7 +82,7 @@ test.each([
   ['u:secret@tcp(h:x)/', /no address of the form/],
   ['u:secret@tcp(h)/?tls=maybe', /tls=true, false or skip-verify/],
   ['u:secret@tcp(h)/?serverPubKey=x', /"serverPubKey", which is not supported/],
-])('%s is refused without a word of its password', (url, why) => {
+])('rejects %s without revealing the password', (url, why) => {
   const refused = (): unknown => serverAddress(url, login, noTls);
   expect(refused).toThrow(why);
   expect(refused).not.toThrow(/secret/);

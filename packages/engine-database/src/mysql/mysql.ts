@@ -20,15 +20,16 @@ import { Sessions } from './sessions.ts';
 export const mysql: DatabaseKind = {
   names: ['mysql-database-plugin', 'mysql-aurora-database-plugin', 'mysql-rds-database-plugin'],
   credentialTypes: ['password', 'client_certificate'],
-  // Shorter words than Vault has there: what is random would be cut off, and the accounts could not be told from others' any more.
+  // The name parts are shorter than in Vault's template, so that truncation preserves the random part with its
+  // ownership mark.
   usernameTemplate:
     '{{ printf "v-%s-%s-%s" (.DisplayName | truncate 4) (.RoleName | truncate 4) (random 20) | truncate 32 }}',
-  // MariaDB's; MySQL itself refuses what is longer than 32.
+  // This is MariaDB's limit. MySQL rejects names longer than 32 characters.
   usernameLengthMax: 80,
   open: (details, told) => new MysqlDatabase(details, told),
 };
 
-/** For servers from before 5.7.8, whose names are short: too short to be told from others'. */
+/** MySQL before 5.7.8. Its usernames are too short for an ownership mark, so orphaned accounts are not detected. */
 export const legacyMysql: DatabaseKind = {
   ...mysql,
   names: ['mysql-legacy-database-plugin'],
@@ -54,7 +55,7 @@ class MysqlDatabase implements Database {
     await this.#sessions.use(signal, async (connection) => void (await connection.query('SELECT 1')));
   }
 
-  /** The server can't undo what has made an account: where a statement fails, the account is dropped again. */
+  /** Creates an account, and drops it if a statement fails, because MySQL cannot roll back account creation. */
   async createUser(user: NewUser, signal: AbortSignal): Promise<void> {
     const { username, credential, statements, rollbackStatements } = user;
     if (statements.length === 0) throw new LockstepError('failed-precondition', 'empty creation statements');
@@ -62,7 +63,7 @@ class MysqlDatabase implements Database {
     try {
       await this.#run(signal, { statements, credential, values });
     } catch (error) {
-      // Where that fails too the lease is ended, and the account with it.
+      // If the cleanup fails too, lease revocation drops the account.
       await this.dropUser({ username, statements: rollbackStatements }, signal).catch(() => undefined);
       throw error;
     }
@@ -81,7 +82,7 @@ class MysqlDatabase implements Database {
     );
   }
 
-  /** Accounts have no end here but their lease's; statements may set one. */
+  /** Runs the renew statements, if any. MySQL accounts do not expire by default. */
   async extendUser({ username, expiresMs, statements }: ExtendedUser, signal: AbortSignal): Promise<void> {
     if (statements.length === 0) return;
     const values = { ...namesOf(username), expiration: timeText(expiresMs) };
@@ -111,12 +112,12 @@ class MysqlDatabase implements Database {
     const { username } = account;
     const login = { user: username, password: account.password.revealText() };
     if (await this.#sessions.canLogIn(login, signal)) return true;
-    // The server says the same of a wrong password and of a machine that the account may not come from.
+    // MySQL returns the same error for a wrong password and a disallowed client host.
     const hosts = await this.#sessions.use(signal, (connection) => hostsOf(connection, username));
     if (hosts.length === 0 || hosts.includes('%')) return false;
     throw new LockstepError(
       'failed-precondition',
-      `"${username}" may log in from ${hosts.join(', ')} only, so it can't be told from here whether it can`,
+      `cannot verify the login of "${username}": it may log in only from ${hosts.join(', ')}`,
     );
   }
 
@@ -151,7 +152,7 @@ class MysqlDatabase implements Database {
 
 function passwordOf(credential: Credential): string {
   if (credential.type === 'password') return credential.password.revealText();
-  throw new LockstepError('failed-precondition', 'accounts of MySQL have passwords only');
+  throw new LockstepError('failed-precondition', 'only passwords of MySQL accounts can be changed');
 }
 
 function namesOf(username: string): StatementValues {
@@ -162,7 +163,7 @@ function timeText(ms: number): string {
   return new Date(ms).toISOString().slice(0, 19).replace('T', ' ');
 }
 
-/** Who may not see them knows that of any host. */
+/** Returns the quoted `'user'@'host'` accounts for a username. Assumes host `%` if the administrator can see none. */
 async function accountsOf(connection: SqlSession, username: string): Promise<readonly string[]> {
   const hosts = await hostsOf(connection, username);
   return (hosts.length === 0 ? ['%'] : hosts).map(
@@ -170,7 +171,7 @@ async function accountsOf(connection: SqlSession, username: string): Promise<rea
   );
 }
 
-/** One name may have an account for each host that it comes from. */
+/** Returns the hosts for which the username has an account. */
 async function hostsOf(connection: SqlSession, username: string): Promise<readonly string[]> {
   const rows = await connection.query(
     `SELECT DISTINCT GRANTEE AS account FROM information_schema.USER_PRIVILEGES WHERE LEFT(GRANTEE, ?) = ?`,
@@ -179,7 +180,7 @@ async function hostsOf(connection: SqlSession, username: string): Promise<readon
   return rows.map(({ account }) => String(account).slice(username.length + 4, -1));
 }
 
-/** Dropping an account leaves its sessions open. Whoever may not see or end them leaves them to end by themselves. */
+/** Kills the user's sessions, which DROP USER leaves open. Skips those that the administrator may not see or kill. */
 async function endSessions(connection: SqlSession, username: string): Promise<void> {
   const rows = await connection.query('SELECT ID AS id FROM information_schema.PROCESSLIST WHERE USER = ?', [username]);
   for (const { id } of rows) {

@@ -8,14 +8,16 @@ import type { ServerAddress } from './server-address.ts';
 
 export interface MysqlSession extends Link, SqlSession {}
 
-/** Logs in. The socket is ours, since the library leaves one open, and its callers waiting, that it was told to destroy. */
+/**
+ * Connects and logs in. Uses its own socket, because the driver's `destroy` leaves the socket open and queries pending.
+ */
 export async function openSession(address: ServerAddress, signal: AbortSignal): Promise<MysqlSession> {
   const { host, port, socketPath, serverName, ...login } = address;
   const socket = await openSocket(socketPath === undefined ? { host, port } : { path: socketPath }, signal);
-  // By this Node finds the name that the server's certificate must have; the library tells it no address of numbers.
+  // Node.js verifies the server certificate against `_host`. The driver does not pass IP addresses on.
   const stream = Object.assign(socket, { _host: serverName });
   try {
-    // Its `error` events may come before its promise is settled, and after.
+    // The driver can emit `error` events both before and after its promise settles.
     const connecting = createConnection({ ...login, host: serverName, stream, connectTimeout: connectTimeoutMs });
     const connection = await untilAborted(connecting, signal);
     let isSound = true;
@@ -23,7 +25,8 @@ export async function openSession(address: ServerAddress, signal: AbortSignal): 
       isSound = false;
     };
     connection.on('error', broken).on('end', broken);
-    // What is cut off here may wait for a lock there: it gives up by itself. And in texts a backslash escapes, as values are escaped for it.
+    // Bound lock waits, so that an abandoned statement times out on the server. Enable backslash escapes, which value
+    // escaping relies on.
     const settings = `SET SESSION lock_wait_timeout = ${Math.ceil(statementTimeoutMs / 1_000)},
       sql_mode = REPLACE(@@sql_mode, 'NO_BACKSLASH_ESCAPES', '')`;
     await untilAborted(connection.query(settings), signal);
@@ -46,7 +49,7 @@ export async function openSession(address: ServerAddress, signal: AbortSignal): 
   }
 }
 
-/** Whoever comes next must not find what a role's statements have set: such a connection serves once. */
+/** Matches statements that may change session state. A connection that ran one is not reused. */
 const changesSession = /^\s*(?!(create|alter|drop|grant|revoke|select|kill|insert|update|delete)\b)/i;
 
 function isRow(row: unknown): row is { readonly [column: string]: unknown } {

@@ -9,27 +9,27 @@ interface Login {
 
 export interface TlsFields {
   readonly ca: string;
-  /** Certificate and private key, one after the other. */
+  /** Concatenated PEM client certificate and private key. */
   readonly certificateKey: string;
   readonly serverName: string;
   readonly isUnverified: boolean;
 }
 
-/** Where a server is, how to talk to it, and who logs in. */
+/** Address, TLS settings and credentials for a MySQL server. */
 export interface ServerAddress {
   readonly user: string;
   readonly password: string;
   readonly database?: string;
   readonly host: string;
   readonly port: number;
-  /** In place of host and port. */
+  /** Unix socket path. Overrides the host and port. */
   readonly socketPath?: string;
-  /** That its certificate must have. */
+  /** Name that the server's certificate must match. */
   readonly serverName: string;
   readonly ssl?: SslOptions;
 }
 
-/** Of Go's driver, for programs that read values of tables: they mean nothing here. */
+/** Parameters of Go's MySQL driver that are accepted for compatibility and ignored. */
 const meaningless: ReadonlySet<string> = new Set([
   'parseTime',
   'loc',
@@ -43,10 +43,10 @@ const meaningless: ReadonlySet<string> = new Set([
   'writeTimeout',
 ]);
 
-/** Reads `connection_url` in the form that Vault takes: `{{username}}:{{password}}@tcp(host:3306)/database?tls=true`. */
+/** Parses a `connection_url` in Vault's format: `{{username}}:{{password}}@tcp(host:3306)/database?tls=true`. */
 export function serverAddress(connectionUrl: string, login: Login, tls: TlsFields): ServerAddress {
   if (connectionUrl === '') throw fieldError('connection_url', 'cannot be empty');
-  // The last `@`: a password may have others.
+  // Split at the last `@`, because the password may contain one.
   const found = /^(?:(.*)@)?(?:(tcp|unix)\(([^()]*)\))?\/([^/?]*)(?:\?(.*))?$/s.exec(connectionUrl);
   if (found === null)
     throw fieldError('connection_url', 'must be of the form {{username}}:{{password}}@tcp(host:3306)/database');

@@ -9,19 +9,22 @@ import type { SqlSession } from '../statements/sql-session.ts';
 import { type MysqlSession, openSession } from './open-session.ts';
 import type { ServerAddress } from './server-address.ts';
 
-/** Connections to one server under one login. Only those who use this server wait for it. */
+/** A pool of sessions for one MySQL server and login. A slow server blocks only its own callers. */
 export class Sessions {
   readonly #address: ServerAddress;
   readonly #pool: ConnectionPool<MysqlSession>;
   readonly #told: Told | undefined;
 
-  constructor(address: ServerAddress, size: PoolSize, told?: Told) {
-    this.#told = told;
+  constructor(address: ServerAddress, size: PoolSize, logStatement?: Told) {
+    this.#told = logStatement;
     this.#address = address;
     this.#pool = new ConnectionPool((signal) => openSession(address, withinReach(signal)), size);
   }
 
-  /** Runs `work` on a connection of its own; it is cut when `signal` aborts. `secrets` are masked in what is said of a failure. */
+  /**
+   * Runs `work` on a dedicated connection, which is destroyed if `signal` aborts. Masks `secrets` in errors and logged
+   * statements.
+   */
   async use<T>(
     signal: AbortSignal,
     work: (session: SqlSession) => Promise<T>,
@@ -38,10 +41,10 @@ export class Sessions {
     }
   }
 
-  /** Logs in as somebody else, and leaves again. */
+  /** Tests the given credentials on a temporary connection. */
   async canLogIn(login: { readonly user: string; readonly password: string }, signal: AbortSignal): Promise<boolean> {
     try {
-      // Without a database: that he may come in is enough.
+      // Select no database, because only authentication is being tested.
       const { database: _, ...server } = this.#address;
       const session = await openSession({ ...server, ...login }, withinReach(signal));
       session.leave();
@@ -56,7 +59,7 @@ export class Sessions {
     this.#pool.close();
   }
 
-  /** Without the cause: the library's error holds whole statements. */
+  /** Converts a driver error to a `LockstepError`. Omits the cause, which contains full statements. */
   #refusal(error: unknown, of: { readonly signal: AbortSignal; readonly secrets: readonly string[] }): Error {
     if (error instanceof LockstepError) return error;
     const { host, port, socketPath } = this.#address;
@@ -67,17 +70,17 @@ export class Sessions {
     const said = error instanceof Error ? error.message : String(error);
     const message = hideSecrets(said.slice(0, errorLengthMax), of.secrets);
     if (number === undefined) return new LockstepError('unavailable', `${name} can't be reached: ${message}`);
-    const told = `${name} refuses: ${message} (error ${number})`;
+    const told = `${name} returned an error: ${message} (error ${number})`;
     if (number === accessDenied) return new LoginRefused(told);
     return new LockstepError(passing.has(number) ? 'unavailable' : 'failed-precondition', told);
   }
 }
 
 const accessDenied = 1045;
-/** Too many connections, a shutdown, a lock that wasn't given up in time, a deadlock, a read-only server. */
+/** Transient MySQL errors: too many connections, shutdown, lock wait timeout, deadlock and read-only mode. */
 const passing: ReadonlySet<number> = new Set([1040, 1053, 1205, 1213, 1290, 1792]);
 
-/** The server's own; what the network or the library says has none, or a negative one. */
+/** Returns the MySQL server error number, or undefined for network and driver errors. */
 function numberOf(error: unknown): number | undefined {
   if (!(error instanceof Error) || !('errno' in error) || !('sqlState' in error)) return undefined;
   return typeof error.errno === 'number' && error.errno >= 1_000 ? error.errno : undefined;

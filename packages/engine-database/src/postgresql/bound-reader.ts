@@ -6,7 +6,7 @@ interface Reader {
   string: (length: number) => string;
 }
 
-/** The reader of messages that `pg` itself loads. */
+/** The `pg-protocol` module instance that `pg` uses. */
 export interface Protocol {
   readonly parse: (stream: { readonly on: (event: string, listener: (data: Buffer) => void) => unknown }) => unknown;
 }
@@ -15,8 +15,8 @@ const requireHere = createRequire(import.meta.url);
 const requireOfPg = createRequire(requireHere.resolve('pg'));
 
 /**
- * `pg` looks for the end of an error's fields beyond the end of what came, for ever: one message of a server that means harm would hold the
- * node until somebody ends it. Where nothing is left to read it throws from now on.
+ * Patches `pg` to throw when it reads past the end of a buffer. Otherwise it loops forever on an unterminated error
+ * message, which lets a malicious server hang the node.
  */
 export function boundReader(): Protocol {
   const { BufferReader }: { readonly BufferReader: { readonly prototype: Reader } } = requireOfPg(
@@ -25,7 +25,7 @@ export function boundReader(): Protocol {
   const { prototype } = BufferReader;
   const read = prototype.string;
   prototype.string = function string(this: Reader, length: number): string {
-    if (this.offset + length > this.buffer.length) throw new Error('a message of the server has no end');
+    if (this.offset + length > this.buffer.length) throw new Error('the server sent an unterminated message');
     return read.call(this, length);
   };
   return requireOfPg('pg-protocol');

@@ -4,23 +4,24 @@ import type { SqlSession } from '../statements/sql-session.ts';
 import { runTransaction } from './run-transaction.ts';
 
 /**
- * Drops a role with its privileges, and ends its sessions. What it owns is somebody's work, and is never dropped with it: then this refuses,
- * and says what to do.
+ * Terminates a role's sessions and drops it with its privileges. If the role owns objects, only disables its login and
+ * throws `failed-precondition`, to avoid data loss.
  */
 export async function dropRole(client: SqlSession, username: string): Promise<void> {
   const role = quoteName(username, 'postgresql');
   const found = await client.query('SELECT oid FROM pg_catalog.pg_roles WHERE rolname = $1', [username]);
   if (found.length === 0) return;
-  // It can't come in again, and whoever is in leaves, before its objects are counted. Who is no superuser does it as a member of the role.
+  // Block logins and terminate sessions before counting owned objects. A non-superuser needs membership in the role to
+  // do so.
   await client.query(`ALTER ROLE ${role} NOLOGIN; GRANT ${role} TO CURRENT_USER`);
   await client.query(endSessions, [username]);
   const [owned] = await client.query(ownedObjects, [username]);
   if (Number(owned?.['count']) > 0)
     throw new LockstepError(
       'failed-precondition',
-      `the account "${username}" owns objects in the database, so it can't log in any more but is not dropped: reassign them (REASSIGN OWNED), or give the role revocation_statements that do`,
+      `the account "${username}" owns objects in the database, so it was disabled but not dropped: reassign them (REASSIGN OWNED) manually or in the role's revocation_statements`,
     );
-  // It owns nothing: this takes back its privileges alone.
+  // The role owns nothing, so DROP OWNED only revokes its privileges.
   await runTransaction(client, [`DROP OWNED BY ${role}`, `DROP ROLE IF EXISTS ${role}`]);
 }
 

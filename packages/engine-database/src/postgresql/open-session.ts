@@ -10,16 +10,19 @@ import type { ServerAddress } from './server-address.ts';
 boundReader();
 
 export interface PostgresqlSession extends Link {
-  /** Without values it is the simple protocol, which takes several statements at once. */
+  /** Runs a query. Without values it uses the simple query protocol, which allows multiple statements. */
   readonly query: (text: string, values: readonly (string | number)[]) => Promise<QueryResult>;
 }
 
-/** Logs in. The library gets a socket that is open already, since it can neither be told to give up nor be trusted to notice a broken one. */
+/**
+ * Connects and logs in. Passes `pg` an open socket, because `pg` cannot abort a connection attempt or reliably detect a
+ * broken socket.
+ */
 export async function openSession(address: ServerAddress, signal: AbortSignal): Promise<PostgresqlSession> {
   const socket = await openStream(address, signal);
   const { username: user, password, database, applicationName } = address;
   const stream = Object.assign(socket, {
-    // It is what the library waits for.
+    // `pg` waits for a `connect` event, so emit one for the already open socket.
     connect: () => {
       queueMicrotask(() => {
         socket.emit('connect');
@@ -67,7 +70,7 @@ async function openStream({ host, port, tls }: ServerAddress, signal: AbortSigna
   try {
     if (!(await hasTls(socket, signal))) {
       if (tls.kind === 'preferred') return socket;
-      throw new Error('the server has no TLS, which sslmode demands');
+      throw new Error('the server does not support TLS, which sslmode requires');
     }
     return await secured(socket, { host, ...(isIP(host) === 0 ? { servername: host } : {}), ...tls.options }, signal);
   } catch (error) {
@@ -76,7 +79,7 @@ async function openStream({ host, port, tls }: ServerAddress, signal: AbortSigna
   }
 }
 
-/** SSLRequest, in the words of PostgreSQL's protocol. */
+/** The SSLRequest message of the PostgreSQL protocol. */
 const tlsRequest = Buffer.from([0, 0, 0, 8, 4, 210, 22, 47]);
 
 async function hasTls(socket: Socket, signal: AbortSignal): Promise<boolean> {
@@ -86,7 +89,7 @@ async function hasTls(socket: Socket, signal: AbortSignal): Promise<boolean> {
   socket.write(tlsRequest);
   try {
     const answer = (await untilAborted(promise, signal)).toString('latin1');
-    // More than one letter would be somebody else's, put before what is encrypted.
+    // Accept exactly one byte. Extra bytes could be plaintext that an attacker injected before the TLS handshake.
     if (answer === 'S' || answer === 'N') return answer === 'S';
     throw new Error('the server sent an unexpected response to the TLS request');
   } finally {

@@ -10,7 +10,8 @@ import { serverAddress } from './server-address.ts';
 let server: RealPostgresql;
 beforeAll(async () => {
   server = await startPostgresql();
-  // Passwords are escaped for servers whose backslashes are letters: this one has it otherwise unless it is told.
+  // Password escaping relies on standard-conforming strings. Turn them off to check that each session turns them on
+  // again.
   await server.query('ALTER ROLE lockstep SET standard_conforming_strings = off');
 }, 60_000);
 afterAll(async () => {
@@ -35,7 +36,7 @@ test.for(kit)('$name', async ({ run }) => {
   await run();
 });
 
-test('many accounts get rights on one table at once, and lose them', async () => {
+test('grants and revokes privileges on one table for many accounts concurrently', async () => {
   await server.query('CREATE TABLE wanted ()');
   await server.query('GRANT SELECT ON wanted TO lockstep WITH GRANT OPTION');
   const fields = { connection_url: server.connectionUrl, username: server.admin.username, max_open_connections: 12 };
@@ -59,7 +60,7 @@ test.each([
   ['postgres://{{username}}:{{password}}@[::1]/app', { host: '::1', port: 5432, database: 'app' }],
   [`host=db1 port=5433 dbname='my app' user={{username}} password={{password}}`, { host: 'db1', database: 'my app' }],
   ['host=db1', { host: 'db1', database: 'ad/min' }],
-])('%s leads to the server, with the login as it is', (url, expected) => {
+])('parses %s and preserves the credentials', (url, expected) => {
   const { username, password } = login;
   expect(serverAddress(url, login, noTls)).toMatchObject({ ...expected, username, password });
 });
@@ -69,11 +70,11 @@ test.each([
   ['mysql://x', /must be a URL, or pairs/],
   ['postgresql://u:secret@h:port/x', /must be a URL such as/],
   ['postgresql://u:secret@h1:1,h2:2/x', /must be a URL such as/],
-  ['postgresql://u:%zz@h/x', /escapes nothing/],
+  ['postgresql://u:%zz@h/x', /invalid percent-encoding/],
   ['postgresql://h/x?sslmode=maybe', /sslmode "maybe"/],
   ['postgresql://h/x?sslrootcert=/etc/passwd', /"sslrootcert", which is not supported/],
   ['host=h port=99999', /has an invalid port/],
-])('%s is refused without a word of its password', (url, why) => {
+])('rejects %s without revealing the password', (url, why) => {
   const refused = (): unknown => serverAddress(url, login, noTls);
   expect(refused).toThrow(why);
   expect(refused).not.toThrow(/secret|p@ss/);

@@ -25,13 +25,16 @@ export const postgresql: DatabaseKind = {
   credentialTypes: ['password', 'client_certificate'],
   usernameTemplate:
     '{{ printf "v-%s-%s-%s-%s" (.DisplayName | truncate 8) (.RoleName | truncate 8) (random 20) (unix_time) | truncate 63 }}',
-  // Longer identifiers are cut by the server without a word.
+  // PostgreSQL silently truncates longer identifiers.
   usernameLengthMax: 63,
   open: (details, told) => new PostgresqlDatabase(details, told),
 };
 
-/** `hashed`: the server gets what it would keep of it. `chosen`: where the statement is one that sets a role's password. */
-type PasswordForm = 'plain' | 'hashed' | 'chosen';
+/**
+ * Encoding of passwords in statements. `hashed` always sends a SCRAM verifier; `auto` does so only in statements that
+ * set a role's password.
+ */
+type PasswordForm = 'plain' | 'hashed' | 'auto';
 
 class PostgresqlDatabase implements Database {
   readonly #sessions: Sessions;
@@ -137,11 +140,13 @@ class PostgresqlDatabase implements Database {
   }
 }
 
-/** Elsewhere, as in the options of a user mapping, a password is needed as it is. */
+/**
+ * Matches statements that can set a role's password. Others, such as CREATE USER MAPPING, need the plaintext password.
+ */
 const setsRolePassword = /^\s*(?:create|alter)\s+(?:role|user)\s+(?!mapping\b)/i;
 
 function passwordForm(given: string): PasswordForm {
-  if (given === '') return 'chosen';
+  if (given === '') return 'auto';
   if (given === 'password') return 'plain';
   if (given === 'scram-sha-256') return 'hashed';
   throw fieldError('password_authentication', 'must be password or scram-sha-256');

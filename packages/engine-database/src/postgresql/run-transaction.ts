@@ -3,9 +3,9 @@ import { conflictTriesMax, statementTimeoutMs } from '../limits.ts';
 import type { SqlSession } from '../statements/sql-session.ts';
 
 /**
- * One message and one answer. The server gives up by itself, since what is cut off here may still run there. It refuses one of two who give
- * rights on the same table at once: nothing was done then, and it is tried again. What a role's statements set in the session ends with them, since
- * others come after them there.
+ * Runs statements as one transaction in a single round trip. A server-side timeout stops abandoned statements. Catalog
+ * conflicts, such as concurrent grants on one table, are rolled back and retried. Session settings are reset
+ * afterwards, because the connection is reused.
  */
 export async function runTransaction(session: SqlSession, statements: readonly string[]): Promise<void> {
   const begin = ['BEGIN', `SET LOCAL statement_timeout = ${statementTimeoutMs}`];
@@ -22,10 +22,16 @@ export async function runTransaction(session: SqlSession, statements: readonly s
   }
 }
 
-/** In texts a backslash is one, as values are escaped for it. A server, a database or a role may have it otherwise. */
+/**
+ * Makes backslashes literal in strings, which value escaping relies on. The server, database or role may default
+ * otherwise.
+ */
 export const standardTexts = 'SET standard_conforming_strings = on';
 
-/** The message depends on the server's language, the name of the routine that found it does not. */
+/**
+ * Returns whether the error is a deadlock or a concurrent catalog update. Checks the routine name, because messages are
+ * localized.
+ */
 function isConflict(error: unknown): boolean {
   if (!(error instanceof DatabaseError)) return false;
   return error.code === '40P01' || (error.code === 'XX000' && (error.routine ?? '').startsWith('simple_heap_'));

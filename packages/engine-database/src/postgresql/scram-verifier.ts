@@ -5,8 +5,8 @@ const iterations = 4096;
 const derive = promisify(pbkdf2);
 
 /**
- * What PostgreSQL keeps of a password (RFC 5803). Sent in its place, so that the password itself is in no statement that the server logs or
- * shows. Only for passwords in printable ASCII: others would have to be normalised first (RFC 4013).
+ * Computes the SCRAM-SHA-256 verifier that PostgreSQL stores (RFC 5803). Sending it keeps the password out of server
+ * logs. The password must be printable ASCII, because SASLprep (RFC 4013) is not applied.
  */
 export async function scramVerifier(password: string, salt: Buffer): Promise<string> {
   const salted = await derive(password, salt, iterations, 32, 'sha256');

@@ -3,7 +3,7 @@ import type { ConnectionOptions } from 'node:tls';
 import { fieldError } from '@lockstep/contract/errors';
 import { fillPlaceholder, rejectPasswordPlaceholder } from '../connections/placeholders.ts';
 
-/** Where a server is and how to talk to it; without who logs in. */
+/** Address, TLS settings and credentials for a PostgreSQL server. */
 export interface ServerAddress {
   readonly host: string;
   readonly port: number;
@@ -14,7 +14,7 @@ export interface ServerAddress {
   readonly tls: TlsUse;
 }
 
-/** `preferred`: where the server has it. */
+/** TLS policy of a connection. `preferred` falls back to plaintext if the server does not support TLS. */
 export type TlsUse =
   | { readonly kind: 'off' }
   | { readonly kind: 'preferred' | 'required'; readonly options: ConnectionOptions };
@@ -28,11 +28,14 @@ export interface TlsFields {
 interface Login {
   readonly username: string;
   readonly password: string;
-  /** Put the two into a URL as they are. */
+  /** Whether the username and password are already percent-encoded (`disable_escaping`). */
   readonly isEscaped: boolean;
 }
 
-/** Reads `connection_url`: a URL, or PostgreSQL's `key=value` form. What it can't honour it refuses, and never repeats a password. */
+/**
+ * Parses a `connection_url` in URL or `key=value` form. Throws `invalid-input` for unsupported settings, without
+ * revealing the password.
+ */
 export function serverAddress(connectionUrl: string, login: Login, tls: TlsFields): ServerAddress {
   if (connectionUrl === '') throw fieldError('connection_url', 'cannot be empty');
   const isUrl = /^postgres(ql)?:\/\//.test(connectionUrl);
@@ -96,11 +99,11 @@ function decoded(value: string): string {
   try {
     return decodeURIComponent(value);
   } catch (cause) {
-    throw fieldError('connection_url', 'has a "%" that escapes nothing', { cause });
+    throw fieldError('connection_url', 'has invalid percent-encoding', { cause });
   }
 }
 
-/** `host=db1 port=5432 user={{username}}`; values with spaces stand in single quotes. */
+/** Parses settings such as `host=db1 port=5432 user={{username}}`. Values with spaces must be single-quoted. */
 function pairSettings(spelled: string, login: Login): Map<string, string> {
   const settings = new Map<string, string>();
   const pair = /\s*([a-z_]+)\s*=\s*(?:'((?:[^'\\]|\\.)*)'|([^\s']*))(?=\s|$)/y;
@@ -126,7 +129,7 @@ function tlsUse(mode: string, { ca, certificate, privateKey }: TlsFields): TlsUs
     case 'prefer':
       return { kind: 'preferred', options: { ...own, rejectUnauthorized: false } };
     case 'require':
-      // As in libpq: encrypted, and the certificate is checked only where an authority is named.
+      // As in libpq, `require` encrypts but verifies the certificate only if a CA is configured.
       return {
         kind: 'required',
         options: { ...own, rejectUnauthorized: ca !== '', checkServerIdentity: () => undefined },
@@ -136,6 +139,6 @@ function tlsUse(mode: string, { ca, certificate, privateKey }: TlsFields): TlsUs
     case 'verify-full':
       return { kind: 'required', options: own };
     default:
-      throw fieldError('connection_url', `has the sslmode "${mode}", which PostgreSQL doesn't know`);
+      throw fieldError('connection_url', `has an unknown sslmode "${mode}"`);
   }
 }

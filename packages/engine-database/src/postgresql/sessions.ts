@@ -10,19 +10,22 @@ import type { SqlSession } from '../statements/sql-session.ts';
 import { openSession, type PostgresqlSession } from './open-session.ts';
 import type { ServerAddress } from './server-address.ts';
 
-/** Connections to one server under one login, some kept open. Only those who use this server wait for it. */
+/** A pool of sessions for one PostgreSQL server and login. A slow server blocks only its own callers. */
 export class Sessions {
   readonly #address: ServerAddress;
   readonly #pool: ConnectionPool<PostgresqlSession>;
   readonly #told: Told | undefined;
 
-  constructor(address: ServerAddress, size: PoolSize, told?: Told) {
+  constructor(address: ServerAddress, size: PoolSize, logStatement?: Told) {
     this.#address = address;
-    this.#told = told;
+    this.#told = logStatement;
     this.#pool = new ConnectionPool((signal) => openSession(address, withinReach(signal)), size);
   }
 
-  /** Runs `work` on a connection of its own; it is cut when `signal` aborts. `secrets` are masked in what is said of a failure. */
+  /**
+   * Runs `work` on a dedicated connection, which is destroyed if `signal` aborts. Masks `secrets` in errors and logged
+   * statements.
+   */
   async use<T>(
     signal: AbortSignal,
     work: (client: SqlSession) => Promise<T>,
@@ -41,7 +44,7 @@ export class Sessions {
     }
   }
 
-  /** Logs in as somebody else, and leaves again. */
+  /** Tests the given credentials on a temporary connection. */
   async canLogIn(
     login: { readonly username: string; readonly password: string },
     signal: AbortSignal,
@@ -52,7 +55,7 @@ export class Sessions {
       return true;
     } catch (error) {
       if (sqlStateOf(error) === wrongPassword) return false;
-      // He came in, and may not go on to this database.
+      // Authentication succeeded, but the account may not connect to this database.
       if (sqlStateOf(error) === notAllowed) return true;
       throw this.#refusal(error, { signal, secrets: [] });
     }
@@ -62,7 +65,7 @@ export class Sessions {
     this.#pool.close();
   }
 
-  /** Without the cause: the library's error holds whole statements. */
+  /** Converts a driver error to a `LockstepError`. Omits the cause, which contains full statements. */
   #refusal(error: unknown, of: { readonly signal: AbortSignal; readonly secrets: readonly string[] }): Error {
     if (error instanceof LockstepError) return error;
     const name = `PostgreSQL at ${this.#address.host}:${this.#address.port}`;
@@ -72,9 +75,9 @@ export class Sessions {
     const message = hideSecrets(messageOf(error).slice(0, errorLengthMax), of.secrets);
     if (state === undefined)
       return new LockstepError('unavailable', `${name} can't be reached: ${message || codeOf(error)}`);
-    const told = `${name} refuses: ${message} (SQLSTATE ${state})`;
+    const told = `${name} returned an error: ${message} (SQLSTATE ${state})`;
     if (state === wrongPassword) return new LoginRefused(told);
-    // 53: insufficient resources; 57: operator intervention; 58: the server's own trouble.
+    // Transient SQLSTATE classes: 53 (insufficient resources), 57 (operator intervention) and 58 (system error).
     return new LockstepError(/^(53|57|58)/.test(state) ? 'unavailable' : 'failed-precondition', told);
   }
 }
@@ -86,7 +89,10 @@ function sqlStateOf(error: unknown): string | undefined {
   return error instanceof DatabaseError ? error.code : undefined;
 }
 
-/** A detail may hold values of tables; that of a missing right names the right alone. */
+/**
+ * Returns the error message. Includes the detail only for privilege errors, because other details can contain table
+ * data.
+ */
 function messageOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   const isTold = error instanceof DatabaseError && error.code === notAllowed && error.detail !== undefined;
@@ -94,5 +100,5 @@ function messageOf(error: unknown): string {
 }
 
 function codeOf(error: unknown): string {
-  return error instanceof Error && 'code' in error ? String(error.code) : 'no reason given';
+  return error instanceof Error && 'code' in error ? String(error.code) : 'unknown error';
 }

@@ -1,10 +1,10 @@
 import type { Socket } from 'node:net';
 import { redisDepthMax, redisLineBytesMax } from '../limits.ts';
 
-/** The server says no: it was reached, and understood. */
+/** An error reply from Redis, as opposed to a network or protocol failure. */
 export class RedisRefusal extends Error {}
 
-/** What a server says, in the order that it comes; it is read by lines and by lengths. */
+/** Buffers socket data for reading by line or by byte count. */
 export class Incoming {
   #pieces: Buffer[] = [];
   #length = 0;
@@ -31,12 +31,12 @@ export class Incoming {
     return this.#length === 0;
   }
 
-  /** Without its end. */
+  /** Reads one line, without the terminator. */
   async line(): Promise<string> {
     for (;;) {
       const end = this.#joined().indexOf('\r\n');
       if (end >= 0) return (await this.take(end + 2)).toString('utf8', 0, end);
-      if (this.#length > redisLineBytesMax) throw new Error('the server answers a line without an end');
+      if (this.#length > redisLineBytesMax) throw new Error('the server sent a line that is too long');
       await this.#more();
     }
   }
@@ -67,7 +67,7 @@ export class Incoming {
   }
 }
 
-/** One answer of Redis's protocol (RESP2): a text, a number, null or a list of them. */
+/** Reads one RESP2 reply: a string, a number, null or an array of these. */
 export async function readAnswer(from: Incoming, depth = 0): Promise<unknown> {
   const line = await from.line();
   const [kind, rest] = [line[0], line.slice(1)];
@@ -85,7 +85,7 @@ export async function readAnswer(from: Incoming, depth = 0): Promise<unknown> {
 }
 
 function unreadable(): Error {
-  return new Error("the server answers what is not in Redis's protocol");
+  return new Error('the server sent an invalid Redis reply');
 }
 
 export function writtenCommand(words: readonly string[]): string {

@@ -5,11 +5,11 @@ import { Incoming, readAnswer, writtenCommand } from './answers.ts';
 import type { RedisAddress, RedisLogin } from './sessions.ts';
 
 export interface RedisSession extends Link {
-  /** One after the other. Rejects with a RedisRefusal where the server says no. */
+  /** Sends a command. Calls must not overlap. Rejects with `RedisReplyError` on an error reply. */
   readonly command: (words: readonly string[]) => Promise<unknown>;
 }
 
-/** Logs in. */
+/** Connects to Redis and authenticates. */
 export async function openSession(
   { host, port, tls }: RedisAddress,
   { username, password }: RedisLogin,
@@ -25,7 +25,7 @@ export async function openSession(
     };
     await untilAborted(command(['AUTH', username, password]), signal);
     const cut = (): void => void stream.destroy();
-    // Who says something that nobody asked for is not understood any more.
+    // Unsolicited data means that replies no longer match commands, so the connection cannot be reused.
     return { command, isSound: () => !stream.destroyed && incoming.isEmpty, leave: cut, cut };
   } catch (error) {
     socket.destroy();

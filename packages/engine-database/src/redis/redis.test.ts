@@ -36,6 +36,6 @@ test.each([
   [{}, /host cannot be empty/],
   [{ host: 'h', port: 70_000 }, /port must be from 1 to 65535/],
   [{ host: 'h', tls: 'maybe' }, /tls must be true or false/],
-])('%o is refused', (fields, why) => {
+])('rejects %o', (fields, why) => {
   expect(() => redis.open({ fields, password: undefined })).toThrow(why);
 });

@@ -26,7 +26,7 @@ export const redis: DatabaseKind = {
   open: (details, told) => new RedisDatabase(details, told),
 };
 
-/** As in Vault's plugin. */
+/** Default ACL rules, as in Vault's Redis plugin. */
 const defaultRules: readonly string[] = ['~*', '+@read'];
 
 class RedisDatabase implements Database {
@@ -46,7 +46,7 @@ class RedisDatabase implements Database {
     await this.#sessions.command(['PING'], signal);
   }
 
-  /** One command: an account is there with all its rules, or not at all. */
+  /** Creates the account and its rules atomically, in one command. */
   async createUser({ username, credential, statements }: NewUser, signal: AbortSignal): Promise<void> {
     const rules =
       statements.length === 0 ? defaultRules : statements.flatMap((statement) => rulesOf(statement, username));
@@ -54,17 +54,17 @@ class RedisDatabase implements Database {
   }
 
   async changeUser({ username, credential, statements }: ChangedUser, signal: AbortSignal): Promise<void> {
-    // Without the question, a misspelled name would be a new account.
+    // Check that the user exists, because SETUSER would create an account for a mistyped name.
     if ((await this.#sessions.command(['ACL', 'GETUSER', username], signal)) === null)
-      throw new LockstepError('failed-precondition', `there is no account "${username}"`);
+      throw new LockstepError('failed-precondition', `the account "${username}" does not exist`);
     const rules = statements.flatMap((statement) => rulesOf(statement, username));
     await this.#change(['SETUSER', username, 'resetpass', hashOf(credential), ...rules], signal);
   }
 
-  /** Accounts have no end here but their lease's. */
+  /** Does nothing, because Redis accounts do not expire. */
   async extendUser(): Promise<void> {}
 
-  /** Its connections end with it. */
+  /** Deletes the account. Redis also closes its connections. */
   async dropUser({ username }: DroppedUser, signal: AbortSignal): Promise<void> {
     await this.#change(['DELUSER', username], signal);
   }
@@ -85,7 +85,7 @@ class RedisDatabase implements Database {
     this.#sessions.close();
   }
 
-  /** Where the server keeps its accounts in a file, they are there after its next start too. */
+  /** Runs an ACL command, then saves the ACL file, if there is one, so that the change survives a restart. */
   async #change(words: readonly string[], signal: AbortSignal): Promise<void> {
     await this.#sessions.command(['ACL', ...words], signal);
     try {
@@ -98,7 +98,10 @@ class RedisDatabase implements Database {
   }
 }
 
-/** `tls_certificate_key` and `tls_server_name` are as MySQL's: Redis itself asks for certificates unless told otherwise. */
+/**
+ * Builds the TLS options. Supports `tls_certificate_key` and `tls_server_name` as for MySQL, because Redis requires
+ * client certificates by default.
+ */
 function tlsOptions(host: string, fields: JsonObject): ConnectionOptions {
   const [ca, own, serverName] = ['ca_cert', 'tls_certificate_key', 'tls_server_name'].map((name) =>
     textDetail(fields, name),
@@ -112,14 +115,17 @@ function tlsOptions(host: string, fields: JsonObject): ConnectionOptions {
   };
 }
 
-/** The server takes the hash that it would keep, so that no password is in what it logs or shows. */
+/** Returns the ACL rule that sets a password by its SHA-256, which keeps the password out of server logs. */
 function hashOf(credential: Credential): string {
   if (credential.type !== 'password')
-    throw new LockstepError('failed-precondition', 'accounts of Redis have passwords only');
+    throw new LockstepError('failed-precondition', 'Redis supports only password credentials');
   return `#${createHash('sha256').update(credential.password.reveal()).digest('hex')}`;
 }
 
-/** Rules as a JSON array, as in Vault, or with spaces between them. `{{name}}` is the account, for key patterns of its own. */
+/**
+ * Parses ACL rules from a JSON array, as in Vault, or a space-separated list. `{{name}}` expands to the username, for
+ * per-user key patterns.
+ */
 function rulesOf(statement: string, username: string): readonly string[] {
   const rules: readonly unknown[] = statement.trimStart().startsWith('[')
     ? parsed(statement)

@@ -19,20 +19,20 @@ export interface RedisLogin {
   readonly password: string;
 }
 
-/** Connections to one server under one login: one that hangs holds up who uses it, and nobody else. */
+/** A pool of sessions for one Redis server and login. A hung connection blocks only its own caller. */
 export class Sessions {
   readonly #address: RedisAddress;
   readonly #pool: ConnectionPool<RedisSession>;
   readonly #told: Told | undefined;
 
-  constructor(address: RedisAddress, of: { readonly login: RedisLogin; readonly size: PoolSize }, told?: Told) {
-    this.#told = told;
+  constructor(address: RedisAddress, of: { readonly login: RedisLogin; readonly size: PoolSize }, logStatement?: Told) {
+    this.#told = logStatement;
     this.#address = address;
     this.#pool = new ConnectionPool((signal) => openSession(address, of.login, withinReach(signal)), of.size);
   }
 
   async command(words: readonly string[], signal: AbortSignal): Promise<unknown> {
-    // Of a password there is only its hash.
+    // Passwords appear only as hashes. Mask those too.
     this.#told?.(words.map((word) => (/^#[0-9a-f]{64}$/.test(word) ? '[secret]' : word)).join(' '));
     try {
       return await this.#pool.use(signal, (session) => session.command(words));
@@ -41,7 +41,7 @@ export class Sessions {
     }
   }
 
-  /** Logs in as somebody else, and leaves again. */
+  /** Tests the given credentials on a temporary connection. */
   async canLogIn(login: RedisLogin, signal: AbortSignal): Promise<boolean> {
     try {
       const session = await openSession(this.#address, login, withinReach(signal));
@@ -65,11 +65,11 @@ export class Sessions {
     const message = (error instanceof Error ? error.message : String(error)).slice(0, errorLengthMax);
     if (!(error instanceof RedisRefusal))
       return new LockstepError('unavailable', `${name} can't be reached: ${message}`);
-    const told = `${name} refuses: ${message}`;
+    const told = `${name} returned an error: ${message}`;
     if (/^(WRONGPASS|NOAUTH)/.test(message)) return new LoginRefused(told);
     return new LockstepError(passing.test(message) ? 'unavailable' : 'failed-precondition', told);
   }
 }
 
-/** It starts, is busy with a script, is out of memory, follows another server, or has lost its own. */
+/** Transient Redis errors: loading, busy script, out of memory, read-only replica, or primary or cluster down. */
 const passing = /^(LOADING|BUSY|OOM|READONLY|MASTERDOWN|CLUSTERDOWN|TRYAGAIN)\b/;

@@ -24,19 +24,19 @@ export function findStaticRole(state: Points, name: string): Found<StaticRole> |
   return value === undefined ? undefined : { role: parseStaticRole(value), unchanged };
 }
 
-/** For who wants a credential: in Vault's words. */
+/** Returns the role for a credential request, or throws `invalid-input` with Vault's message. */
 export function requireKnown<R>(found: Found<R> | undefined, name: string): Found<R> {
   if (found !== undefined) return found;
   throw new LockstepError('invalid-input', `unknown role: ${name}`);
 }
 
-/** For who reads a role: a 404 without a word, as in Vault. */
+/** Returns the role, or throws `not-found` with an empty message, as Vault does. */
 export function requireThere<R>(found: Found<R> | undefined): Found<R> {
   if (found !== undefined) return found;
   throw new LockstepError('not-found', '');
 }
 
-/** `creds/x` and `static-creds/x` are never two different things. */
+/** Throws `invalid-input` if the name is taken. A dynamic and a static role cannot share a name. */
 export function requireOtherName(taken: Found<unknown> | undefined): void {
   if (taken !== undefined) throw new LockstepError('invalid-input', 'Role and Static Role names must be unique');
 }

@@ -18,32 +18,32 @@ export const credentialFields: {
   readonly credential_config: FieldSpec<{ readonly [name: string]: string } | undefined>;
 } = {
   credential_type: textField({
-    description: 'password, rsa_private_key or client_certificate; a password unless told',
+    description: 'Credential type: password (default), rsa_private_key or client_certificate',
   }),
   credential_config: mapField({
     description:
-      'How they are drawn: password_policy; key_bits and format; ca_cert, ca_private_key, common_name_template, key_type, key_bits and signature_bits',
+      'Settings for the credential type: password_policy; key_bits and format; or ca_cert, ca_private_key, common_name_template, key_type, key_bits and signature_bits',
   }),
 };
 
 const roleFields = {
   name: nameField,
-  db_name: textField({ description: 'The connection that accounts are made through', max: nameLengthMax }),
-  creation_statements: statementsField('What makes an account, with {{name}}, {{password}} and {{expiration}}'),
-  revocation_statements: statementsField('What drops an account, in place of the default'),
-  rollback_statements: statementsField('What undoes a creation that failed half-way'),
-  renew_statements: statementsField('What gives an account a longer time, in place of the default'),
-  default_ttl: durationField({ description: "How long an account lives; 0 is the mount's default" }),
-  max_ttl: durationField({ description: "How long at most, renewals included; 0 is the mount's largest" }),
+  db_name: textField({ description: 'Name of the database connection', max: nameLengthMax }),
+  creation_statements: statementsField('Statements that create an account, with {{name}}, {{password}} and {{expiration}} placeholders'),
+  revocation_statements: statementsField('Custom statements that drop an account'),
+  rollback_statements: statementsField('Statements that roll back a failed creation'),
+  renew_statements: statementsField('Custom statements that extend an account\'s expiry'),
+  default_ttl: durationField({ description: 'Default lease TTL; 0 uses the mount\'s default' }),
+  max_ttl: durationField({ description: 'Maximum lease TTL, including renewals; 0 uses the mount\'s maximum' }),
   ...credentialFields,
 };
 
 // biome-ignore format: a table, one row for each route
 export const roleRoutes: readonly Route<DatabaseFact>[] = [
-  route({ operation: 'list', path: 'roles', summary: 'names of the roles', fields: listPageFields, handle: async (call, page) => ({ reply: { data: { keys: await listNames(call, rolePrefix, page) } } }) }),
-  route({ operation: 'write', path: 'roles/:name', summary: 'make or change a role', fields: roleFields, exists: (call, fields) => findRole(call.state, fields.name) !== undefined, handle: writeRole }),
-  route({ operation: 'read', path: 'roles/:name', summary: 'read a role', fields: named, handle: readRole }),
-  route({ operation: 'delete', path: 'roles/:name', summary: 'delete a role; accounts that it made live until their leases end', fields: named, handle: deleteRole }),
+  route({ operation: 'list', path: 'roles', summary: 'List roles', fields: listPageFields, handle: async (call, page) => ({ reply: { data: { keys: await listNames(call, rolePrefix, page) } } }) }),
+  route({ operation: 'write', path: 'roles/:name', summary: 'Create or update a role', fields: roleFields, exists: (call, fields) => findRole(call.state, fields.name) !== undefined, handle: writeRole }),
+  route({ operation: 'read', path: 'roles/:name', summary: 'Read a role', fields: named, handle: readRole }),
+  route({ operation: 'delete', path: 'roles/:name', summary: 'Delete a role; its accounts remain until their leases end', fields: named, handle: deleteRole }),
 ];
 
 function writeRole(call: Call, fields: FieldValues<typeof roleFields>): Decision<DatabaseFact> {

@@ -12,12 +12,12 @@ test.each([
   [{ rotation_schedule: '0 0 * * *', rotation_window: 3599 }, /must be 3600 seconds or more/],
   [{ rotation_schedule: 'at noon' }, /could not parse rotation_schedule/],
   [{ rotation_schedule: '0 0 0 * * *' }, /five fields/],
-  [{ rotation_schedule: '0 0 31 2 *' }, /never comes/],
-])('%o is refused', (given, why) => {
+  [{ rotation_schedule: '0 0 31 2 *' }, /never matches/],
+])('rejects %o', (given, why) => {
   expect(() => changedPlan(noPlan, { ...nothing, ...given })).toThrow(why);
 });
 
-test('a period counts from the last change, a schedule is kept in UTC', () => {
+test('counts a period from the last rotation and evaluates a schedule in UTC', () => {
   const hourly = changedPlan(noPlan, { ...nothing, rotation_period: 3600 });
   expect(nextRotationMs(hourly, at)).toBe(at + 3_600_000);
   const saturdays = changedPlan(hourly, { ...nothing, rotation_schedule: '0 3 * * SAT' });
@@ -26,7 +26,7 @@ test('a period counts from the last change, a schedule is kept in UTC', () => {
   expect(changedPlan(saturdays, nothing)).toEqual(saturdays);
 });
 
-test('who has missed the window waits for the next time', () => {
+test('allows rotation only within the window', () => {
   const plan = changedPlan(noPlan, { ...nothing, rotation_schedule: '0 3 * * *', rotation_window: 3600 });
   expect(isInWindow(plan, at, at + 3_600_000)).toBe(true);
   expect(isInWindow(plan, at, at + 3_600_001)).toBe(false);

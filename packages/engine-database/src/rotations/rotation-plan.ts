@@ -10,20 +10,23 @@ export const planFields: {
   readonly rotation_schedule: FieldSpec<string | undefined>;
   readonly rotation_window: FieldSpec<number | undefined>;
 } = {
-  rotation_period: durationField({ description: 'How long a password is good; 5 seconds or more' }),
+  rotation_period: durationField({ description: 'Interval between rotations; at least 5 seconds' }),
   rotation_schedule: textField({
-    description: 'In place of a period: when it changes, as cron has it, in UTC: "0 3 * * SAT"',
+    description: 'Cron schedule in UTC, such as "0 3 * * SAT"; an alternative to rotation_period',
     max: 200,
   }),
   rotation_window: durationField({
     description:
-      'How long after its scheduled time a password may still be changed; then not before the next. An hour or more',
+      'Time after the scheduled start in which a rotation may run before it is skipped; at least 1 hour',
   }),
 };
 
 export const noPlan: RotationPlan = { rotationPeriodSeconds: 0, rotationSchedule: '', rotationWindowSeconds: 0 };
 
-/** What is asked for, or else what was there; naming a period or a schedule takes the other's place. Refuses in Vault's words. */
+/**
+ * Applies request fields to a rotation plan. Setting a period clears the schedule, and vice versa. Throws
+ * `invalid-input` with Vault's messages.
+ */
 export function changedPlan(before: RotationPlan, fields: FieldValues<typeof planFields>): RotationPlan {
   const refuse = (why: string): never => {
     throw new LockstepError('invalid-input', why);
@@ -46,7 +49,7 @@ export function changedPlan(before: RotationPlan, fields: FieldValues<typeof pla
   if (rotationWindowSeconds > 0 && rotationWindowSeconds < rotationWindowSecondsMin)
     refuse(`rotation_window must be ${rotationWindowSecondsMin} seconds or more`);
   if (schedule !== '') requireSchedule(schedule);
-  // Not `before` itself, which is a whole record.
+  // Build a new object, because `before` may be a full connection or role record.
   const rotationPeriodSeconds = rotationSchedule === '' ? before.rotationPeriodSeconds : 0;
   return { rotationPeriodSeconds, rotationSchedule, rotationWindowSeconds };
 }
@@ -57,11 +60,11 @@ function requireSchedule(schedule: string): void {
   } catch (cause) {
     throw new LockstepError(
       'invalid-input',
-      `could not parse rotation_schedule "${schedule}": it must be five fields as cron has them`,
+      `could not parse rotation_schedule "${schedule}": it must be a cron expression with five fields`,
       { cause },
     );
   }
-  throw new LockstepError('invalid-input', `rotation_schedule "${schedule}" never comes`);
+  throw new LockstepError('invalid-input', `rotation_schedule "${schedule}" never matches a date`);
 }
 
 function cron(schedule: string): Cron {
@@ -80,18 +83,18 @@ export function isSamePlan(one: RotationPlan, other: RotationPlan): boolean {
   );
 }
 
-/** The first time after `afterMs`; 0 is never. */
+/** Returns the first rotation time after `afterMs`, or 0 if there is none. */
 export function nextRotationMs(plan: RotationPlan, afterMs: number): number {
   if (plan.rotationSchedule !== '') return cron(plan.rotationSchedule).nextRun(new Date(afterMs))?.getTime() ?? 0;
   return plan.rotationPeriodSeconds > 0 ? afterMs + plan.rotationPeriodSeconds * 1_000 : 0;
 }
 
-/** A password that was to change at `dueMs` may change now. */
+/** Returns whether a rotation scheduled for `dueMs` may still run at `nowMs`. */
 export function isInWindow(plan: RotationPlan, dueMs: number, nowMs: number): boolean {
   return plan.rotationWindowSeconds === 0 || nowMs <= dueMs + plan.rotationWindowSeconds * 1_000;
 }
 
-/** As Vault shows it. */
+/** Formats a rotation plan as Vault's response fields. */
 export function planReply(plan: RotationPlan): JsonObject {
   if (plan.rotationSchedule === '') return { rotation_period: plan.rotationPeriodSeconds };
   const window = plan.rotationWindowSeconds === 0 ? {} : { rotation_window: plan.rotationWindowSeconds };

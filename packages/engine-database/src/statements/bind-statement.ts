@@ -1,14 +1,14 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { type Dialect, type Piece, piecesOf } from './pieces.ts';
 
-/** By the name that stands between the braces. */
+/** Values for statement placeholders, keyed by placeholder name. */
 export interface StatementValues {
   readonly [name: string]: string;
 }
 
 /**
- * Puts values where `{{name}}` stands, each escaped for its place: in a text, in a quoted name, or bare, where it gets the quotes that it
- * needs. So no value can end its quotes and become a statement. Unknown names stay as they are.
+ * Substitutes placeholders such as `{{name}}`. To prevent SQL injection, each value is escaped for the enclosing string
+ * or identifier, or quoted if the placeholder is unquoted. Unknown placeholders are left unchanged.
  */
 export function bindStatement(statement: string, values: StatementValues, dialect: Dialect): string {
   return piecesOf(statement, dialect)
@@ -22,7 +22,7 @@ export function bindStatement(statement: string, values: StatementValues, dialec
 }
 
 const placeholder = /\{\{\s*(\w+)\s*\}\}/g;
-/** Names accounts, and so is quoted as a name where it stands bare. */
+/** Placeholders that are quoted as identifiers, not strings, if they appear unquoted. */
 const namesAccounts: ReadonlySet<string> = new Set(['name', 'username']);
 
 interface Placed {
@@ -42,18 +42,18 @@ function inPlace(piece: Piece, { name, value, dialect }: Placed): string {
     case 'comment':
       return '';
     case 'body':
-      // What is in there is quoted anew when the block runs, in ways that can't be told from here.
+      // The block is parsed again when it runs, so the correct escaping is unknown. Allow only safe characters.
       if (/^[\w.@:+ -]*$/.test(value)) return value;
       throw new LockstepError(
         'failed-precondition',
-        `the value of {{${name}}} has characters that can't be put into a block between dollar signs`,
+        `the value of {{${name}}} has characters that are not allowed in a dollar-quoted block`,
       );
     default:
       return piece satisfies never;
   }
 }
 
-/** Escapes `mark` by itself, as every quote may be, and a backslash where it escapes. */
+/** Escapes a quote or backslash character by doubling it. */
 function doubled(value: string, mark: string): string {
   return value.replaceAll(mark, mark + mark);
 }
@@ -62,13 +62,13 @@ export function quoteText(value: string, dialect: Dialect): string {
   return `'${doubled(dialect === 'mysql' ? doubled(value, '\\') : value, "'")}'`;
 }
 
-/** An identifier, or in MySQL the name of an account. */
+/** Quotes an identifier or a MySQL account name. */
 export function quoteName(value: string, dialect: Dialect): string {
   const quote = dialect === 'mysql' ? '`' : '"';
   return quote + doubled(value, quote) + quote;
 }
 
-/** The statements of a text, which semicolons part; those within quotes, blocks and comments don't. */
+/** Splits SQL at semicolons outside quotes, dollar-quoted blocks and comments. */
 export function splitStatements(text: string, dialect: Dialect): readonly string[] {
   const statements = [''];
   for (const piece of piecesOf(text, dialect)) {

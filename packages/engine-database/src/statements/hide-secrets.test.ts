@@ -12,16 +12,16 @@ test.each<[string, Dialect]>([
   ["PASSWORD '{{password}}'", 'postgresql'],
   ["PASSWORD E'{{password}}'", 'postgresql'],
   ['x "{{password}}"', 'postgresql'],
-])('nothing is seen of a password with quotes in %s of %s', (statement, dialect) => {
+])('masks a password with quotes in %s (%s)', (statement, dialect) => {
   const bound = bindStatement(statement, { password }, dialect);
   expect(hideSecrets(bound, [password])).toBe(
     statement.replace(/(?<=BY ){{password}}/, "'{{password}}'").replace('{{password}}', '[secret]'),
   );
-  // Servers repeat the beginning of what they can't read.
+  // Servers quote a truncated statement in syntax errors.
   expect(hideSecrets(bound.slice(0, -4), [password])).toMatch(/\[secret\]$/);
 });
 
-test('a secret whose forms begin alike is masked as a whole', () => {
+test('fully masks a secret whose escaped forms share a prefix', () => {
   const verifier = 'SCRAM-SHA-256$4096:salt==$stored=:server=';
   expect(hideSecrets(`PASSWORD '${verifier}'`, [verifier])).toBe("PASSWORD '[secret]'");
 });

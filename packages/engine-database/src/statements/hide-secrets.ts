@@ -3,7 +3,7 @@ import { escapedForms } from '@lockstep/contract/redact';
 /** Masks generated passwords and their prefixes, because databases quote truncated statements. For stored secrets, use `redact`. */
 export function hideSecrets(message: string, secrets: readonly string[]): string {
   const beginnings = new Set(secrets.flatMap(escapedForms).flatMap(beginningsOf));
-  // The longest first, whichever form it is of: a shorter one would leave the rest.
+  // Replace longer prefixes first. A shorter match would leave the rest of the secret visible.
   return [...beginnings]
     .toSorted((one, other) => other.length - one.length)
     .reduce((text, beginning) => text.replaceAll(beginning, '[secret]'), message);
@@ -16,5 +16,5 @@ function beginningsOf(secret: string): readonly string[] {
     : Array.from({ length: secret.length - telling + 1 }, (_, at) => secret.slice(0, telling + at));
 }
 
-/** Characters of a beginning that would help to guess the rest. */
+/** Length of the shortest prefix that is masked because it would help to guess the secret. */
 const tellingLength = 4;

@@ -1,12 +1,15 @@
 export type Dialect = 'postgresql' | 'mysql';
 
-/** A stretch of SQL in which quotes mean one thing. */
+/** A span of SQL with one quoting context: unquoted, comment, dollar-quoted body, string literal or identifier. */
 export type Piece =
   | { readonly kind: 'bare' | 'comment' | 'body'; readonly text: string }
   | { readonly kind: 'text'; readonly text: string; readonly quote: string; readonly hasEscapes: boolean }
   | { readonly kind: 'name'; readonly text: string; readonly quote: string };
 
-/** Takes SQL apart, once through, whatever it holds. What isn't closed reaches to the end. The pieces together are the text. */
+/**
+ * Splits SQL into segments in one pass. An unterminated segment extends to the end, and the segments concatenate to the
+ * input.
+ */
 export function piecesOf(sql: string, dialect: Dialect): readonly Piece[] {
   const pieces: Piece[] = [];
   let bareFrom = 0;
@@ -35,7 +38,7 @@ function quotedAt(sql: string, at: number, dialect: Dialect): Piece | undefined 
   };
   switch (first) {
     case "'": {
-      // E'…' has escapes with backslashes in PostgreSQL; every text has them in MySQL.
+      // Backslash escapes apply to E'…' strings in PostgreSQL and to all strings in MySQL.
       const hasEscapes = isMysql || /(?:^|\W)[eE]$/.test(sql.slice(Math.max(0, at - 2), at));
       return textPiece(sql, at, { quote: "'", hasEscapes });
     }
@@ -44,7 +47,7 @@ function quotedAt(sql: string, at: number, dialect: Dialect): Piece | undefined 
     case '`':
       return isMysql ? namePiece(sql, at, '`') : undefined;
     case '-': {
-      // In MySQL a space must follow: 1--1 is a subtraction.
+      // In MySQL, `--` starts a comment only before whitespace: 1--1 is a subtraction.
       const isComment = sql[at + 1] === '-' && (!isMysql || /^\s?$/.test(sql.slice(at + 2, at + 3)));
       return isComment ? { kind: 'comment', text: upTo('\n', at) } : undefined;
     }
@@ -74,7 +77,7 @@ function namePiece(sql: string, at: number, quote: string): Piece {
   return { kind: 'name', text: quotedText(sql, at, { quote, hasEscapes: false }), quote };
 }
 
-/** From the opening quote to the closing one; a doubled quote is one that stands within. */
+/** Returns the text from the opening quote through the closing quote. A doubled quote is an escape. */
 function quotedText(sql: string, at: number, of: Quoting): string {
   let end = at + 1;
   while (end < sql.length) {

@@ -1,6 +1,6 @@
-/** A connection that belongs to one piece of work, while that lasts. */
+/** A SQL connection reserved for the duration of one operation. */
 export interface SqlSession {
-  /** The rows that come back; of several statements at once none do. */
+  /** Runs a query and returns its rows. A query with multiple statements returns none. */
   readonly query: (
     text: string,
     values?: readonly (string | number)[],

@@ -4,7 +4,7 @@ import { statementLengthMax, statementsMax } from '../limits.ts';
 
 const statement = textField({ description: '', default: '', max: statementLengthMax });
 
-/** One text or a list of them; not parted at commas, which statements have within. */
+/** Declares a field that accepts one statement or a list. Strings are not split at commas, which SQL contains. */
 export function statementsField(description: string): FieldSpec<readonly string[] | undefined> {
   return {
     type: 'list',

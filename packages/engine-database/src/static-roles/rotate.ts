@@ -10,7 +10,10 @@ import type { DatabaseFact, StaticCredential, StaticRole } from '../facts.genera
 import { isInWindow, nextRotationMs } from '../rotations/rotation-plan.ts';
 import { findStaticRole } from '../roles/find-role.ts';
 
-/** The credential that comes next: it is recorded before the database is told, so that after a crash it is still known. */
+/**
+ * Generates a static role's next credential. Record it before setting it on the database, so that a crash cannot lose
+ * it.
+ */
 export async function drawNext(call: Call, role: Omit<StaticRole, 'next'>): Promise<StaticCredential> {
   const { connection } = requireAllowed(call, role);
   const { credentialType, credentialConfig: settings } = role;
@@ -26,12 +29,12 @@ export async function drawNext(call: Call, role: Omit<StaticRole, 'next'>): Prom
   };
 }
 
-/** Where two accounts take turns, the one that rests: who has the other's password goes on with it. */
+/** Returns the account to rotate. With two accounts this is the inactive one, so current clients keep working. */
 function nextUsername({ username, secondUsername, current }: Omit<StaticRole, 'next'>): string {
   return secondUsername !== '' && current?.username === username ? secondUsername : username;
 }
 
-/** Its time has come, or somebody began and didn't finish. */
+/** Starts a static role's scheduled rotation, or resumes an unfinished one. */
 export async function rotateDue(call: Call, name: string): Promise<Decision<DatabaseFact>> {
   const role = findStaticRole(call.state, name)?.role;
   if (role === undefined || (role.next === undefined && role.rotateAtMs > call.now)) return { reply: {} };
@@ -40,7 +43,7 @@ export async function rotateDue(call: Call, name: string): Promise<Decision<Data
   return { facts: [{ type: 'staticRotationPostponed', role: name, rotateAtMs }], reply: {} };
 }
 
-/** Begins a rotation, or goes on with the one that was begun. */
+/** Starts a rotation, or resumes the one in progress. */
 export async function rotate(call: Call, name: string): Promise<Decision<DatabaseFact>> {
   const found = findStaticRole(call.state, name);
   if (found === undefined) return { reply: {} };
@@ -55,7 +58,7 @@ export async function rotate(call: Call, name: string): Promise<Decision<Databas
   };
 }
 
-/** Sets the credential that was drawn, whether or not the database has it already, and tries it. */
+/** Sets the pending credential on the database and verifies it. Safe to repeat. */
 export async function finishRotation(call: Call, name: string): Promise<Decision<DatabaseFact>> {
   const role = findStaticRole(call.state, name)?.role;
   const next = role?.next;
@@ -69,7 +72,7 @@ export async function finishRotation(call: Call, name: string): Promise<Decision
     if (credential.type === 'password' && (await isRefused(database, { username, password }, call.signal)))
       throw new LockstepError(
         'failed-precondition',
-        `the database took a new password for "${username}", and refuses it`,
+        `the database accepted a new password for "${username}", but rejects logins with it`,
       );
   });
   const rotateAtMs = nextRotationMs(role, call.now);
@@ -82,7 +85,10 @@ export async function finishRotation(call: Call, name: string): Promise<Decision
   };
 }
 
-/** Some accounts may log in from certain machines only: then it can't be told from here, and the database's word must do. */
+/**
+ * Returns whether the login is definitely rejected. Returns false if it cannot be tested, as for an account restricted
+ * to other hosts.
+ */
 async function isRefused(
   database: Database,
   account: Parameters<Database['canLogIn']>[0],

@@ -23,24 +23,24 @@ const named = { name: nameField };
 
 const staticRoleFields = {
   name: nameField,
-  db_name: textField({ description: 'The connection that the account is changed through', max: nameLengthMax }),
-  username: textField({ description: 'The account, which is there already; stays as it is' }),
+  db_name: textField({ description: 'Name of the database connection', max: nameLengthMax }),
+  username: textField({ description: 'Name of an existing database account; cannot be changed later' }),
   second_username: textField({
-    description: 'Another account: the two take turns, so that a password works until the next but one rotation',
+    description: 'Second account; rotations alternate between the two, so each password survives one rotation',
   }),
   ...planFields,
-  rotation_statements: statementsField('What changes the password, in place of the default'),
+  rotation_statements: statementsField('Custom statements that rotate the password'),
   ...credentialFields,
 };
 
 // biome-ignore format: a table, one row for each route
 export const staticRoleRoutes: readonly Route<DatabaseFact>[] = [
-  route({ operation: 'list', path: 'static-roles', summary: 'names of the static roles', fields: listPageFields, handle: async (call, page) => ({ reply: { data: { keys: await listNames(call, staticRolePrefix, page) } } }) }),
-  route({ operation: 'write', path: 'static-roles/:name', summary: "take over an account's password, which changes at once, or change how it is kept", fields: staticRoleFields, exists: (call, fields) => findStaticRole(call.state, fields.name) !== undefined, handle: writeStaticRole }),
-  route({ operation: 'read', path: 'static-roles/:name', summary: 'read a static role', fields: named, handle: readStaticRole }),
-  route({ operation: 'delete', path: 'static-roles/:name', summary: 'leave the account alone from now on, with the password that it has', fields: named, handle: deleteStaticRole }),
-  route({ operation: 'read', path: 'static-creds/:name', summary: "the account's present password", fields: named, handle: readCredential }),
-  route({ operation: 'write', path: 'rotate-role/:name', summary: 'change the password now', fields: named, handle: rotateNow }),
+  route({ operation: 'list', path: 'static-roles', summary: 'List static roles', fields: listPageFields, handle: async (call, page) => ({ reply: { data: { keys: await listNames(call, staticRolePrefix, page) } } }) }),
+  route({ operation: 'write', path: 'static-roles/:name', summary: 'Create or update a static role; creation rotates the password immediately', fields: staticRoleFields, exists: (call, fields) => findStaticRole(call.state, fields.name) !== undefined, handle: writeStaticRole }),
+  route({ operation: 'read', path: 'static-roles/:name', summary: 'Read a static role', fields: named, handle: readStaticRole }),
+  route({ operation: 'delete', path: 'static-roles/:name', summary: 'Delete a static role, leaving the account and its password unchanged', fields: named, handle: deleteStaticRole }),
+  route({ operation: 'read', path: 'static-creds/:name', summary: 'Read a static role\'s current credentials', fields: named, handle: readCredential }),
+  route({ operation: 'write', path: 'rotate-role/:name', summary: 'Rotate a static role\'s credentials', fields: named, handle: rotateNow }),
 ];
 
 async function writeStaticRole(
@@ -56,7 +56,7 @@ async function writeStaticRole(
   if ([role.username, role.secondUsername].includes(textDetail(JSON.parse(connection.details), 'username')))
     throw new LockstepError(
       'invalid-input',
-      `"${role.username}" is the administrator of "${connection.name}": database/rotate-root changes its password`,
+      `"${role.username}" is the administrator of "${connection.name}": use database/rotate-root to rotate its password`,
     );
   if (found !== undefined && before !== undefined) {
     const rotateAtMs = nextRotationMs(role, before.current?.sinceMs ?? call.now);
@@ -73,7 +73,8 @@ async function writeStaticRole(
         return await finishRotation(during, name);
       } catch (error) {
         if (!(error instanceof LockstepError)) throw error;
-        // Nobody was told of the role. The account may have got the password, and there is no other that is known.
+        // Delete the role, whose creation was never acknowledged. The password may have changed, but the old one is
+        // unknown and cannot be restored.
         const refusal = new LockstepError(error.code, `error setting credentials: ${error.message}`);
         return { facts: [{ type: 'staticRoleDeleted', name }], refusal, reply: {} };
       }
@@ -81,7 +82,7 @@ async function writeStaticRole(
   };
 }
 
-/** In Vault's words, and in its order. */
+/** Validates a static role's fields, with Vault's messages and order of checks. */
 function checkedRole(
   fields: FieldValues<typeof staticRoleFields>,
   before: StaticRole | undefined,
@@ -94,14 +95,14 @@ function checkedRole(
     (fields.username || before?.username) ?? refuse('username is a required field to create a static account');
   if (before !== undefined && username !== before.username) refuse('cannot update static account username');
   const secondUsername = fields.second_username ?? before?.secondUsername ?? '';
-  if (secondUsername === username) refuse('second_username must be another account than username');
+  if (secondUsername === username) refuse('second_username must differ from username');
   const plan = changedPlan(before ?? noPlan, fields);
   if (!isPlanned(plan))
     refuse('one of rotation_schedule or rotation_period must be provided to create a static account');
   const type = fields.credential_type ?? before?.credentialType ?? 'password';
   if (before !== undefined && type !== before.credentialType)
     refuse('cannot update the credential_type of a static role');
-  if (type === 'client_certificate') refuse('a static role has a password or an RSA key');
+  if (type === 'client_certificate') refuse('static roles support only password and rsa_private_key credentials');
   const given = fields.credential_config;
   return {
     name: fields.name,

@@ -5,7 +5,7 @@ import { renderTemplate } from './render.ts';
 
 const world = {
   fields: { DisplayName: 'token-alice', RoleName: 'reporting' },
-  draw: (length: number) => drawName(randomBytes, length),
+  randomString: (length: number) => drawName(randomBytes, length),
   nowMs: Date.UTC(2026, 1, 3, 16, 5, 6, 789),
 };
 
@@ -22,11 +22,11 @@ test.each([
   ['{{timestamp "Mon Jan 02 03:04PM"}}', 'Tue Feb 03 04:05PM'],
   ['{{ "abc" | sha256 | truncate 8 }}{{ base64 "ab" }}', 'ba7816bfYWI='],
   ['{{ "abcdefghijkl" | truncate_sha256 10 }}', 'ab3615b840'],
-])('%s comes to %s', (template, text) => {
+])('renders %s as %s', (template, text) => {
   expect(renderTemplate(template, world)).toBe(text);
 });
 
-test('what is random is as long as asked, and another each time', () => {
+test('generates distinct random strings of the requested length', () => {
   const drawn = [1, 2].map(() => renderTemplate('{{random 20}}', world));
   expect(drawn[0]).toMatch(/^[A-Za-z0-9]{20}$/);
   expect(drawn[0]).not.toBe(drawn[1]);
@@ -43,10 +43,10 @@ test.each([
   ['{{ random -1 }}', 'not a valid length'],
   ['{{ truncate 3 }}', 'takes 2 arguments'],
   ['{{ printf "%s" }}', 'fewer values'],
-  ['{{ | random 3 }}', 'must stand before'],
-  [`{{ "x" ${'| replace "x" "xxxxxxxxxxxxxxxx"'.repeat(25)} }}`, 'replace comes to more than 1024 characters'],
-  ['{{ (random 3 }}', 'closes nothing'],
+  ['{{ | random 3 }}', 'expected a value before'],
+  [`{{ "x" ${'| replace "x" "xxxxxxxxxxxxxxxx"'.repeat(25)} }}`, 'replace produced more than 1024 characters'],
+  ['{{ (random 3 }}', 'unmatched'],
   [`{{ ${'('.repeat(100)}`, 'parentheses'],
-])('%s is refused', (template, why) => {
+])('rejects %s', (template, why) => {
   expect(() => renderTemplate(template, world)).toThrow(why);
 });

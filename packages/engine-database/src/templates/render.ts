@@ -2,15 +2,15 @@ import { createHash, randomUUID } from 'node:crypto';
 import { templateRandomMax, templateTextMax } from '../limits.ts';
 import { parseTemplate, type Pipeline, refuse, type Stage, type Term } from './template.ts';
 
-/** What a template's functions and fields stand for. */
+/** The field values, randomness and time available to a template. */
 export interface TemplateWorld {
   readonly fields: { readonly [name: string]: string };
-  /** Letters and digits. */
+  /** Generates a random alphanumeric string. */
   readonly draw: (length: number) => string;
   readonly nowMs: number;
 }
 
-/** The text that a template comes to, with the functions that Vault has in them. */
+/** Renders a username template with Vault's template functions. */
 export function renderTemplate(text: string, world: TemplateWorld): string {
   return parseTemplate(text)
     .map((part) => (typeof part === 'string' ? part : String(pipelineValue(part, world))))
@@ -55,7 +55,7 @@ function termValue(term: Term, world: TemplateWorld): Value {
 
 type TemplateFunction = (values: readonly Value[], world: TemplateWorld) => Value;
 
-/** With how many arguments; undefined is any number. */
+/** Template functions with their argument counts. Undefined means variadic. */
 const functions: { readonly [name: string]: readonly [count: number | undefined, TemplateFunction] } = {
   random: [1, ([length], { draw }) => draw(lengthOf(length, templateRandomMax))],
   truncate: [2, ([length, text]) => String(text).slice(0, lengthOf(length))],
@@ -79,7 +79,7 @@ function call(name: string, values: readonly Value[], world: TemplateWorld): Val
   if (count === undefined ? values.length === 0 : values.length !== count)
     return refuse(`${name} takes ${count ?? 'at least 1'} arguments, and got ${values.length}`);
   const value = run(values, world);
-  if (String(value).length > templateTextMax) return refuse(`${name} comes to more than ${templateTextMax} characters`);
+  if (String(value).length > templateTextMax) return refuse(`${name} produced more than ${templateTextMax} characters`);
   return value;
 }
 
@@ -92,7 +92,7 @@ function sha256(text: string): string {
   return createHash('sha256').update(text).digest('hex');
 }
 
-/** What is cut off still makes a difference: the last eight characters are of its hash. */
+/** Truncates text to `length`, ending in eight hex digits of the removed part's hash to keep results distinct. */
 function truncatedWithHash(text: string, length: number): string {
   if (length < 9) return refuse('truncate_sha256 needs a length of 9 or more');
   if (text.length <= length) return text;
@@ -111,7 +111,7 @@ function formatted(format: string, values: readonly Value[]): string {
   return next === values.length ? text : refuse('printf has more values than its format');
 }
 
-/** Go writes a layout as one certain moment would look in it: Monday, 2 January 2006, 15:04:05. */
+/** Formats a date in UTC using a Go layout, whose reference time is Monday, 2 January 2006, 15:04:05. */
 function goTime(layout: string, at: Date): string {
   const two = (value: number): string => String(value).padStart(2, '0');
   const [weekday, month] = [

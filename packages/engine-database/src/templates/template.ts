@@ -1,7 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { templateDepthMax } from '../limits.ts';
 
-/** A text with `{{ … }}` in it, in the part of Go's template language that Vault's user name templates use. */
+/** A parsed template, in the subset of Go's template language that Vault's username templates use. */
 export type Template = readonly (string | Pipeline)[];
 
 /** Each stage's result is the last argument of the next. */
@@ -11,12 +11,14 @@ export type Stage = readonly Term[];
 export type Term =
   | { readonly kind: 'text'; readonly text: string }
   | { readonly kind: 'number'; readonly number: number }
-  /** `.RoleName` */
+  /** A field reference, such as `.RoleName`. */
   | { readonly kind: 'field'; readonly name: string }
   | { readonly kind: 'function'; readonly name: string }
   | { readonly kind: 'pipeline'; readonly pipeline: Pipeline };
 
-/** Refuses what it doesn't know with `invalid-input`: conditions, loops and variables have no use in a name. */
+/**
+ * Parses a template. Throws `invalid-input` for unsupported syntax; usernames need no conditions, loops or variables.
+ */
 export function parseTemplate(text: string): Template {
   const parts: (string | Pipeline)[] = [];
   let at = 0;
@@ -67,17 +69,17 @@ function unescaped(quoted: string): string {
 }
 
 function pipelineOf(tokens: Tokens, end: '}}' | ')', depth: number): Pipeline {
-  if (depth > templateDepthMax) return refuse('too many parentheses within each other');
+  if (depth > templateDepthMax) return refuse('parentheses are nested too deeply');
   const stages: Term[][] = [[]];
   for (;;) {
     const next = tokens.next();
     const stage = stages.at(-1) ?? [];
     if (!('mark' in next)) stage.push(next);
     else if (next.mark === '(') stage.push({ kind: 'pipeline', pipeline: pipelineOf(tokens, ')', depth + 1) });
-    else if (stage.length === 0) refuse(`a value must stand before "${next.mark}"`);
+    else if (stage.length === 0) refuse(`expected a value before "${next.mark}"`);
     else if (next.mark === '|') stages.push([]);
     else if (next.mark === end) return stages;
-    else refuse(`"${next.mark}" closes nothing`);
+    else refuse(`unmatched "${next.mark}"`);
   }
 }
 

@@ -1,7 +1,7 @@
 import type { RealDatabase } from './real-databases.fixture.ts';
 import type { Fault } from './wire.fixture.ts';
 
-/** Makes the fault of one request, which `giveUp` ends. */
+/** Creates the fault to inject into one request. `controller` aborts that request. */
 export type Disturbance = (of: {
   readonly server: RealDatabase;
   readonly giveUp: AbortController;
@@ -13,16 +13,16 @@ const breaks: Fault['run'] = async (_, cut) => {
 };
 
 export const disturbances: { readonly [what: string]: Disturbance } = {
-  'the connection breaks before the question arrives': () => ({ when: 'asked', run: breaks }),
-  'the connection breaks before the answer arrives': () => ({ when: 'answered', run: breaks }),
-  'the request ends': ({ giveUp }) => ({
+  'the connection breaks before the query arrives': () => ({ when: 'asked', run: breaks }),
+  'the connection breaks before the response arrives': () => ({ when: 'answered', run: breaks }),
+  'the request is aborted': ({ giveUp }) => ({
     when: 'asked',
     run: async (piece) => {
       giveUp.abort();
       return piece;
     },
   }),
-  'the database halts, and goes on when the request has ended': ({ server, giveUp }) => ({
+  'the database freezes until the request is aborted': ({ server, giveUp }) => ({
     when: 'asked',
     run: async (piece) => {
       server.process.pause();
@@ -30,7 +30,7 @@ export const disturbances: { readonly [what: string]: Disturbance } = {
       return piece;
     },
   }),
-  'the database dies before it answers': ({ server }) => ({
+  'the database crashes before responding': ({ server }) => ({
     when: 'answered',
     run: async (piece, cut) => {
       await server.crash();

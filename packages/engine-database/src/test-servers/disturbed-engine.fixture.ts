@@ -8,30 +8,32 @@ import type { Disturbance } from './disturbances.fixture.ts';
 import type { RealDatabase } from './real-databases.fixture.ts';
 import { Wire } from './wire.fixture.ts';
 
-/** Something that a request changes in the database; answers what its caller gets. */
+/** An engine operation that modifies the database. Returns the client's response. */
 export type Change = (engine: TriedEngine, lease: TriedLease) => Promise<Reply | undefined>;
 
-/** Far more than any request needs here. */
+/** Generous timeout for any request in these tests. */
 const deadlineMs = 60_000;
 
-/** An engine whose way to a real database is disturbed, and what its callers were told. */
+/**
+ * Runs an engine against a real database through a fault-injecting proxy, and tracks the credentials issued to clients.
+ */
 export class DisturbedEngine {
   readonly #server: RealDatabase;
   readonly #wire: Wire;
   readonly #engine: TriedEngine;
-  /** By lease: who was given an account that has not been taken back. */
+  /** Credentials issued to clients and not yet revoked, by lease ID. */
   readonly #given = new Map<string, Reply>();
-  /** What a new connection takes: all changes have these steps in common. */
+  /** Number of protocol steps needed to connect, which all operations share. */
   connectingSteps = 0;
   #signal: AbortSignal | undefined;
 
   static async start(server: RealDatabase): Promise<DisturbedEngine> {
     const one = new DisturbedEngine(server, await Wire.open(server.port));
-    // With one connection, one that is lost holds up everybody.
+    // With a pool of one, a leaked connection blocks every later request.
     const connection = { ...server.connection(one.#wire.port), allowed_roles: '*', max_open_connections: 1 };
     await one.#engine.request('write', 'config/db', connection);
     one.#wire.arm({ at: Number.POSITIVE_INFINITY, when: 'asked', run: async (piece) => piece });
-    // Logs in, and asks one question.
+    // Verifying the connection logs in and sends one query.
     await one.#engine.request('write', 'config/db');
     one.connectingSteps = one.#wire.asked - 1;
     one.#wire.disarm();
@@ -54,7 +56,7 @@ export class DisturbedEngine {
     await this.#wire.close();
   }
 
-  /** Disturbs one change at its `at`th step, connecting included; answers whether it has so many. */
+  /** Runs an operation with a fault at step `at`, counting connection steps. Returns whether that step was reached. */
   async disturb(change: Change, disturbance: Disturbance, at: number): Promise<boolean> {
     const lease = await this.#issue();
     await this.#engine.request('write', 'reset/db');
@@ -81,17 +83,17 @@ export class DisturbedEngine {
     return isMet;
   }
 
-  /** Does what a node does by itself: what nobody was given, or has returned, is taken back until that succeeds, and all that is due is done. */
+  /** Simulates a node's background work: revokes the leases that no client holds and runs all scheduled jobs. */
   async settle(): Promise<void> {
     await this.#engine.close();
-    // Then the server has done all that it had heard of.
+    // Once its sessions are closed, the server has processed everything that it received.
     await expect.poll(() => this.#server.sessions(), { timeout: deadlineMs }).toBe(0);
     for (const lease of this.#engine.leases()) if (!this.#given.has(lease.id)) await this.#engine.revoke(lease);
     this.#engine.advance(600_000);
     await this.#engine.runDue();
   }
 
-  /** The accounts are those that were given, and every password on record logs in. */
+  /** Asserts that exactly the issued accounts exist and that every stored password works. */
   async check(): Promise<void> {
     const fixed = await this.#engine.request('read', 'static-creds/fixed');
     const given = [...this.#given.values()].map(loginOf);
@@ -102,17 +104,17 @@ export class DisturbedEngine {
       expect(await direct.canLogIn(login, AbortSignal.timeout(deadlineMs)), login.username).toBe(true);
     await direct.close();
     expect((await this.#server.accounts()).toSorted()).toEqual(given.map(({ username }) => username).toSorted());
-    // Logs in as the administrator.
+    // Verify the administrator's login.
     await this.#engine.request('write', 'config/db');
   }
 
-  /** Gives back what was given, so that the next one begins anew. */
+  /** Revokes all leases to reset the state for the next case. */
   async clear(): Promise<void> {
     for (const lease of this.#engine.leases()) await this.#engine.revoke(lease);
     this.#given.clear();
   }
 
-  /** Nobody needs it any more, whatever becomes of the revocation. */
+  /** Marks a lease as released by its client, whether or not the revocation succeeds. */
   returned(lease: TriedLease): void {
     this.#given.delete(lease.id);
   }
@@ -130,6 +132,6 @@ export class DisturbedEngine {
 
 function loginOf({ data }: Reply): { readonly username: string; readonly password: Secret } {
   const { username, password } = data ?? {};
-  if (typeof username !== 'string' || typeof password !== 'string') throw new Error('no login was answered');
+  if (typeof username !== 'string' || typeof password !== 'string') throw new Error('the response contains no credentials');
   return { username, password: Secret.fromText(password) };
 }

@@ -4,10 +4,13 @@ import { Agent, createServer, request } from 'node:https';
 import { TLSSocket } from 'node:tls';
 import type { KeyWithCertificate, TrialAuthority } from './trial-authority.fixture.ts';
 
-/** A system without passwords, such as Snowflake: who logs in signs what it asks him to, or shows a certificate of its authority. */
+/**
+ * A fake passwordless system, like Snowflake. Clients log in by signing a challenge or presenting a certificate from
+ * its CA.
+ */
 export interface KeyedSystem {
   readonly address: string;
-  /** What proves each account: a public key as PEM, or a certificate's subject. */
+  /** Each account's PEM public key or certificate subject, by username. */
   readonly accounts: ReadonlyMap<string, string>;
   readonly logsInByKey: (username: string, privateKey: string) => Promise<boolean>;
   readonly logsInByCertificate: (login: KeyWithCertificate) => Promise<boolean>;
@@ -65,7 +68,7 @@ export async function startKeyedSystem(authority: TrialAuthority): Promise<Keyed
   };
 }
 
-/** For `oddProgram`: a plugin of Vault's protocol that makes accounts there. */
+/** Handler source for `buildFakePluginSource`: a Vault plugin that manages accounts on a `KeyAuthServer`. */
 export const keyedPluginMethods: string = `(() => {
   const messages = import(${JSON.stringify(import.meta.resolve('@lockstep/database-plugin/vault/messages'))});
   let config = '';

@@ -10,7 +10,7 @@ export interface RealMariadb {
   readonly port: number;
   readonly connectionUrl: string;
   readonly admin: { readonly username: string; readonly password: string };
-  /** As another administrator, whose password stays. */
+  /** Runs SQL as a second administrator, whose password is never rotated. */
   readonly query: (sql: string) => Promise<readonly { readonly [column: string]: unknown }[]>;
   readonly process: ServerProcess;
   readonly stop: () => Promise<void>;
@@ -18,11 +18,11 @@ export interface RealMariadb {
 
 const root = 'other_admin';
 
-/** Debian's server with a data directory of its own; undefined where it isn't installed. */
+/** Starts the system's MariaDB with a temporary data directory. Returns undefined if it is not installed. */
 export async function startMariadb(tls?: ServerTls): Promise<RealMariadb | undefined> {
   if (!isInstalled('mariadbd')) return undefined;
   const folder = mkdtempSync(join(tmpdir(), 'lockstep-mariadb-'));
-  // As root the server runs as another user, who must get to its folder.
+  // When started by root, the server switches to the `mysql` user, which needs access to this directory.
   chmodSync(folder, 0o777);
   const asUser = process.getuid?.() === 0 ? ['--user=mysql'] : [];
   const own = ['--no-defaults', `--datadir=${folder}/data`, ...asUser];

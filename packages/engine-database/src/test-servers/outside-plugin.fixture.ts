@@ -1,4 +1,5 @@
-// What a node knows the system by that the server's tests of leases begin. It greets before it asks for anything.
+// Plugin for the fake external system in the server's lease tests. Each operation sends a `greet` request, then a `do`
+// request.
 import { defineDatabasePlugin, type DatabasePlugin, type PluginConnection } from '@lockstep/database-plugin/define';
 
 export const plugin: DatabasePlugin = defineDatabasePlugin({

@@ -7,25 +7,25 @@ import { startPostgresql } from './postgresql.fixture.ts';
 import { startRedis } from './redis.fixture.ts';
 import type { ServerProcess } from './server-process.fixture.ts';
 
-/** A real server, as tests see it that hold for every kind of database. */
+/** Common interface to a real server, for tests that run against every database type. */
 export interface RealDatabase {
   readonly kind: DatabaseKind;
   readonly port: number;
-  /** What `config/…` gets, to reach it by way of `port`. */
+  /** Returns the `config/:name` fields for connecting through `port`. */
   readonly connection: (port: number) => { readonly [field: string]: unknown };
   readonly creationStatement: string;
-  /** Those that Lockstep has drawn the names of. */
+  /** Lists the accounts whose names Lockstep generated. */
   readonly accounts: () => Promise<readonly string[]>;
   readonly makeAccount: (name: string) => Promise<void>;
-  /** Connections of Lockstep's administrator. */
+  /** Counts the open sessions of Lockstep's administrator account. */
   readonly sessions: () => Promise<number>;
   readonly process: ServerProcess;
-  /** As `process.crash`, in the way that this server comes back from. */
+  /** Crashes and restarts the server, using a signal that it can recover from. */
   readonly crash: () => Promise<void>;
   readonly stop: () => Promise<void>;
 }
 
-/** By what they are called in names of tests; undefined where the server isn't installed. */
+/** Functions that start each server, by display name. They return undefined if the server is not installed. */
 export const realDatabases: { readonly [name: string]: () => Promise<RealDatabase | undefined> } = {
   PostgreSQL: async () => {
     const server = await startPostgresql();
@@ -47,7 +47,7 @@ export const realDatabases: { readonly [name: string]: () => Promise<RealDatabas
       },
       sessions: async () => (await query(`SELECT 1 FROM pg_stat_activity WHERE usename = 'lockstep'`)).length,
       process,
-      // Its children must not outlive it.
+      // Unlike SIGKILL, SIGQUIT also terminates PostgreSQL's child processes.
       crash: () => process.crash('SIGQUIT'),
       stop: server.stop,
     };

@@ -9,12 +9,15 @@ export interface RealRedis {
   readonly port: number;
   readonly admin: { readonly username: string; readonly password: string };
   readonly process: ServerProcess;
-  /** As another administrator, whose password stays. */
+  /** Runs a command as a second administrator, whose password is never rotated. */
   readonly command: (...words: readonly string[]) => Promise<unknown>;
   readonly stop: () => Promise<void>;
 }
 
-/** Debian's Redis or Valkey, with accounts in a file; undefined where neither is installed. With `tls`, callers need certificates. */
+/**
+ * Starts the system's Valkey or Redis with an ACL file. Returns undefined if neither is installed. With `tls`, clients
+ * need certificates.
+ */
 export async function startRedis(tls?: ServerTls): Promise<RealRedis | undefined> {
   const program = ['valkey-server', 'redis-server'].find(isInstalled);
   if (program === undefined) return undefined;

@@ -10,7 +10,7 @@ export async function freePort(): Promise<number> {
   await new Promise((resolve) => {
     probe.close(resolve);
   });
-  if (address === null || typeof address === 'string') throw new Error('no port was given');
+  if (address === null || typeof address === 'string') throw new Error('no port was assigned');
   return address.port;
 }
 
@@ -21,10 +21,10 @@ export function isInstalled(program: string): boolean {
 export interface ServerProcess {
   readonly log: () => string;
   readonly stop: (signal?: NodeJS.Signals) => Promise<void>;
-  /** Halts it and its children, who keep their connections. */
+  /** Suspends the server and its child processes. Their connections stay open. */
   readonly pause: () => void;
   readonly resume: () => void;
-  /** Ends it without a farewell, and starts it again. */
+  /** Kills the server without a clean shutdown and restarts it. */
   readonly crash: (signal?: NodeJS.Signals) => Promise<void>;
 }
 
@@ -34,7 +34,7 @@ export interface StartedServer {
   readonly as?: { readonly uid?: number; readonly gid?: number };
 }
 
-/** Starts a server and waits until it says that it is ready. */
+/** Starts a server and waits for the `ready` text in its output. */
 export async function startServer(of: StartedServer): Promise<ServerProcess> {
   let child = await start(of);
   const logs = [child.log];
@@ -52,7 +52,7 @@ export async function startServer(of: StartedServer): Promise<ServerProcess> {
     pause: () => {
       const { pid } = child.process;
       if (pid === undefined || halted.length > 0) return;
-      // Itself first, so that it gets no more children.
+      // Stop the parent first, so that it cannot fork more children.
       signalTo(pid, 'SIGSTOP');
       halted = [pid, ...childrenOf(pid)];
       for (const one of halted.slice(1)) signalTo(one, 'SIGSTOP');
@@ -66,7 +66,7 @@ export async function startServer(of: StartedServer): Promise<ServerProcess> {
   };
 }
 
-/** A child may have ended by itself meanwhile. */
+/** Sends a signal, ignoring a process that has already exited. */
 function signalTo(pid: number, signal: NodeJS.Signals): void {
   try {
     process.kill(pid, signal);
@@ -93,7 +93,7 @@ async function start(of: StartedServer): Promise<{ readonly process: ChildProces
     child.stdout.on('data', read);
     child.stderr.on('data', read);
     child.on('error', reject);
-    child.on('exit', () => reject(new Error(`${program} ended: ${lines.join('')}`)));
+    child.on('exit', () => reject(new Error(`${program} exited: ${lines.join('')}`)));
   });
   return { process: child, log: () => lines.join('') };
 }

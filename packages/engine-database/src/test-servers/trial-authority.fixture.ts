@@ -17,7 +17,7 @@ import { signatureAlgorithm, signingKey } from '@lockstep/x509/sign-der';
 import { subjectName } from '@lockstep/x509/subject';
 import { writeCertificate } from '@lockstep/x509/write-certificate';
 
-/** All in PEM. */
+/** A PEM certificate and its private key. */
 export interface KeyWithCertificate {
   readonly certificate: string;
   readonly key: string;
@@ -28,7 +28,7 @@ export interface ServerTls extends KeyWithCertificate {
 }
 
 export interface TrialAuthority extends KeyWithCertificate {
-  /** For a server on `localhost`, or for a client of that name. */
+  /** Issues a certificate for a server on `localhost` or a client named `commonName`. */
   readonly issue: (commonName: string) => Promise<KeyWithCertificate>;
 }
 
@@ -63,10 +63,10 @@ export async function trialAuthority(): Promise<TrialAuthority> {
 }
 
 function expectNoOffload(): never {
-  throw new Error('a curve’s key needs no worker');
+  throw new Error('EC key generation must not use a worker');
 }
 
-/** The files of the authority, the certificate and the key. */
+/** Writes the CA certificate, server certificate and key, and returns their paths in that order. */
 export function writeTls(
   folder: string,
   tls: ServerTls,

@@ -1,18 +1,18 @@
 import { createConnection, createServer, type Server, type Socket } from 'node:net';
 
-/** What happens on the way to a server, once, at the `at`th piece that a client sends. */
+/** A fault that triggers once, at chunk number `at` sent by a client. */
 export interface Fault {
   readonly at: number;
-  /** `asked`: before the server gets the piece; `answered`: before the client gets what the server says to it. */
+  /** Injection point: before the server receives the chunk, or before the client receives the response. */
   readonly when: 'asked' | 'answered';
-  /** What comes back is handed on in place of what was to be. */
+  /** Injects the fault. Returns the data to forward instead of the chunk, or undefined to drop it. */
   readonly run: (piece: Buffer, cut: () => void) => Promise<Buffer | undefined>;
 }
 
-/** A way to a server on loopback that can be disturbed. */
+/** A TCP proxy on loopback that injects faults between a client and a server. */
 export class Wire {
   readonly port: number;
-  /** A slow server: each of its answers waits for this. */
+  /** Awaited before forwarding each response, to simulate a slow server. */
   answersAfter: () => Promise<unknown> = () => Promise.resolve();
   readonly #listener: Server;
   readonly #sockets = new Set<Socket>();
@@ -29,7 +29,7 @@ export class Wire {
 
   private constructor(listener: Server, target: number) {
     const address = listener.address();
-    if (address === null || typeof address === 'string') throw new Error('no port was given');
+    if (address === null || typeof address === 'string') throw new Error('no port was assigned');
     this.port = address.port;
     this.#listener = listener;
     listener.on('connection', (client) => this.#join(client, createConnection(target, '127.0.0.1')));
@@ -40,12 +40,12 @@ export class Wire {
     this.#fault = fault;
   }
 
-  /** Pieces that were sent to the server since it was armed last. */
+  /** Number of chunks sent to the server since the last `arm` call. */
   get asked(): number {
     return this.#asked;
   }
 
-  /** Whether the fault was met; from now on there is none. */
+  /** Removes the fault and returns whether it was triggered. */
   disarm(): boolean {
     const isMet = this.#fault === undefined;
     this.#fault = undefined;

@@ -1,4 +1,4 @@
-// Accounts (RFC 8555 §7.3): a key, and whom to write to.
+// ACME account management (RFC 8555 §7.3).
 import { unchanged } from '@lockstep/contract/engine';
 import { isObject } from '@lockstep/contract/fields';
 import { predatesRollback } from '@lockstep/contract/rollback';
@@ -13,11 +13,11 @@ import { contactLengthMax, contactsMax, listedOrdersMax } from './limits.ts';
 import { AcmeProblem } from './problem.ts';
 import { type AcmeAccount, acmeAccountCodec, acmeBindingCodec } from '../facts.generated.ts';
 
-/** Makes one, or answers the one that the key has already. */
+/** Creates an account, or returns the existing account for the request's key. */
 export async function newAccount(asked: AcmeAsked): Promise<AcmeAnswer> {
   const { call, directory, header, payload = {} } = asked;
   const { jwk } = header;
-  if (jwk === undefined) throw new AcmeProblem('malformed', 'a new account needs its jwk');
+  if (jwk === undefined) throw new AcmeProblem('malformed', 'a new account request must include a jwk');
   const thumbprint = thumbprintOf(jwk.json);
   const known = call.state.get(thumbprintKey(thumbprint));
   if (known !== undefined) return knownAccount(asked, idOf(known));
@@ -85,12 +85,15 @@ function contactsOf(raw: unknown): readonly string[] | undefined {
   return raw;
 }
 
-/** The id of the binding that the request proves, or an empty text where none is needed and none was given. */
+/**
+ * Verifies the external account binding and returns its ID. Returns an empty string if the binding is optional and
+ * absent.
+ */
 async function bindingOf({ call, directory, header, payload = {} }: AcmeAsked, jwk: AcmeKey): Promise<string> {
   const binding = payload['externalAccountBinding'];
   if (binding === undefined) {
     if (directory.config.eabPolicy === 'not-required') return '';
-    throw new AcmeProblem('externalAccountRequired', 'a new account needs a binding: see new-eab');
+    throw new AcmeProblem('externalAccountRequired', 'a new account requires an external account binding: see new-eab');
   }
   const refused = (detail: string): never => {
     throw new AcmeProblem('unauthorized', `the external account binding ${detail}`);
@@ -103,15 +106,15 @@ async function bindingOf({ call, directory, header, payload = {} }: AcmeAsked, j
   const { alg, kid = '', url } = headerOf(jws);
   const stored = call.state.get(bindingKey(kid));
   const known = stored === undefined ? undefined : acmeBindingCodec.decode(stored);
-  if (alg !== 'HS256' || url !== header.url) return refused('must be signed by HS256 for the same URL');
+  if (alg !== 'HS256' || url !== header.url) return refused('must be signed with HS256 for the same URL');
   if (known === undefined || known.directory !== directory.path || !(await isBoundBy(jws, known.key)))
-    return refused('is not known, was used, or is not signed by its key');
+    return refused('is unknown, already used, or has an invalid signature');
   if (predatesRollback(call, bindingKey(kid))) return refused('predates a restore or recovery: request a new one');
-  if (keyOf(payloadOf(jws)).json !== jwk.json) return refused("must be of the account's own key");
+  if (keyOf(payloadOf(jws)).json !== jwk.json) return refused('must contain the account key');
   return kid;
 }
 
-/** Reads it, changes its contacts, or ends it for ever. */
+/** Reads an account, updates its contacts, or deactivates it permanently. */
 export function changeAccount({ call, directory, payload }: AcmeAsked, { id, account }: KnownAccount): AcmeAnswer {
   const contacts = contactsOf(payload?.['contact']);
   const ends = payload?.['status'] === 'deactivated';
@@ -131,17 +134,19 @@ export async function listOrders({ call, directory }: AcmeAsked, { id }: KnownAc
   return { body: { orders: keys.map((key) => `${directory.url}/${path}${key.slice(prefix.length)}`) } };
 }
 
-/** Another key for the account (RFC 8555 §7.3.5): signed by the old one outside, by the new one inside. */
+/**
+ * Rolls over the account key (RFC 8555 §7.3.5). The old key signs the outer JWS and the new key signs the inner JWS.
+ */
 export async function changeKey(
   { call, directory, header, payload = {} }: AcmeAsked,
   { id, account }: KnownAccount,
 ): Promise<AcmeAnswer> {
   const malformed = (detail: string): never => {
-    throw new AcmeProblem('malformed', `the change of keys ${detail}`);
+    throw new AcmeProblem('malformed', `the key change request ${detail}`);
   };
   const { protected: head, payload: inner, signature } = payload;
   if (typeof head !== 'string' || typeof inner !== 'string' || typeof signature !== 'string')
-    return malformed('must hold a JWS by the new key');
+    return malformed('must contain a JWS signed with the new key');
   const jws = { protected: head, payload: inner, signature };
   const { jwk, url, alg } = headerOf(jws);
   if (jwk === undefined || url !== header.url) return malformed('must have the new jwk, and the same url');
@@ -150,7 +155,7 @@ export async function changeKey(
   if (said['account'] !== accountUrl(directory, id) || keyOf(said['oldKey']).json !== account.jwk)
     return malformed('must name this account and its old key');
   const thumbprint = thumbprintOf(jwk.json);
-  if (call.state.get(thumbprintKey(thumbprint)) !== undefined) return malformed('names a key that another account has');
+  if (call.state.get(thumbprintKey(thumbprint)) !== undefined) return malformed('names a key that another account uses');
   const changed = { ...account, jwk: jwk.json, thumbprint };
   return {
     body: accountReply(directory, { id, account: changed }),

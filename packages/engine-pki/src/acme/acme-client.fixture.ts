@@ -1,4 +1,4 @@
-// Fixtures: a mount with ACME on, a client that speaks it as RFC 8555 has it, and a DNS server with a few records.
+// Test fixtures: a mount with ACME enabled, an RFC 8555 client and a minimal DNS server.
 import { createHash, createHmac, generateKeyPairSync, type KeyObject, randomBytes, sign } from 'node:crypto';
 import { createSocket, type Socket } from 'node:dgram';
 import { once } from 'node:events';
@@ -60,7 +60,7 @@ export class AcmeClient {
     return headers['Replay-Nonce'] ?? '';
   }
 
-  /** A JWS for a URL or a path below the directory. An empty payload only reads. */
+  /** Signs a request for a URL or a path relative to the directory. An empty payload makes it a POST-as-GET request. */
   async signed(to: string, payload: object | '', changes: Raw = {}): Promise<Raw> {
     const url = to.startsWith('http') ? to : `${address}/${this.#directory}/${to}`;
     const by = this.kid === undefined ? { jwk: this.jwk } : { kid: this.kid };
@@ -100,13 +100,13 @@ export function jws(header: object, payload: object | '', key: KeyObject | Buffe
   return { ...body, signature: signature.toString('base64url') };
 }
 
-/** Answers TXT and A questions from what is told it; anything else does not exist. */
+/** DNS server that serves the configured TXT and A records, and NXDOMAIN for all other queries. */
 export class TrialDns {
   readonly txt: Map<string, string> = new Map<string, string>();
   readonly addresses: Map<string, string> = new Map<string, string>();
   readonly #socket: Socket = createSocket('udp4');
 
-  /** Returns `host:port`. */
+  /** Starts listening and returns `host:port`. */
   async open(): Promise<string> {
     this.#socket.on('message', (query, from) => this.#socket.send(this.#answer(query), from.port, from.address));
     this.#socket.bind(0, '127.0.0.1');

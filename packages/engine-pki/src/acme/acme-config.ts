@@ -1,4 +1,4 @@
-// `config/acme`, and the bindings by which new accounts prove that they may be one.
+// Handlers for `config/acme` and for external account binding (EAB) keys.
 import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldSpec, listField, textField } from '@lockstep/contract/fields';
@@ -26,21 +26,21 @@ export interface AcmeConfigValues {
   readonly challenge_networks: readonly string[] | undefined;
 }
 export const acmeConfigFields: { readonly [K in keyof AcmeConfigValues]: FieldSpec<AcmeConfigValues[K]> } = {
-  enabled: booleanField({ description: 'answers ACME; needs the path of config/cluster' }),
-  allowed_issuers: listField({ description: 'issuers that have a directory; * for all' }),
-  allowed_roles: listField({ description: 'roles that have a directory; * for all' }),
-  allow_role_ext_key_usage: booleanField({ description: "certificates get the role's purposes, not servers' alone" }),
+  enabled: booleanField({ description: 'enable ACME; requires path in config/cluster' }),
+  allowed_issuers: listField({ description: 'issuers allowed for ACME; * for all' }),
+  allowed_roles: listField({ description: 'roles allowed for ACME; * for all' }),
+  allow_role_ext_key_usage: booleanField({ description: 'use the role\'s extended key usages instead of ServerAuth only' }),
   default_directory_policy: textField({
     max: 160,
-    description: 'of the directory that names no role: sign-verbatim (any proven name), forbid, or role:<name>',
+    description: 'policy for directories without a role: sign-verbatim (any validated name), forbid, or role:<name>',
   }),
-  dns_resolver: textField({ max: 300, description: 'host:port of the DNS server that challenges are looked up by' }),
+  dns_resolver: textField({ max: 300, description: 'host:port of the DNS server used to validate challenges' }),
   eab_policy: textField({
     oneOf: ['not-required', 'new-account-required', 'always-required'],
-    description: 'who needs a binding: nobody, new accounts, or every account',
+    description: 'whether an external account binding is optional, required for new accounts, or required for all accounts',
   }),
   challenge_networks: listField({
-    description: 'networks that challenges may lead to; empty is any but this machine and its link',
+    description: 'networks that challenge validation may connect to; empty allows all but loopback and link-local addresses',
   }),
 };
 
@@ -116,7 +116,7 @@ function checkConfig(call: Call, config: AcmeConfig): void {
   for (const role of config.allowedRoles) if (role !== '*') requireRoleNamed(call, 'allowed_roles', role);
   for (const issuer of config.allowedIssuers) {
     if (issuer !== '*' && findIssuer(call.state, issuer) === undefined)
-      throw fieldError('allowed_issuers', `holds "${issuer}", which is not an issuer`);
+      throw fieldError('allowed_issuers', `contains "${issuer}", which is not an issuer`);
   }
   if (policy.startsWith('role:')) requireRoleNamed(call, 'default_directory_policy', policy.slice('role:'.length));
   else if (policy !== 'sign-verbatim' && policy !== 'forbid')
@@ -127,19 +127,19 @@ function checkConfig(call: Call, config: AcmeConfig): void {
     throw fieldError('dns_resolver', 'must be an address with its port, such as 10.0.0.2:53');
   for (const network of config.challengeNetworks) {
     if (networkOf(network) === undefined)
-      throw fieldError('challenge_networks', `holds "${network}", which is not a network such as 10.0.0.0/8`);
+      throw fieldError('challenge_networks', `contains "${network}", which is not a network such as 10.0.0.0/8`);
   }
 }
 
 function requireRoleNamed(call: Call, field: string, role: string): void {
-  if (call.state.get(roleKey(role)) === undefined) throw fieldError(field, `holds "${role}", which is not a role`);
+  if (call.state.get(roleKey(role)) === undefined) throw fieldError(field, `contains "${role}", which is not a role`);
 }
 
-/** The key is told once. Whoever has it may make one account in this directory. */
+/** Creates an external account binding key, valid for one account in this directory. The key is returned only once. */
 export async function makeBinding(call: Call, values: DirectoryInPath): Promise<Decision<PkiFact>> {
   const known = await call.state.keys({ prefix: bindingPrefix, limit: bindingsMax });
   if (known.length >= bindingsMax)
-    throw new LockstepError('invalid-input', `a mount has at most ${bindingsMax} bindings that are not used yet`);
+    throw new LockstepError('invalid-input', `a mount can have at most ${bindingsMax} unused external account bindings`);
   const id = generateUuid(call.random);
   const key = call.random(32);
   const directory = directoryPath(values);

@@ -1,4 +1,4 @@
-// The life of an ACME request: directory, key, signature, nonce, and an answer in ACME's own form, refusals too.
+// ACME request handling: resolves the directory, verifies the nonce and signature, and formats responses and errors.
 import type { Call, Decision, Expect, Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, textField } from '@lockstep/contract/fields';
@@ -15,28 +15,28 @@ import { type AcmeAccount, acmeAccountCodec, type PkiFact } from '../facts.gener
 
 const part = (description: string): FieldSpec<string> => textField({ default: '', max: jwsTextMax, description });
 export const jwsFields: { readonly [K in keyof JwsValues]: FieldSpec<JwsValues[K]> } = {
-  protected: part('the header of a JWS'),
-  payload: part('its payload; empty to read'),
-  signature: part('its signature'),
+  protected: part('JWS protected header'),
+  payload: part('JWS payload; empty for POST-as-GET'),
+  signature: part('JWS signature'),
 };
 
 export interface AcmeAnswer {
   readonly status?: number;
   readonly body?: object;
-  /** In place of `body`. */
+  /** Non-JSON content to send instead of `body`. */
   readonly raw?: Reply['raw'];
   readonly headers?: { readonly [name: string]: string };
   readonly facts?: readonly (PkiFact | AcmeFact)[];
   readonly expects?: readonly Expect[];
 }
 
-/** A request whose signature was checked. */
+/** A parsed ACME request. Handlers receive it after its signature has been verified. */
 export interface AcmeAsked {
   readonly call: Call;
   readonly directory: Directory;
   readonly jws: JwsValues;
   readonly header: JwsHeader;
-  /** Undefined where it only reads. */
+  /** Decoded JWS payload; undefined for a POST-as-GET request. */
   readonly payload: { readonly [name: string]: unknown } | undefined;
 }
 
@@ -48,7 +48,7 @@ export interface KnownAccount {
 type Values = JwsValues & DirectoryInPath;
 type AcmeHandler<V> = (call: Call, values: V) => Promise<Decision<PkiFact>>;
 
-/** By whichever key `signerOf` finds for the request. */
+/** Creates a handler that verifies the request with the key returned by `resolveKey`. */
 export function bySomebody<V extends Values>(
   path: string,
   signerOf: (asked: AcmeAsked) => AcmeKey,
@@ -62,7 +62,7 @@ export function bySomebody<V extends Values>(
     });
 }
 
-/** By the key that the request has itself: a new account's. */
+/** Creates a handler that verifies the request with the `jwk` in its header, as `new-account` requires. */
 export function byKey<V extends Values>(
   path: string,
   handle: (asked: AcmeAsked) => Promise<AcmeAnswer>,
@@ -71,10 +71,11 @@ export function byKey<V extends Values>(
 }
 
 function keyInRequest({ header: { jwk } }: AcmeAsked): AcmeKey {
-  if (jwk === undefined) throw new AcmeProblem('malformed', 'the request must be signed by the jwk that it has');
+  if (jwk === undefined) throw new AcmeProblem('malformed', 'the request must be signed with the jwk in its header');
   return jwk;
 }
 
+/** Creates a handler that verifies the request with the key of the account named by `kid`. */
 export function byAccount<V extends JwsValues>(
   path: string | ((values: V) => string),
   handle: (asked: AcmeAsked, account: KnownAccount, values: V) => AcmeAnswer | Promise<AcmeAnswer>,
@@ -88,7 +89,7 @@ export function byAccount<V extends JwsValues>(
     });
 }
 
-/** Anybody may ask, without a signature: the directory, nonces, when to renew. */
+/** Creates a handler for an endpoint that needs no signature: directory, nonces and renewal information. */
 export function byAnybody<V extends object>(
   handle: (call: Call, directory: Directory, values: V) => AcmeAnswer,
 ): AcmeHandler<V & DirectoryInPath> {
@@ -104,11 +105,11 @@ export function openRequest(
   const header = headerOf(values);
   const url = `${directory.url}/${path}`;
   if (header.url !== url)
-    throw new AcmeProblem('unauthorized', `the request is signed for ${header.url}, and came to ${url}`);
+    throw new AcmeProblem('unauthorized', `the request is signed for ${header.url} but was sent to ${url}`);
   return { call, directory, jws: values, header, payload: payloadOf(values) };
 }
 
-/** The account that the request names. Refuses one of another directory, or that is no more. */
+/** Returns the account named by `kid`. Throws if it is missing, unusable or belongs to another directory. */
 export function accountOf({ call, directory, header }: AcmeAsked): KnownAccount {
   const prefix = `${directory.url}/account/`;
   const id = header.kid?.startsWith(prefix) === true ? header.kid.slice(prefix.length) : undefined;
@@ -128,7 +129,7 @@ export function requireUsableAccount(directory: Directory, account: AcmeAccount)
   if (directory.config.eabPolicy === 'always-required' && account.binding === '')
     throw new AcmeProblem(
       'externalAccountRequired',
-      'the account was made without a binding, which every account needs',
+      'the account was created without an external account binding, which is now required',
     );
 }
 
@@ -155,7 +156,7 @@ async function answered(
 
 const headerNonce = (encoded: string): string => headerOf({ protected: encoded }).nonce;
 
-/** What an engine refuses in its own words becomes a problem of ACME's. Where ACME is off there is none to speak to. */
+/** Converts validation errors to ACME problems. Rethrows other errors, such as `not-found` when ACME is disabled. */
 function problemOf(cause: unknown): AcmeProblem {
   if (cause instanceof AcmeProblem) return cause;
   if (cause instanceof LockstepError && (cause.code === 'invalid-input' || cause.code === 'failed-precondition'))

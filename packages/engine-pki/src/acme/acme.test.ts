@@ -32,13 +32,13 @@ beforeAll(async () => {
 });
 afterAll(() => dns.close());
 
-/** What is served at port 80 of which address: ACME's way out, by argument. */
+/** Responses that the injected `fetch` returns to HTTP-01 validation, by URL. */
 const pages = new Map<string, string>();
 const asked: string[] = [];
 const fetch: Call['fetch'] = async (url, request) => {
   asked.push(`${url} ${request?.headers?.['host']}`);
   const page = pages.get(url);
-  // Whoever sets no time waits for ever.
+  // Hang forever if the caller sets no timeout.
   if (page === 'endless' && request?.timeoutMs === undefined) return await new Promise(() => undefined);
   if (page === 'endless') throw new LockstepError('unavailable', 'no answer in time');
   if (page === undefined) throw new LockstepError('unavailable', 'no answer');
@@ -62,7 +62,7 @@ const csrFor = (...names: readonly string[]): object => ({
   csr: csrDer({ key, names: { dns: names } }).toString('base64url'),
 });
 
-/** The challenge of a kind in an order's first authorization. */
+/** Returns the challenge of the given type from the order's first authorization. */
 async function challenge(order: Answered, kind: string, by = client): Promise<Raw> {
   const [url] = order.body['authorizations'] as readonly string[];
   const { body } = await by.post(String(url));
@@ -88,8 +88,8 @@ async function proven(by: AcmeClient, ...names: readonly string[]): Promise<Answ
   return order;
 }
 
-describe('a certificate by ACME', () => {
-  test('is ordered, proven by DNS, fetched with its chain, and revoked', async () => {
+describe('an ACME certificate', () => {
+  test('is ordered, validated with DNS-01, fetched with its chain, and revoked', async () => {
     expect((await client.register({ contact: ['mailto:me@example.com'] })).status).toBe(201);
     const order = await proven(client, 'a.example.com', '*.b.example.com');
     const url = String(order.headers['Location']);
@@ -108,7 +108,7 @@ describe('a certificate by ACME', () => {
     expect((await mount.request('list', 'certs/revoked')).data?.['keys']).toHaveLength(1);
   });
 
-  test('goes by the role of its directory', async () => {
+  test('follows the role of its directory', async () => {
     const own = new AcmeClient(mount, 'issuer/root/roles/web/acme');
     await own.register();
     expect(await own.post('new-order', dnsNames('evil.org'))).toMatchObject(problem('rejectedIdentifier'));
@@ -119,7 +119,7 @@ describe('a certificate by ACME', () => {
     expect(certificate.validToDate.getTime()).toBe(mount.nowMs() + 24 * 3600_000);
   });
 
-  test('is renewed when the server says, at once after it was revoked', async () => {
+  test('has a renewal window, which moves to the past on revocation', async () => {
     await client.register();
     const order = await proven(client, 'a.example.com');
     const done = await client.post(textOf(order.body, 'finalize'), csrFor('a.example.com'));
@@ -141,7 +141,7 @@ describe('a certificate by ACME', () => {
     expect(answered(await mount.request('read', 'acme/renewal-info/a.b'))).toMatchObject({ status: 400 });
   });
 
-  test('is not made for other names than were proven, or before they were', async () => {
+  test('is not issued before validation or for names outside the order', async () => {
     await client.register();
     const order = await client.post('new-order', dnsNames('a.example.com'));
     const finalize = textOf(order.body, 'finalize');
@@ -159,7 +159,7 @@ describe('a certificate by ACME', () => {
   });
 });
 
-describe('a challenge over HTTP', () => {
+describe('an HTTP-01 challenge', () => {
   const show = (at: string, token: string): unknown =>
     pages.set(`http://${at}/.well-known/acme-challenge/${token}`, `${token}.${client.thumbprint}\n`);
   const statusOf = async (order: Answered): Promise<unknown> =>
@@ -170,7 +170,7 @@ describe('a challenge over HTTP', () => {
     dns.addresses.set('a.example.com', '192.0.2.1');
   });
 
-  test('is looked at where the name leads, redirects included', async () => {
+  test('is fetched from the resolved address, following redirects', async () => {
     dns.addresses.set('other.example.com', '192.0.2.2');
     const order = await client.post('new-order', dnsNames('a.example.com'));
     const taken = await challenge(order, 'http-01');
@@ -183,7 +183,7 @@ describe('a challenge over HTTP', () => {
     expect(asked.at(-1)).toBe(`http://192.0.2.2/${path} other.example.com`);
   });
 
-  test('may be late, but not for ever', async () => {
+  test('is retried up to the attempt limit', async () => {
     const order = await client.post('new-order', dnsNames('a.example.com'));
     const taken = await challenge(order, 'http-01');
     await client.post(textOf(taken, 'url'), {});
@@ -193,19 +193,19 @@ describe('a challenge over HTTP', () => {
       mount.advance(60_000);
     }
     expect(await statusOf(order)).toBe('invalid');
-    expect((await challenge(order, 'http-01'))['error']).toMatchObject({ detail: 'no answer from a.example.com' });
+    expect((await challenge(order, 'http-01'))['error']).toMatchObject({ detail: 'no response from a.example.com' });
   });
 
-  test('counts as a try where the answer never ends', async () => {
+  test('records a failed attempt if the response never completes', async () => {
     const order = await client.post('new-order', dnsNames('a.example.com'));
     const taken = await challenge(order, 'http-01');
     pages.set(`http://192.0.2.1/.well-known/acme-challenge/${textOf(taken, 'token')}`, 'endless');
     await client.post(textOf(taken, 'url'), {});
     await mount.runDue();
-    expect((await challenge(order, 'http-01'))['error']).toMatchObject({ detail: 'no answer from a.example.com' });
+    expect((await challenge(order, 'http-01'))['error']).toMatchObject({ detail: 'no response from a.example.com' });
   });
 
-  test.each(['127.0.0.1', '169.254.169.254', '0.0.0.0'])('never leads to %s', async (target) => {
+  test.each(['127.0.0.1', '169.254.169.254', '0.0.0.0'])('never connects to %s', async (target) => {
     dns.addresses.set('a.example.com', target);
     const order = await client.post('new-order', dnsNames('a.example.com'));
     const taken = await challenge(order, 'http-01');
@@ -213,13 +213,13 @@ describe('a challenge over HTTP', () => {
     await client.post(textOf(taken, 'url'), {});
     await mount.runDue();
     expect((await challenge(order, 'http-01'))['error']).toMatchObject({
-      detail: 'a.example.com leads to an address that challenges may not lead to',
+      detail: 'a.example.com resolves to an address that is not allowed for challenges',
     });
   });
 });
 
 test.each(['::1', '::7f00:1', '64:ff9b::a9fe:a9fe', '2002:7f00:1::', 'fd00:ec2::254', '::ffff:127.0.0.1'])(
-  'a proof never leads to %s',
+  'challenge validation never connects to %s',
   async (value) => {
     await client.register();
     const order = await client.post('new-order', { identifiers: [{ type: 'ip', value }] });
@@ -227,12 +227,12 @@ test.each(['::1', '::7f00:1', '64:ff9b::a9fe:a9fe', '2002:7f00:1::', 'fd00:ec2::
     await client.post(textOf(taken, 'url'), {});
     await mount.runDue();
     const { detail } = (await challenge(order, 'http-01'))['error'] as { readonly detail: string };
-    expect(detail).toContain('leads to an address that challenges may not lead to');
+    expect(detail).toContain('resolves to an address that is not allowed for challenges');
   },
 );
 
-describe('a request is refused', () => {
-  test('with a nonce that is foreign, spent or old; what only reads may be repeated', async () => {
+describe('rejects a request', () => {
+  test('with a forged, used or expired nonce, but allows repeated reads', async () => {
     await client.register();
     for (const nonce of ['', 'AAAA', Buffer.alloc(34).toString('base64url')])
       expect(await client.post('new-order', dnsNames('a.example.com'), { nonce })).toMatchObject(problem('badNonce'));
@@ -255,7 +255,7 @@ describe('a request is refused', () => {
     expect((await client.post('new-order', dnsNames('a.example.com'))).status).toBe(201);
   });
 
-  test('twice at once, one of them', async () => {
+  test('that uses the same nonce as a concurrent request', async () => {
     await client.register();
     const body = await client.signed('new-order', dnsNames('a.example.com'));
     const decisions = [
@@ -265,7 +265,7 @@ describe('a request is refused', () => {
     expect(decisions.map((decision) => mount.record(decision).kind)).toEqual(['applied', 'conflict']);
   });
 
-  test('for another URL, by another key, or without either', async () => {
+  test('with a wrong URL, key, algorithm or account', async () => {
     await client.register();
     const elsewhere = { url: `${address}/acme/new-account` };
     expect(await client.post('new-order', dnsNames('a.example.com'), elsewhere)).toMatchObject(problem('unauthorized'));
@@ -280,7 +280,7 @@ describe('a request is refused', () => {
     });
   });
 
-  test('where ACME is off, or has no such directory', async () => {
+  test('if ACME is disabled or the directory is unavailable', async () => {
     const read = async (path: string): Promise<Answered> => answered(await mount.request('read', path));
     expect(await read('roles/none/acme/directory')).toMatchObject(problem('malformed'));
     expect(await read('issuer/none/acme/directory')).toMatchObject(problem('malformed'));
@@ -297,7 +297,7 @@ describe('a request is refused', () => {
 });
 
 describe('an account', () => {
-  test('is found again by its key, changes it, and ends', async () => {
+  test('supports lookup by key, key rollover and deactivation', async () => {
     await client.register();
     const { kid } = client;
     client.kid = undefined;
@@ -322,7 +322,7 @@ describe('an account', () => {
     expect(await client.post('new-account', { externalAccountBinding })).toMatchObject(problem('unauthorized'));
   });
 
-  test('needs a binding where it is asked for, each for one account', async () => {
+  test('needs a single-use external account binding if eab_policy requires one', async () => {
     await mount.request('write', 'config/acme', { eab_policy: 'always-required' });
     expect(await client.post('new-account', {})).toMatchObject(problem('externalAccountRequired'));
     const made = (await mount.request('write', 'acme/new-eab')).data ?? {};
@@ -343,7 +343,7 @@ describe('an account', () => {
   });
 });
 
-test('what waits for a stranger’s name is told from what the mount does by itself', () => {
+test('classifies only challenge validation as external work', () => {
   expect(
     ['acme/authorization/a', 'acme/order/a', 'tidy'].map(
       (key) => pki.externalSystem?.({ kind: 'due', key }, new MemoryState().readable) !== undefined,
@@ -392,7 +392,7 @@ test.each([
   expect(await client.post('new-account', {}, { alg, jwk })).toMatchObject(problem('badPublicKey'));
 });
 
-test('an order is forgotten an hour after its certificate, which can be revoked by its account still', async () => {
+test('deletes an order an hour after issuance, and still lets its account revoke the certificate', async () => {
   await client.register();
   const order = await proven(client, 'a.example.com');
   const done = await client.post(textOf(order.body, 'finalize'), csrFor('a.example.com'));
@@ -404,7 +404,7 @@ test('an order is forgotten an hour after its certificate, which can be revoked 
   expect((await client.post('revoke-cert', shown)).status).toBe(200);
 });
 
-test('a tidy takes accounts away that have no good certificate any more', async () => {
+test('tidy deletes accounts that no longer have a valid certificate', async () => {
   await client.register();
   const unused = new AcmeClient(mount);
   await unused.register();
@@ -427,12 +427,12 @@ test('a tidy takes accounts away that have no good certificate any more', async 
   expect((await client.register()).status).toBe(201);
 });
 
-test('what ACME keeps is forgotten once it is of no more use', async () => {
+test('deletes expired orders, authorizations and nonces', async () => {
   const size = mount.state.size;
   await client.register();
   await client.post('new-order', dnsNames('a.example.com', 'b.example.com'));
   mount.advance(4 * 24 * 3600_000);
   while ((await mount.runDue()).length > 0);
-  // The account and its key's fingerprint.
+  // Only the account and its key thumbprint remain.
   expect(mount.state.size).toBe(size + 2);
 });

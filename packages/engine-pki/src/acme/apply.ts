@@ -20,10 +20,10 @@ const idBytes = new TextEncoder();
 export function applyAcme(state: WritableState, happened: AcmeFact, _at: AppliedAt): undefined {
   switch (happened.type) {
     case 'acmeConfigured':
-      assert(happened.config !== undefined, 'a configured ACME has its settings');
+      assert(happened.config !== undefined, 'the ACME config must be present');
       return put(state, key.acmeConfigKey, acmeConfigCodec.encode(happened.config));
     case 'acmeBindingCreated':
-      assert(happened.binding !== undefined, 'a binding has its key');
+      assert(happened.binding !== undefined, 'the binding must be present');
       return put(state, key.bindingKey(happened.id), acmeBindingCodec.encode(happened.binding));
     case 'acmeBindingDeleted':
       state.delete(key.bindingKey(happened.id));
@@ -33,7 +33,7 @@ export function applyAcme(state: WritableState, happened: AcmeFact, _at: Applied
     case 'acmeOrderChanged':
       return putOrder(state, happened.id, happened.order);
     case 'acmeAuthorizationChanged':
-      assert(happened.authorization !== undefined, 'an authorization has its fields');
+      assert(happened.authorization !== undefined, 'the authorization must be present');
       state.wake(key.authorizationKey(happened.id), happened.nextAttemptMs === 0 ? undefined : happened.nextAttemptMs);
       return put(state, key.authorizationKey(happened.id), acmeAuthorizationCodec.encode(happened.authorization));
     case 'acmeNonceConsumed':
@@ -59,21 +59,21 @@ function put(state: WritableState, at: string, value: Uint8Array): undefined {
 }
 
 function putAccount(state: WritableState, id: string, account: AcmeAccount | undefined): undefined {
-  assert(account !== undefined, 'an account has its fields');
+  assert(account !== undefined, 'the account must be present');
   const before = state.get(key.accountKey(id));
   const old = before === undefined ? undefined : acmeAccountCodec.decode(before);
   if (old !== undefined && old.thumbprint !== account.thumbprint) state.delete(key.thumbprintKey(old.thumbprint));
-  // A binding is for one account.
+  // An external account binding can be used only once.
   if (account.binding !== '') state.delete(key.bindingKey(account.binding));
   state.put(key.thumbprintKey(account.thumbprint), idBytes.encode(id));
   return put(state, key.accountKey(id), acmeAccountCodec.encode(account));
 }
 
 function putOrder(state: WritableState, id: string, order: AcmeOrder | undefined): undefined {
-  assert(order !== undefined, 'an order has its fields');
+  assert(order !== undefined, 'the order must be present');
   state.put(key.orderOfAccountKey(order.accountId, id), emptyValue);
   if (order.serial !== '') state.put(key.ordererKey(order.serial), idBytes.encode(order.accountId));
-  // Orders of before this was kept name no time to be forgotten at.
+  // The deletion time is 0 for unfinalized orders and for orders recorded before the field existed.
   if (order.deleteAtMs !== 0) state.put(key.accountUsedKey(order.accountId), counterValue(order.createdMs));
   state.wake(key.orderKey(id), order.deleteAtMs === 0 ? order.expiresMs + orderKeptMs : order.deleteAtMs);
   return put(state, key.orderKey(id), acmeOrderCodec.encode(order));
@@ -86,7 +86,10 @@ function forgetAccount(state: WritableState, id: string): void {
   state.delete(key.accountUsedKey(id));
 }
 
-/** With its authorizations. Who ordered its certificate stays known, for as long as that one is stored. */
+/**
+ * Deletes an order and its authorizations. The link from the certificate to its account remains while the certificate
+ * is stored.
+ */
 function forgetOrder(state: WritableState, id: string): undefined {
   const stored = state.get(key.orderKey(id));
   if (stored === undefined) return undefined;

@@ -10,7 +10,7 @@ import { accountOrdersMax, accountsMax, evictionCandidatesMax, ordersMax } from 
 import { AcmeProblem } from './problem.ts';
 import { acmeAccountCodec, type AcmeConfig } from '../facts.generated.ts';
 
-/** Recorded in the same transaction as the new order or account. */
+/** Changes that evict a record. They are committed in the same transaction as the new order or account. */
 export interface Eviction {
   readonly facts: readonly AcmeFact[];
   readonly expects: readonly Expect[];
@@ -80,7 +80,7 @@ function largestGroup(ids: readonly string[], groupOf: (id: string) => string, o
   );
 }
 
-/** Keeps concurrent requests from choosing the same record. */
+/** Rotates the list by a random offset, so that concurrent requests rarely evict the same record. */
 function rotateRandomly({ random }: Call, ids: readonly string[]): readonly string[] {
   const start = random(4).readUInt32BE() % ids.length;
   return [...ids.slice(start), ...ids.slice(0, start)];

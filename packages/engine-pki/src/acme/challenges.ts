@@ -1,5 +1,5 @@
-// Challenges (RFC 8555 §8): taken up by the node that was asked, looked at by the leader when they are due, so that one that dies on the way
-// is followed by another.
+// ACME challenges (RFC 8555 §8). Any node accepts a challenge. The leader validates it as scheduled work, so validation
+// survives a node failure.
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
@@ -17,13 +17,13 @@ export interface ChallengeInPath {
   readonly challenge_type: string;
 }
 
-/** The client says that it is ready; without a payload it only reads. */
+/** Schedules validation of a challenge. A POST-as-GET request only returns its status. */
 export function takeChallenge(asked: AcmeAsked, account: KnownAccount, values: ChallengeInPath): AcmeAnswer {
   const { call, directory, payload } = asked;
   const { auth_id: id, challenge_type: kind } = values;
   const authorization = authorizationOf(asked, account, id);
   if (!challengeKinds(authorization).includes(kind)) throw new AcmeProblem('malformed', 'there is no such challenge');
-  // Clients that are not told ask again after five seconds.
+  // Without Retry-After, clients wait five seconds before polling.
   const headers = { Link: `<${directory.url}/authorization/${id}>;rel="up"`, 'Retry-After': '1' };
   const isNew = payload !== undefined && authorization.status === 'pending' && authorization.challenge === '';
   if (!isNew) return { headers, body: challengeReply(directory, { id, kind }, authorization) };
@@ -36,7 +36,7 @@ export function takeChallenge(asked: AcmeAsked, account: KnownAccount, values: C
   };
 }
 
-/** One look at what the client was to show. It may be repeated: looking changes nothing there. */
+/** Makes one validation attempt. It is safe to repeat, because it changes nothing on the client's server. */
 export async function lookAtChallenge(call: Call, key: string): Promise<Decision<PkiFact>> {
   const id = key.slice(authorizationPrefix.length);
   const expect = unchanged(call.state, key);
@@ -79,8 +79,8 @@ async function lookedAt(call: Call, authorization: AcmeAuthorization, thumbprint
     config: acmeConfigOf(call.state),
     signal,
   };
-  // A look that outlives the work it is part of would be no try, and be made again and again.
-  const tooLate = once(signal, 'abort').then(() => ({ type: 'connection', detail: `${proof.name} takes too long` }));
+  // Time out before the scheduled job does. Otherwise the attempt would not be counted and would repeat forever.
+  const tooLate = once(signal, 'abort').then(() => ({ type: 'connection', detail: `validation of ${proof.name} timed out` }));
   return await Promise.race([tooLate, lookFor(authorization.challenge, call, proof)]);
 }
 

@@ -1,10 +1,10 @@
-/** Which of the mount's directories: its own, or that of an issuer, a role, or both. */
+/** Path parameters that select an ACME directory. Without either, the mount's default directory is used. */
 export interface DirectoryInPath {
   readonly issuer_ref?: string;
   readonly role?: string;
 }
 
-/** Below the mount, without a slash at the end. */
+/** Returns the directory's path relative to the mount, without a trailing slash. */
 export function directoryPath({ issuer_ref, role }: DirectoryInPath): string {
   const issuer = issuer_ref === undefined ? '' : `issuer/${issuer_ref}/`;
   return `${issuer}${role === undefined ? '' : `roles/${role}/`}acme`;

@@ -1,4 +1,4 @@
-// A mount has one ACME directory of its own, and one for each issuer, role, or both.
+// A mount has a default ACME directory, and one for each issuer, each role and each pair of issuer and role.
 import { type Call, type Expect, unchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { memoise } from '@lockstep/contract/state';
@@ -16,15 +16,15 @@ import { type AcmeConfig, type Role, roleCodec } from '../facts.generated.ts';
 export interface Directory {
   readonly config: AcmeConfig;
   readonly path: string;
-  /** With the mount's own address before it. */
+  /** Absolute URL of the directory. */
   readonly url: string;
   readonly issuerRef: string | undefined;
-  /** What its certificates go by. */
+  /** Role that governs the certificates issued through this directory. */
   readonly role: FoundRole;
   readonly expects: readonly Expect[];
 }
 
-/** Refuses a directory that there is none of, or that is not allowed. */
+/** Resolves the requested ACME directory. Throws if it does not exist or is not allowed. */
 export function openDirectory(call: Call, values: DirectoryInPath): Directory {
   const config = acmeConfigOf(call.state);
   const { path: address } = addressOf(call);
@@ -66,7 +66,7 @@ function roleFor(call: Call, config: AcmeConfig, asked: string | undefined): Fou
   try {
     const found = requireRole(call.state, named);
     if (found.profile.role.no_store)
-      return malformed('role stores no certificates (no_store), and so has none to hand out');
+      return malformed('role cannot be used for ACME because it sets no_store');
     const { role } = found.profile;
     return { ...found, profile: roleProfile(shortLived(config.allowsRoleExtKeyUsage ? role : forServers(role))) };
   } catch (cause) {
@@ -81,7 +81,7 @@ const shortLived = (role: Role): Role => ({
   max_ttl: role.max_ttl === 0 ? acmeTtlSecondsMax : Math.min(role.max_ttl, acmeTtlSecondsMax),
 });
 
-/** What a name is proven for by ACME. */
+/** Restricts a role to server authentication, the only usage that an ACME challenge justifies. */
 const forServers = (role: Role): Role => ({
   ...role,
   server_flag: true,

@@ -1,4 +1,4 @@
-// What ACME has the leader do when its time comes.
+// Scheduled ACME work on the leader: validates challenges and deletes expired orders and nonces.
 import type { Call, Decision } from '@lockstep/contract/engine';
 import type { PkiFact } from '../facts.generated.ts';
 import { lookAtChallenge } from './challenges.ts';
@@ -12,7 +12,7 @@ export async function doAcmeWork(call: Call, key: string): Promise<Decision<PkiF
   return await forgetNonces(call, Number(key.slice(key.lastIndexOf('/') + 1)));
 }
 
-/** A page of an hour's nonces. As long as there may be more, the hour stays due. */
+/** Deletes one page of an hour's used nonces. The job stays due until none remain. */
 async function forgetNonces(call: Call, hour: number): Promise<Decision<PkiFact>> {
   const prefix = spentNoncePrefix(hour);
   const keys = await call.state.keys({ prefix, limit: forgottenNoncesMax });

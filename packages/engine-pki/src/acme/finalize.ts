@@ -1,4 +1,4 @@
-// From a proven order to its certificate, and back.
+// Order finalization and certificate download (RFC 8555 §7.4).
 import { type Decision, unchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { shortestIp, ipText } from '@lockstep/x509/general-names';
@@ -26,14 +26,14 @@ export function finalizeOrder(asked: AcmeAsked, account: KnownAccount, { order_i
   const { call, directory, payload = {} } = asked;
   const known = orderOf(asked, account, id);
   const { order, status } = known;
-  // A client that didn't hear the first answer asks again.
+  // A client that lost the first response may retry.
   if (status === 'valid') return { body: orderReply(directory, known) };
-  if (status !== 'ready') throw new AcmeProblem('orderNotReady', `the order is ${status}: not every name is proven`);
+  if (status !== 'ready') throw new AcmeProblem('orderNotReady', `the order is ${status}: not all identifiers are validated`);
   const csr = csrOf(payload['csr']);
   checkNamesOf(csr, order.identifiers);
   const decision = issued(asked, known, csr);
   const fact = decision.facts?.find((each) => each.type === 'certificateIssued');
-  if (fact === undefined) throw new Error('invariant broken: a certificate by ACME is stored');
+  if (fact === undefined) throw new Error('invariant broken: an ACME certificate must be stored');
   const done = { ...order, serial: fact.serial, deleteAtMs: call.now + finishedOrderKeptMs };
   return {
     headers: { Location: `${directory.url}/order/${id}` },
@@ -59,10 +59,10 @@ function csrOf(encoded: unknown): VerifiedCsr {
   }
 }
 
-/** Just the names of the order (RFC 8555 §7.4), no more and no fewer. */
+/** Checks that the CSR contains exactly the order's identifiers (RFC 8555 §7.4). */
 function checkNamesOf(csr: VerifiedCsr, identifiers: readonly string[]): void {
   if (csr.uris.length > 0 || csr.others.length > 0)
-    throw new AcmeProblem('badCSR', 'the csr has names that are no hosts');
+    throw new AcmeProblem('badCSR', 'the csr must not contain URI or otherName SANs');
   const texts = csr.commonName === undefined || csr.commonName === '' ? csr.names : [csr.commonName, ...csr.names];
   const found = new Set(csr.ips.map((ip) => `ip:${ipText(shortestIp(ip))}`));
   for (const text of texts) {
@@ -70,7 +70,7 @@ function checkNamesOf(csr: VerifiedCsr, identifiers: readonly string[]): void {
     found.add(isAddress ? `ip:${text}` : `dns:${parseName(text)?.name ?? text}`);
   }
   if (found.size !== identifiers.length || !identifiers.every((each) => found.has(each)))
-    throw new AcmeProblem('badCSR', 'the csr does not have just the names of the order');
+    throw new AcmeProblem('badCSR', 'the csr must contain exactly the identifiers of the order');
 }
 
 function issued({ call, directory }: AcmeAsked, { order }: KnownOrder, csr: VerifiedCsr): Decision<PkiFact> {
@@ -117,7 +117,10 @@ const plain = {
   user_ids: [],
 } as const;
 
-/** With its chain. A root stays in it only where there is nothing else: clients want two certificates at least. */
+/**
+ * Returns the order's certificate and chain. The root is included only if there is no intermediate, because clients
+ * expect at least two certificates.
+ */
 export function readCertificate(asked: AcmeAsked, account: KnownAccount, { order_id }: OrderInPath): AcmeAnswer {
   const { order } = orderOf(asked, account, order_id);
   const stored = asked.call.state.get(certificateKey(order.serial));

@@ -1,4 +1,4 @@
-// ACME's requests: flattened JWS (RFC 7515 §7.2.2) in the narrow form that RFC 8555 §6.2 allows.
+// Parses and verifies flattened JWS (RFC 7515 §7.2.2) with the restrictions of RFC 8555 §6.2.
 import { createHash, type KeyObject } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
@@ -17,17 +17,17 @@ export interface JwsHeader {
   readonly alg: string;
   readonly url: string;
   readonly nonce: string;
-  /** Exactly one of the two. */
+  /** Account URL. Exactly one of `kid` and `jwk` is set. */
   readonly kid: string | undefined;
   readonly jwk: AcmeKey | undefined;
 }
 
 /** An account's public key. */
 export interface AcmeKey {
-  /** As JSON with its needed members in the order of RFC 7638 §3: what the thumbprint is made of. */
+  /** Canonical JWK JSON (RFC 7638 §3), from which the thumbprint is computed. */
   readonly json: string;
   readonly key: KeyObject;
-  /** The algorithms that it may sign by. */
+  /** JWS algorithms allowed for this key. */
   readonly algorithms: readonly string[];
 }
 
@@ -41,14 +41,14 @@ export function headerOf({ protected: encoded }: Pick<JwsValues, 'protected'>): 
   const header = jsonOf('protected', encoded);
   const { alg, url, nonce = '', kid, jwk } = header;
   if (typeof alg !== 'string' || typeof url !== 'string' || typeof nonce !== 'string')
-    return malformed('the protected header must have the texts alg, url and nonce');
+    return malformed('the protected header must have the strings alg, url and nonce');
   if ((kid === undefined) === (jwk === undefined)) return malformed('the protected header must have either kid or jwk');
-  if (kid !== undefined && typeof kid !== 'string') return malformed('kid must be a text');
+  if (kid !== undefined && typeof kid !== 'string') return malformed('kid must be a string');
   if (header['crit'] !== undefined) return malformed('crit is not supported');
   return { alg, url, nonce, kid, jwk: jwk === undefined ? undefined : keyOf(jwk) };
 }
 
-/** Refuses a signature that isn't by this key over these very texts. */
+/** Throws an `AcmeProblem` if the algorithm does not suit the key or the signature is invalid. */
 export async function checkSignature(
   values: JwsValues,
   { alg }: Pick<JwsHeader, 'alg'>,
@@ -57,7 +57,7 @@ export async function checkSignature(
   if (!algorithms.includes(alg))
     throw new AcmeProblem('badSignatureAlgorithm', `alg must be one of ${algorithms.join(', ')} for this key`);
   const isRight = await verifyJws(values, key, alg);
-  if (!isRight) malformed('the signature is not by the key that the request names');
+  if (!isRight) malformed('the JWS signature is invalid');
 }
 
 async function verifyJws(values: JwsValues, key: KeyObject | Uint8Array, algorithm: string): Promise<boolean> {
@@ -73,7 +73,7 @@ async function verifyJws(values: JwsValues, key: KeyObject | Uint8Array, algorit
   }
 }
 
-/** Undefined for POST-as-GET, whose payload is empty (RFC 8555 §6.3). */
+/** Decodes the payload. Returns undefined for POST-as-GET, whose payload is empty (RFC 8555 §6.3). */
 export function payloadOf({ payload }: Pick<JwsValues, 'payload'>): Json | undefined {
   return payload === '' ? undefined : jsonOf('payload', payload);
 }
@@ -96,14 +96,14 @@ export function bytesOf(what: string, encoded: unknown): Buffer {
 
 const curves: { readonly [name: string]: string } = { 'P-256': 'ES256', 'P-384': 'ES384', 'P-521': 'ES512' };
 
-/** Reads a JWK strictly. Refuses weak keys and other kinds. */
+/** Parses a public JWK. Rejects private keys, weak keys and unsupported key types. */
 export function keyOf(jwk: unknown): AcmeKey {
   if (!isObject(jwk)) return malformed('jwk must be an object');
   const text = (name: string): string => {
     const value = jwk[name];
     return typeof value === 'string' && /^[A-Za-z0-9_-]+$/.test(value) ? value : malformed(`jwk lacks ${name}`);
   };
-  if (jwk['d'] !== undefined || jwk['k'] !== undefined) return malformed('jwk holds a secret key');
+  if (jwk['d'] !== undefined || jwk['k'] !== undefined) return malformed('jwk must not contain a private key');
   const { kty, crv } = jwk;
   if (kty === 'RSA') return imported({ e: text('e'), kty, n: text('n') }, ['RS256']);
   if (kty === 'OKP' && crv === 'Ed25519') return imported({ crv, kty, x: text('x') }, ['EdDSA']);
@@ -113,7 +113,7 @@ export function keyOf(jwk: unknown): AcmeKey {
   return imported({ crv, kty, x: text('x'), y: text('y') }, [algorithm]);
 }
 
-/** The members are in the order of their names. */
+/** Imports a JWK. `members` must be sorted by name, as the thumbprint requires. */
 function imported(members: { readonly [name: string]: string }, algorithms: readonly string[]): AcmeKey {
   let key: KeyObject;
   try {
@@ -129,10 +129,10 @@ function imported(members: { readonly [name: string]: string }, algorithms: read
 
 export const storedKey = (json: string): AcmeKey => keyOf(JSON.parse(json));
 
-/** RFC 7638, in base64url. */
+/** Returns the base64url SHA-256 thumbprint of a canonical JWK (RFC 7638). */
 export const thumbprintOf = (json: string): string => createHash('sha256').update(json).digest('base64url');
 
-/** Is this binding (RFC 8555 §7.3.4) of the account's key and by the key that was given out? */
+/** Checks the HMAC of an external account binding (RFC 8555 §7.3.4) in constant time. */
 export async function isBoundBy(values: JwsValues, key: Uint8Array): Promise<boolean> {
   return await verifyJws(values, key, 'HS256');
 }

@@ -1,26 +1,26 @@
-// The part of the mount's keyspace that is ACME's.
+// State keys for ACME records.
 export const acmeConfigKey = 'config/acme';
 export const bindingKey = (id: string): string => `${bindingPrefix}${id}`;
 export const bindingPrefix = 'acme/eab/';
 export const accountKey = (id: string): string => `${accountPrefix}${id}`;
 export const accountPrefix = 'acme/account/';
-/** When the newest order was made that has a certificate. */
+/** Stores the creation time of the account's most recently finalized order. */
 export const accountUsedKey = (id: string): string => `acme/used/${id}`;
-/** The value is the account's id. */
+/** Maps a key thumbprint to its account ID. */
 export const thumbprintKey = (thumbprint: string): string => `${thumbprintPrefix}${thumbprint}`;
 export const thumbprintPrefix = 'acme/thumbprint/';
-/** Due once the order is of no more use. */
+/** Stores an order. Also identifies the scheduled job that deletes it. */
 export const orderKey = (id: string): string => `${orderPrefix}${id}`;
 export const orderPrefix = 'acme/order/';
 export const orderOfAccountKey = (accountId: string, id: string): string => `${ordersOfAccount(accountId)}${id}`;
 export const ordersOfAccount = (accountId: string): string => `${accountOrdersPrefix}${accountId}/`;
 export const accountOrdersPrefix = 'acme/orders-of/';
-/** Due while its challenge is to be looked at. */
+/** Stores an authorization. Also identifies the scheduled job that validates its challenge. */
 export const authorizationKey = (id: string): string => `${authorizationPrefix}${id}`;
 export const authorizationPrefix = 'acme/authorization/';
-/** The value is the id of the account that ordered the certificate. */
+/** Maps a certificate's serial number to the ID of the account that ordered it. */
 export const ordererKey = (serial: string): string => `acme/orderer/${serial}`;
-/** Spent nonces, by the hour in which they end. The hour itself is due when they can be forgotten. */
+/** Identifies the scheduled job that deletes the used nonces that expire in the given hour. */
 export const spentHourKey = (hour: number): string => `acme/nonces/${hour}`;
 export const spentNoncePrefix = (hour: number): string => `acme/nonce/${hour}/`;
 export const spentNonceKey = (hour: number, nonce: string): string => `${spentNoncePrefix(hour)}${nonce}`;

@@ -1,47 +1,52 @@
-// Every bound of ACME, with its reason.
+// ACME limits and the reasons for them.
 
-/** From a nonce's issue to its end: clients use one within seconds. */
+/** Lifetime of a nonce. Clients normally use one within seconds. */
 export const nonceLifeMs: number = 3600_000;
-/** Nonces that one transaction forgets. */
+/** Maximum expired nonces deleted in one transaction. */
 export const forgottenNoncesMax = 2_000;
 
-/** Names in one order: Let's Encrypt has 100 too. */
+/** Maximum identifiers per order, the same as Let's Encrypt. */
 export const identifiersMax = 100;
 export const contactsMax = 10;
 export const contactLengthMax = 320;
 
-/** Orders that a mount keeps, with a thousand bytes for each name; and accounts, where one more comes without a binding. Anybody may make them. */
+/** Maximum stored orders per mount. Anonymous clients can create them, and each identifier takes about 1 KB. */
 export const ordersMax = 10_000;
+/** Number of accounts at which a registration without an external account binding must evict another. */
 export const accountsMax = 10_000;
-/** Orders of one account. A cluster's certificate manager may order thousands at once. */
+/** Maximum orders per account. A cluster's certificate manager may order thousands at once. */
 export const accountOrdersMax = 5_000;
-/** Accounts that one registration reads while it searches a full mount for an unused one. */
+/** Maximum accounts that one registration inspects to find an unused account to evict. */
 export const evictionCandidatesMax = 64;
 
-/** An order has a day to be finalized, as Vault's. */
+/** Time allowed to finalize an order: one day, as in Vault. */
 export const orderLifeMs: number = 24 * 3600_000;
 export const orderKeptMs: number = 48 * 3600_000;
-/** Clients fetch their certificate at once. Kept for longer, the orders of a thousand nodes that renew every few hours would be too many. */
+/**
+ * Retention of a finalized order. It is short because clients fetch the certificate at once, and a large fleet that
+ * renews often would otherwise fill the mount.
+ */
 export const finishedOrderKeptMs = 3600_000;
 
-/** Tries at one challenge, and the first pause between them, which doubles: clients look themselves whether a name has spread in the DNS. */
+/** Maximum validation attempts per challenge. A few suffice, because clients check DNS propagation first. */
 export const challengeTriesMax = 5;
+/** Delay before the first validation retry. It doubles after each attempt. */
 export const challengePauseMs = 1_000;
-/** One answer: longer than any DNS client waits by itself. */
+/** Timeout for one network request during validation, longer than the default timeouts of DNS clients. */
 export const challengeTimeoutMs = 10_000;
-/** One try with all its redirects: well within what a node gives to a piece of work, a minute. */
+/** Timeout for one validation attempt including redirects, well below the one-minute limit on scheduled jobs. */
 export const challengeLookMs = 20_000;
-/** An answer to http-01: a token, a dot and a thumbprint, with some room. */
+/** Maximum size of an HTTP-01 response, which contains only a token, a dot and a thumbprint. */
 export const challengeAnswerMax = 1_024;
 export const redirectsMax = 5;
 
-/** RFC 8555 has short-lived certificates in mind; 90 days are Vault's limit as well. */
+/** Maximum lifetime of an ACME certificate: 90 days, as in Vault. */
 export const acmeTtlSecondsMax: number = 90 * 24 * 3600;
-/** Orders in one list. */
+/** Maximum orders in one list response. */
 export const listedOrdersMax = 1_000;
-/** Parts of a JWS, in characters: a CSR with a hundred names in base64url. */
+/** Maximum characters in each JWS part, enough for a base64url CSR with 100 names. */
 export const jwsTextMax = 65_536;
-/** Bindings that are not used yet. */
+/** Maximum unused external account bindings per mount. */
 export const bindingsMax = 10_000;
-/** How often clients ask whether to renew (RFC 9773 §4.3). */
+/** Interval at which clients should poll for renewal information (RFC 9773 §4.3). */
 export const renewalAskedSeconds: number = 6 * 3600;

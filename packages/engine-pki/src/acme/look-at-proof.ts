@@ -1,4 +1,4 @@
-// Looking at what a client shows to prove a name: in the DNS, over HTTP, in a TLS handshake.
+// Validators for the DNS-01, HTTP-01 and TLS-ALPN-01 challenges.
 import { lookup, Resolver } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import { connect } from 'node:tls';
@@ -12,19 +12,19 @@ import { challengeAnswerMax, challengeTimeoutMs, redirectsMax } from './limits.t
 import type { AcmeConfig } from '../facts.generated.ts';
 
 export interface Proof {
-  /** A host's name or an address. */
+  /** Hostname or IP address to validate. */
   readonly name: string;
   readonly isAddress: boolean;
   readonly token: string;
-  /** The key authorization (RFC 8555 §8.1), and its SHA-256. */
+  /** Expected key authorization (RFC 8555 §8.1). `digest` is its SHA-256 hash. */
   readonly wanted: string;
   readonly digest: Buffer;
   readonly config: AcmeConfig;
-  /** Aborts when the look has taken its time. */
+  /** Aborts when the validation attempt times out. */
   readonly signal: AbortSignal;
 }
 
-/** Why it is no proof: an ACME error's type and detail. */
+/** ACME error type and detail of a failed validation. */
 export interface NoProof {
   readonly type: string;
   readonly detail: string;
@@ -49,7 +49,7 @@ function resolverOf({ dnsResolver }: AcmeConfig): Resolver {
   return resolver;
 }
 
-/** A system's code for what failed, never its text: that may tell of the network here. */
+/** Formats the system error code. Omits the error message, which could reveal details of the internal network. */
 function codeOf(cause: unknown): string {
   const isCoded = cause instanceof Error && 'code' in cause && typeof cause.code === 'string';
   return isCoded ? ` (${String(cause.code)})` : '';
@@ -58,9 +58,9 @@ function codeOf(cause: unknown): string {
 export async function lookAtHttp(call: Call, proof: Proof): Promise<NoProof | undefined> {
   let url = new URL(`http://${hostOf(proof.name)}/.well-known/acme-challenge/${proof.token}`);
   for (let hop = 0; hop <= redirectsMax && !proof.signal.aborted; hop++) {
-    // A redirect could lead into this node's own network, or to another service's port.
+    // A redirect could target the node's internal network or another service's port.
     if (url.protocol !== 'http:' || url.port !== '')
-      return no('connection', `${url.origin} is not at port 80 over http`);
+      return no('connection', `${url.origin} does not use http on port 80`);
     const address = await addressOf(url.hostname.replaceAll(/[[\]]/g, ''), proof.config);
     if (typeof address !== 'string') return address;
     const pinned = `http://${hostOf(address)}${url.pathname}${url.search}`;
@@ -74,7 +74,7 @@ export async function lookAtHttp(call: Call, proof: Proof): Promise<NoProof | un
       url = next;
     } catch (cause) {
       if (!(cause instanceof LockstepError)) throw cause;
-      return no('connection', `no answer from ${url.host}`);
+      return no('connection', `no response from ${url.host}`);
     }
   }
   return no('connection', `${proof.name} redirects more than ${redirectsMax} times`);
@@ -83,12 +83,12 @@ export async function lookAtHttp(call: Call, proof: Proof): Promise<NoProof | un
 const hostOf = (address: string): string => (address.includes(':') ? `[${address}]` : address);
 
 async function checkAnswer(answer: Response, url: URL, { wanted }: Proof): Promise<NoProof | undefined> {
-  if (answer.status !== 200) return no('unauthorized', `${url.href} answers with status ${answer.status}`);
+  if (answer.status !== 200) return no('unauthorized', `${url.href} returned status ${answer.status}`);
   const isRight = (await answer.text()).trimEnd() === wanted;
   return isRight ? undefined : no('incorrectResponse', `${url.href} does not have the expected content`);
 }
 
-/** Where the name leads: the address that is then connected to, so that nothing resolves otherwise in between. */
+/** Resolves a name to an allowed IP address. Callers connect to that address, which prevents DNS rebinding. */
 async function addressOf(name: string, config: AcmeConfig): Promise<string | NoProof> {
   let found: readonly string[];
   try {
@@ -97,7 +97,7 @@ async function addressOf(name: string, config: AcmeConfig): Promise<string | NoP
     return no('dns', `${name} has no address${codeOf(cause)}`);
   }
   const allowed = found.find((address) => mayLeadTo(address, config));
-  return allowed ?? no('connection', `${name} leads to an address that challenges may not lead to`);
+  return allowed ?? no('connection', `${name} resolves to an address that is not allowed for challenges`);
 }
 
 async function resolved(name: string, config: AcmeConfig): Promise<readonly string[]> {
@@ -109,7 +109,9 @@ async function resolved(name: string, config: AcmeConfig): Promise<readonly stri
   return found;
 }
 
-/** This machine, its link, where clouds keep their metadata, and what is no host: no stranger's name may lead a node there. */
+/**
+ * Networks blocked by default to prevent SSRF: loopback, link-local, cloud metadata, multicast and reserved addresses.
+ */
 const forbidden: readonly Network[] = [
   '0.0.0.0/8',
   '127.0.0.0/8',
@@ -117,12 +119,13 @@ const forbidden: readonly Network[] = [
   '224.0.0.0/3',
   'fe80::/10',
   'ff00::/8',
-  // Metadata of Azure, Alibaba, AWS and Google at addresses that are not of the link.
+  // Azure, Alibaba, AWS and Google metadata services outside the link-local ranges.
   '168.63.129.16/32',
   '100.100.100.200/32',
   'fd00:ec2::/32',
   'fd20:ce::/32',
-  // IPv6 that stands for an IPv4 address: compatible (RFC 4291), NAT64 (RFC 6052, 8215), 6to4 (RFC 3056). ::1 is among the first.
+  // IPv6 ranges that embed an IPv4 address: IPv4-compatible (RFC 4291, also covers ::1), NAT64 (RFC 6052, 8215) and
+  // 6to4 (RFC 3056).
   '::/96',
   '64:ff9b::/96',
   '64:ff9b:1::/48',
@@ -141,14 +144,16 @@ function mayLeadTo(address: string, { challengeNetworks }: AcmeConfig): boolean 
   });
 }
 
-/** RFC 8737: a certificate that says the digest, shown to who asks for `acme-tls/1`. */
+/**
+ * Checks that the certificate served for the `acme-tls/1` protocol contains the key authorization digest (RFC 8737).
+ */
 export async function lookAtTls(proof: Proof): Promise<NoProof | undefined> {
   const address = await addressOf(proof.name, proof.config);
   if (typeof address !== 'string') return address;
   const servername = proof.isAddress ? arpaName(address) : proof.name;
   const shown = await shownCertificate({ host: address, servername }, proof.signal);
-  if (shown === undefined) return no('tls', `${proof.name} shows no certificate for acme-tls/1 at port 443`);
-  return hasDigest(shown, proof) ? undefined : no('incorrectResponse', `${proof.name} shows another certificate`);
+  if (shown === undefined) return no('tls', `${proof.name} presented no certificate for acme-tls/1 on port 443`);
+  return hasDigest(shown, proof) ? undefined : no('incorrectResponse', `${proof.name} presented an incorrect challenge certificate`);
 }
 
 function shownCertificate(
@@ -156,14 +161,14 @@ function shownCertificate(
   signal: AbortSignal,
 ): Promise<Buffer | undefined> {
   return new Promise((resolve) => {
-    // It proves a name by what it says, not by who signed it.
+    // The challenge certificate is self-signed, so only its content is checked.
     const socket = connect({ ...to, port: 443, ALPNProtocols: ['acme-tls/1'], rejectUnauthorized: false });
     const end = (certificate?: Buffer): void => {
       resolve(certificate);
       socket.destroy();
     };
     socket.setTimeout(challengeTimeoutMs, () => end());
-    // A byte now and then is no silence.
+    // The idle timeout alone would not stop a peer that sends bytes slowly.
     signal.addEventListener('abort', () => end(), { once: true });
     socket.on('error', () => end());
     socket.on('close', () => end());
@@ -188,7 +193,7 @@ function hasDigest(der: Buffer, { name, isAddress, digest }: Proof): boolean {
   }
 }
 
-/** An address as a name that SNI can carry (RFC 8738 §6). */
+/** Converts an IP address to its reverse DNS name, for use in SNI (RFC 8738 §6). */
 function arpaName(address: string): string {
   const bytes = ipBytes(address) ?? new Uint8Array(0);
   if (bytes.length === 4) return `${[...bytes].toReversed().join('.')}.in-addr.arpa`;

@@ -1,5 +1,5 @@
-// Nonces that any node gives out and every node knows: each says itself until when it is good, under a MAC. Those that changed something are
-// remembered as spent until then; a reading may be repeated, and costs no entry of the log.
+// A nonce carries its expiry time and a MAC, so any node can issue and verify it. A nonce used for a write is stored
+// until it expires. Reads may be replayed and need no log entry.
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import type { Call, Expect } from '@lockstep/contract/engine';
 import type { AcmeFact } from './facts.ts';
@@ -21,13 +21,16 @@ export function newNonce(call: Pick<Call, 'now' | 'random'>, { nonceKey }: AcmeC
 const macOf = (key: Uint8Array, head: Uint8Array): Buffer =>
   createHmac('sha256', key).update('acme nonce').update(head).digest().subarray(0, macBytes);
 
-/** What a decision that changes something says of the nonce: that it is spent, and was not before. */
+/** The fact that marks a nonce as used, and the expectation that it was unused before. */
 export interface SpentNonce {
   readonly fact: AcmeFact;
   readonly expect: Expect;
 }
 
-/** Refuses a nonce that is not ours, has ended or is spent: a client then tries again with a new one. */
+/**
+ * Returns the changes that mark a nonce as used. Throws `badNonce` if it is forged, expired or already used, so the
+ * client retries.
+ */
 export function takeNonce(
   call: Pick<Call, 'now' | 'state' | 'cluster'>,
   { nonceKey }: AcmeConfig,
@@ -42,6 +45,6 @@ export function takeNonce(
   const key = spentNonceKey(hour, nonce);
   const isExpired = endsMs < call.now || endsMs - nonceLifeMs < call.cluster.rollback().timeMs;
   if (isExpired || call.state.get(key) !== undefined || bytes.toString('base64url') !== nonce)
-    throw new AcmeProblem('badNonce', 'the nonce is not known, has ended or was used');
+    throw new AcmeProblem('badNonce', 'the nonce is invalid, expired or already used');
   return { fact: { type: 'acmeNonceConsumed', nonce, hour }, expect: { kind: 'absent', key } };
 }

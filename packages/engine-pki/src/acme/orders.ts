@@ -23,7 +23,7 @@ export async function newOrder(asked: AcmeAsked, { id: accountId }: KnownAccount
   if (payload['notBefore'] !== undefined || payload['notAfter'] !== undefined)
     throw new AcmeProblem(
       'malformed',
-      'notBefore and notAfter are not supported: the role says how long a certificate lives',
+      'notBefore and notAfter are not supported: the role determines the validity period',
     );
   const identifiers = identifiersOf(payload['identifiers']);
   refuseForbidden(identifiers, directory.role);
@@ -50,10 +50,10 @@ export async function newOrder(asked: AcmeAsked, { id: accountId }: KnownAccount
   };
 }
 
-/** `dns:*.example.com`, `ip:10.0.0.1`, each once and in its final form. */
+/** Parses and deduplicates identifiers into canonical strings such as `dns:*.example.com` or `ip:10.0.0.1`. */
 function identifiersOf(raw: unknown): readonly string[] {
   if (!Array.isArray(raw) || raw.length === 0 || raw.length > identifiersMax)
-    throw new AcmeProblem('malformed', `identifiers must be a list of 1 to ${identifiersMax}`);
+    throw new AcmeProblem('malformed', `identifiers must be a list of 1 to ${identifiersMax} entries`);
   return [...new Set(raw.map(identifierOf))];
 }
 
@@ -71,7 +71,7 @@ function identifierOf(raw: unknown): string {
   return `dns:${name.name}`;
 }
 
-/** What a certificate request with just these names would hold. */
+/** Converts order identifiers to the names to request in the certificate. */
 export function namesOf(identifiers: readonly string[], commonName: string | undefined): AskedNames {
   const values = (type: string): readonly string[] =>
     identifiers.filter((each) => each.startsWith(type)).map((each) => each.slice(type.length));
@@ -85,7 +85,7 @@ export function namesOf(identifiers: readonly string[], commonName: string | und
   };
 }
 
-/** A name that the role never allows is refused before anybody proves that it is his. */
+/** Rejects identifiers that the role forbids, before the client attempts a challenge. */
 function refuseForbidden(identifiers: readonly string[], { profile }: FoundRole): void {
   try {
     checkNames(namesOf(identifiers, undefined), { ...profile.names, role: { ...profile.role, require_cn: false } });
@@ -120,7 +120,7 @@ export interface KnownOrder {
   readonly status: string;
 }
 
-/** Refuses one that is another account's as if there were none. */
+/** Loads an order of the account. Another account's order is reported as missing. */
 export function orderOf({ call }: AcmeAsked, account: KnownAccount, id: string): KnownOrder {
   const stored = call.state.get(orderKey(id));
   const order = stored === undefined ? undefined : acmeOrderCodec.decode(stored);
@@ -128,7 +128,7 @@ export function orderOf({ call }: AcmeAsked, account: KnownAccount, id: string):
   return { id, order, status: orderStatus(call, order) };
 }
 
-/** RFC 8555 §7.1.6: it follows from the authorizations, so that nothing has to change it. */
+/** Derives the order's status from its authorizations (RFC 8555 §7.1.6), so the status is never stored. */
 function orderStatus(call: Pick<Call, 'state' | 'now'>, order: AcmeOrder): string {
   if (order.serial !== '') return 'valid';
   const statuses = order.authorizationIds.map((id) => authorizationWith(call.state, id)?.status);
@@ -176,7 +176,7 @@ export function authorizationOf({ call }: AcmeAsked, account: KnownAccount, id: 
   return authorization;
 }
 
-/** Reads it, or gives it up. */
+/** Reads or deactivates an authorization. */
 export function changeAuthorization(
   asked: AcmeAsked,
   account: KnownAccount,
@@ -193,7 +193,10 @@ export function changeAuthorization(
   };
 }
 
-/** Wildcards are proven by DNS alone (RFC 8555 §7.1.3), addresses by what answers there (RFC 8738). */
+/**
+ * Returns the allowed challenge types. Wildcards require DNS-01 (RFC 8555 §7.1.3), and IP addresses cannot use it (RFC
+ * 8738).
+ */
 export function challengeKinds({ identifier, isWildcard }: AcmeAuthorization): readonly string[] {
   if (isWildcard) return ['dns-01'];
   return identifier.startsWith('ip:') ? ['http-01', 'tls-alpn-01'] : ['http-01', 'dns-01', 'tls-alpn-01'];
@@ -201,7 +204,7 @@ export function challengeKinds({ identifier, isWildcard }: AcmeAuthorization): r
 
 export function authorizationReply(directory: Directory, id: string, authorization: AcmeAuthorization): object {
   const { status, identifier, isWildcard, expiresMs, challenge } = authorization;
-  // Once one of them was taken up the others are of no more use.
+  // Once the authorization is no longer pending, list only the attempted challenge.
   const kinds = challengeKinds(authorization).filter((kind) => status === 'pending' || kind === challenge);
   return {
     status,

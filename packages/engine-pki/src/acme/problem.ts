@@ -1,4 +1,4 @@
-/** ACME's own way to say no (RFC 8555 §6.7): a problem document that its clients read. */
+/** An error returned to ACME clients as a problem document (RFC 8555 §6.7). */
 export class AcmeProblem extends Error {
   readonly kind: ProblemKind;
 

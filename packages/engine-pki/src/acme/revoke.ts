@@ -13,7 +13,10 @@ import { AcmeProblem } from './problem.ts';
 
 type Values = JwsValues & DirectoryInPath;
 
-/** RFC 8555 §7.6: by the account that ordered the certificate, or by who has its private key. */
+/**
+ * Revokes a certificate (RFC 8555 §7.6). The request must be signed by the ordering account or with the certificate's
+ * key.
+ */
 export const revokeByAcme: (call: Call, values: Values) => Promise<Decision<PkiFact>> = bySomebody(
   'revoke-cert',
   signerOf,
@@ -27,28 +30,28 @@ function signerOf(asked: AcmeAsked): AcmeKey {
 function revoke(asked: AcmeAsked): AcmeAnswer {
   const { call, header, payload = {} } = asked;
   const reason = payload['reason'] ?? 0;
-  // RFC 5280 §5.3.1; 7 is not used, 8 is for delta CRLs alone.
+  // Reason codes of RFC 5280 §5.3.1. Code 7 is unassigned, and 8 is valid only in delta CRLs.
   if (typeof reason !== 'number' || ![0, 1, 2, 3, 4, 5, 6, 9, 10].includes(reason))
-    throw new AcmeProblem('badRevocationReason', 'the reason must be one of RFC 5280');
+    throw new AcmeProblem('badRevocationReason', 'the reason must be an RFC 5280 reason code');
   const { serial, spki } = certificateOf(call, bytesOf('certificate', payload['certificate']));
   const orderer = call.state.get(ordererKey(serial));
   const isAllowed =
     header.jwk === undefined
       ? orderer !== undefined && idOf(orderer) === accountOf(asked).id
       : Buffer.compare(header.jwk.key.export({ type: 'spki', format: 'der' }), spki) === 0;
-  if (!isAllowed) throw new AcmeProblem('unauthorized', 'the certificate is not of this account or key');
+  if (!isAllowed) throw new AcmeProblem('unauthorized', 'the certificate does not belong to this account or key');
   const stored = call.state.get(certificateKey(serial));
   if (stored !== undefined && certificateCodec.decode(stored).revokedAtMs !== undefined)
-    throw new AcmeProblem('alreadyRevoked', 'the certificate is revoked already');
+    throw new AcmeProblem('alreadyRevoked', 'the certificate is already revoked');
   const fact = revocationFact(call.state, serial);
   const { facts = [] } = fact === undefined ? {} : revocation(call, fact);
   return { facts };
 }
 
-/** Refuses one that this mount doesn't have, byte for byte. */
+/** Parses a certificate, and throws unless the mount stores an identical copy. */
 function certificateOf(call: Call, der: Buffer): { readonly serial: string; readonly spki: Uint8Array } {
   const unknown = (): never => {
-    throw new AcmeProblem('malformed', 'the certificate is none of this directory');
+    throw new AcmeProblem('malformed', 'the certificate is unknown to this directory');
   };
   try {
     const { serial, publicKey } = parseCertificate(der, 'certificate');

@@ -1,4 +1,5 @@
-// ACME Renewal Information (RFC 9773): when a client should renew, so that a fleet spreads out, and comes at once after a revocation.
+// ACME Renewal Information (RFC 9773). Spreads renewals over a window, and prompts immediate renewal after a
+// revocation.
 import type { Call } from '@lockstep/contract/engine';
 import { DerReader } from '@lockstep/x509/der-reader';
 import { parseCertificate } from '@lockstep/x509/parse-certificate';
@@ -24,7 +25,7 @@ export function readRenewalInfo(call: Call, _directory: Directory, { certificate
   if (known === undefined || !isNamed) throw new AcmeProblem('malformed', 'there is no such certificate');
   const { notBeforeMs, notAfterMs } = parseCertificate(known.certificate, 'certificate');
   const lifeMs = notAfterMs - notBeforeMs;
-  // The usual moment is after two thirds of its life; the window gives a fleet a twelfth of it to spread over.
+  // Suggest renewal between two thirds and three quarters of the certificate's lifetime.
   const window =
     known.revokedAtMs === undefined
       ? { start: notAfterMs - lifeMs / 3, end: notAfterMs - lifeMs / 4 }
@@ -35,7 +36,9 @@ export function readRenewalInfo(call: Call, _directory: Directory, { certificate
   };
 }
 
-/** `<authority key identifier>.<serial>`, each the content of its DER in base64url. */
+/**
+ * Extracts the hex serial number from `<authority key identifier>.<serial>`. Both parts are DER content in base64url.
+ */
 function serialOf(id: string): string | undefined {
   const found = /^[A-Za-z0-9_-]+\.([A-Za-z0-9_-]+)$/.exec(id)?.[1];
   if (found === undefined) return undefined;

@@ -13,8 +13,8 @@ async function withProgram(program: Raw): Promise<TrialPki> {
 
 const asked = { common_name: 'a.example.com', ttl: '1h' };
 
-describe('a role in CEL', () => {
-  it('issues what its program says, or refuses in its words', async () => {
+describe('a CEL role', () => {
+  it('issues the program’s template, or rejects with the program’s message', async () => {
     const engine = await withProgram({
       variables: [
         { name: 'ours', expression: "request.common_name.endsWith('.example.com')" },
@@ -38,7 +38,7 @@ describe('a role in CEL', () => {
     });
   });
 
-  it('signs a request by what is in it', async () => {
+  it('decides whether to sign from the content of the CSR', async () => {
     const engine = await withProgram({
       expression:
         "use_csr && parsed_csr.DNSNames.all(name, name.endsWith('.example.com')) ? ValidationOutput{template: CertTemplate{Subject: PKIX.Name{CommonName: parsed_csr.Subject.CommonName}, DNSNames: parsed_csr.DNSNames}} : false",
@@ -53,24 +53,24 @@ describe('a role in CEL', () => {
   });
 
   it.each([
-    ['an authority', ', IsCA: true', /CertTemplate has no field IsCA/],
-    ['a word that is not there', ', DNSNames: [nobody]', /undeclared reference to 'nobody'/],
-    ['a broken text', ', ,', /expression: .*found/],
-  ])('is refused for %s when it is written', async (_, rest, why) => {
+    ['a CA field', ', IsCA: true', /CertTemplate has no field IsCA/],
+    ['an undeclared identifier', ', DNSNames: [nobody]', /undeclared reference to 'nobody'/],
+    ['a syntax error', ', ,', /expression: .*found/],
+  ])('is rejected on write if it has %s', async (_, rest, why) => {
     await expect(withProgram({ expression: template(rest) })).rejects.toThrow(why);
   });
 
   it.each([
-    ['beyond the longest TTL', template(), { ...asked, ttl: '1000h' }, /not_after is later than this role allows/],
+    ['beyond the maximum TTL', template(), { ...asked, ttl: '1000h' }, /not_after is later than this role allows/],
     [
-      'for signing certificates',
+      'with the CertSign key usage',
       template(', KeyUsage: KeyUsage.KeyUsageCertSign'),
       asked,
       /for certificate authorities/,
     ],
-    ['with a name that is none', template(", DNSNames: ['a b']"), asked, /subject alternate name a b not allowed/],
+    ['with an invalid DNS name', template(", DNSNames: ['a b']"), asked, /subject alternate name a b not allowed/],
     ['without a template', 'ValidationOutput{}', asked, /template is nil/],
-    ['of a field that was not sent', template(), { ttl: '1h' }, /cel_program: expression: /],
+    ['if the program reads a missing field', template(), { ttl: '1h' }, /cel_program: expression: /],
   ])('issues no certificate %s', async (_, expression, request, why) => {
     const engine = await withProgram({ expression });
     await expect(issue(engine, request, 'cel/issue/web')).rejects.toMatchObject({
@@ -79,14 +79,14 @@ describe('a role in CEL', () => {
     });
   });
 
-  it('ends with its time, whatever it does', async () => {
+  it('stops a program that exceeds its time limit', async () => {
     const ten = '[0,1,2,3,4,5,6,7,8,9]';
     const nested = 'abcdefgh'.split('').reduce((inner, word) => `${ten}.map(${word}, ${inner})`, "'x'");
     const engine = await withProgram({ expression: `size(${nested}) > 0` });
     await expect(issue(engine, asked, 'cel/issue/web')).rejects.toThrow(/timed out/);
   });
 
-  it('answers with no more than a certificate can hold', async () => {
+  it('limits the size of the program’s output', async () => {
     const doubled = Array.from({ length: 20 }, (_, at) => ({ name: `t${at + 1}`, expression: `t${at} + t${at}` }));
     const variables = [{ name: 't0', expression: "'a'" }, ...doubled];
     const engine = await withProgram({ variables, expression: 't20' });
@@ -96,7 +96,7 @@ describe('a role in CEL', () => {
     await expect(issue(engine, asked, 'cel/issue/web')).rejects.toThrow('its certificate is too large');
   });
 
-  it('is listed, changed in part, and deleted', async () => {
+  it('can be listed, patched and deleted', async () => {
     const engine = await withProgram({ variables: [{ name: 'x', expression: "'no'" }], expression: 'x' });
     await engine.request('patch', 'cel/roles/web', { cel_program: { expression: "x + '!'" } });
     expect(valuesOf(await engine.request('list', 'cel/roles'))).toMatchObject({ keys: ['web'] });

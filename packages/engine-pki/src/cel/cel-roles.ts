@@ -1,4 +1,4 @@
-// Roles that are programs in CEL, as OpenBao has them.
+// OpenBao-compatible roles defined as Common Expression Language (CEL) programs.
 import { type Call, type Decision, type Route, routesOf, unchanged } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, isObject, objectField, textField } from '@lockstep/contract/fields';
@@ -16,18 +16,18 @@ const route = routesOf<PkiFact>();
 const name: FieldSpec<string> = textField({ required: true, max: nameLengthMax, description: "the role's name" });
 const program: FieldSpec<JsonObject> = objectField({
   required: true,
-  description: 'expression, and variables that it refers to: a list of objects with name and expression',
+  description: 'CEL program: an expression and optional variables, a list of objects with name and expression',
 });
 
 // biome-ignore format: a table, one row for each route
 export const celRoutes: readonly Route<PkiFact>[] = [
-  route({ operation: 'list', path: 'cel/roles', summary: 'names of roles in CEL', fields: pageFields, handle: listCelRoles }),
-  route({ operation: 'read', path: 'cel/roles/:name', summary: 'a role in CEL', fields: { name }, handle: readCelRole }),
-  route({ operation: 'write', path: 'cel/roles/:name', summary: 'set a role that is a program in CEL', fields: { name, cel_program: program }, handle: writeCelRole }),
-  route({ operation: 'patch', path: 'cel/roles/:name', summary: 'change its expression or its variables', fields: { name, cel_program: program }, handle: patchCelRole }),
-  route({ operation: 'delete', path: 'cel/roles/:name', summary: 'delete a role in CEL', fields: { name }, handle: deleteCelRole }),
-  route({ operation: 'write', path: 'cel/issue/:role', summary: 'make a key and a certificate as the program says', fields: byCelFields, onRepeat: 'supersede', handle: issueByCel }),
-  route({ operation: 'write', path: 'cel/sign/:role', summary: 'sign a certificate request as the program says', fields: byCelFields, handle: signByCel }),
+  route({ operation: 'list', path: 'cel/roles', summary: 'List CEL roles', fields: pageFields, handle: listCelRoles }),
+  route({ operation: 'read', path: 'cel/roles/:name', summary: 'Read a CEL role', fields: { name }, handle: readCelRole }),
+  route({ operation: 'write', path: 'cel/roles/:name', summary: 'Create or replace a CEL role', fields: { name, cel_program: program }, handle: writeCelRole }),
+  route({ operation: 'patch', path: 'cel/roles/:name', summary: 'Update the expression or variables of a CEL role', fields: { name, cel_program: program }, handle: patchCelRole }),
+  route({ operation: 'delete', path: 'cel/roles/:name', summary: 'Delete a CEL role', fields: { name }, handle: deleteCelRole }),
+  route({ operation: 'write', path: 'cel/issue/:role', summary: 'Generate a key and certificate with a CEL role', fields: byCelFields, onRepeat: 'supersede', handle: issueByCel }),
+  route({ operation: 'write', path: 'cel/sign/:role', summary: 'Sign a CSR with a CEL role', fields: byCelFields, handle: signByCel }),
 ];
 
 interface RoleName {
@@ -56,11 +56,11 @@ async function written(call: Call, roleName: string, role: CelRole): Promise<Dec
   return { facts: [{ type: 'celRoleWritten', name: roleName, role }], reply: { data: replyOf(roleName, role) } };
 }
 
-/** What the request has of a program. */
+/** Parses the program fields present in the request. */
 function given({ cel_program: asked }: Written): Partial<CelRole> {
   const { expression, variables } = asked;
   if (expression !== undefined && typeof expression !== 'string')
-    throw fieldError('cel_program.expression', 'must be a text');
+    throw fieldError('cel_program.expression', 'must be a string');
   return {
     ...(expression === undefined ? {} : { expression }),
     ...(variables === undefined || variables === null ? {} : { variables: variablesOf(variables) }),
@@ -73,11 +73,11 @@ function variablesOf(raw: unknown): readonly CelVariable[] {
   const found = raw.map((variable: unknown): CelVariable => {
     const { name: word, expression } = isObject(variable) ? variable : {};
     if (typeof word !== 'string' || typeof expression !== 'string' || !/^[A-Za-z_]\w{0,63}$/.test(word))
-      throw fieldError('cel_program.variables', 'must each have a name, which is a word, and an expression');
+      throw fieldError('cel_program.variables', 'must each have an expression and a name that is a valid identifier');
     return { name: word, expression };
   });
   if (new Set(found.map((variable) => variable.name)).size < found.length)
-    throw fieldError('cel_program.variables', 'must each have a name of its own');
+    throw fieldError('cel_program.variables', 'must have unique names');
   return found;
 }
 

@@ -1,4 +1,4 @@
-// What a program names must be there: found when a role is written, not when the first certificate is asked for.
+// Checks a CEL program's references when the role is written, so that errors surface before the first issuance.
 import type { parse } from '@bufbuild/cel';
 import type { Registry } from '@bufbuild/protobuf';
 import { celNamespace } from './messages.ts';
@@ -10,13 +10,13 @@ interface Scope {
   readonly messages: Registry;
 }
 
-/** CEL's own types, and the enumerations of ours. */
+/** Built-in CEL types and namespaces, and the PKI enums. */
 const types =
   'int uint double bool string bytes list map null_type type google openbao KeyUsage ExtKeyUsage math optional'.split(
     ' ',
   );
 
-/** Throws an error that names the first word, message or field that there is none of. */
+/** Throws on the first unknown identifier, message type or field. */
 export function checkWords(what: string, expression: Expression | undefined, scope: Scope): true {
   const within = (inner: Expression | undefined, wider: Scope = scope): true => checkWords(what, inner, wider);
   const kind = expression?.exprKind;
@@ -54,12 +54,12 @@ type Struct = Extract<Expression['exprKind'], { readonly case: 'structExpr' }>['
 function checkMessage(what: string, { messageName, entries }: Struct, scope: Scope): true {
   const name = messageName.replace(/^\./, '');
   const message = scope.messages.getMessage(`${celNamespace}.${name}`) ?? scope.messages.getMessage(name);
-  if (name !== '' && message === undefined) throw new Error(`${what}: there is no message ${name}`);
+  if (name !== '' && message === undefined) throw new Error(`${what}: unknown message type ${name}`);
   for (const { keyKind, value } of entries) {
     if (keyKind.case === 'mapKey') checkWords(what, keyKind.value, scope);
     else if (message !== undefined && !message.fields.some((field) => field.name === keyKind.value))
       throw new Error(
-        `${what}: ${name} has no field ${keyKind.value}, or none that the certificate of a leaf can have`,
+        `${what}: ${name} has no field ${keyKind.value} for leaf certificates`,
       );
     checkWords(what, value, scope);
   }

@@ -1,5 +1,5 @@
-// A program in CEL says what the certificate of a leaf has. That becomes a role for this one certificate, and is issued as all others are:
-// within the mount's longest TTL and its issuer's end, with sound names and keys, and never an authority.
+// Converts a CEL program's certificate template to a one-off role and issues through the normal path. The mount's
+// maximum TTL, the issuer's expiry and name and key validation still apply, and the result is never a CA.
 import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { bodyField, type FieldSpec } from '@lockstep/contract/fields';
@@ -23,11 +23,11 @@ export const byCelFields: { readonly [K in keyof ByCelValues]: FieldSpec<ByCelVa
   ...roleInPath,
   ...formatFields,
   request: bodyField({
-    description: 'what the program finds in `request`: common_name, ttl, and whatever else it reads',
+    description: 'fields available to the program as `request`, such as common_name and ttl',
   }),
 };
 
-/** Makes the key that the program names, P-256 where it names none, and a certificate for it. */
+/** Generates a key of the type that the program selects (P-256 by default) and issues a certificate for it. */
 export async function issueByCel(call: Call, values: ByCelValues): Promise<Decision<PkiFact>> {
   const output = await decided(call, values, undefined);
   const key = await generateKey(call, keySpec(typeOf(output.key_type ?? ''), Number(output.key_bits ?? 0)));

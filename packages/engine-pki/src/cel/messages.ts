@@ -1,13 +1,13 @@
-// What a program in CEL answers with: OpenBao's messages, by its names, with those fields that a leaf can have.
+// OpenBao's protobuf messages for CEL program output, limited to the fields valid for leaf certificates.
 import type { FileRegistry } from '@bufbuild/protobuf';
 
-/** Types of fields, by their numbers in protobuf's descriptors. */
+/** Field type numbers from protobuf's `FieldDescriptorProto`. */
 const Kind = { INT64: 3, UINT64: 4, BOOL: 8, STRING: 9, MESSAGE: 11, BYTES: 12, UINT32: 13 } as const;
 
-/** What names in programs are relative to. */
+/** Protobuf package in which CEL programs resolve type names. */
 export const celNamespace = 'openbao.pki';
 
-/** A scalar, or another message by its full name. */
+/** A field definition. `kind` is a scalar type number or a fully qualified message name. */
 type FieldRow = readonly [name: string, number: number, kind: number | string, isList?: 'list'];
 
 const pkix: readonly FieldRow[] = [
@@ -58,7 +58,7 @@ const output: readonly FieldRow[] = [
   ['key_bits', 10, Kind.UINT64],
 ];
 
-/** Go's bits for key usages, which is how OpenBao reads the number. */
+/** Key usage names indexed by bit position in Go's `x509.KeyUsage`, as OpenBao uses it. */
 export const usageBits: readonly string[] = [
   'DigitalSignature',
   'ContentCommitment',
@@ -71,7 +71,7 @@ export const usageBits: readonly string[] = [
   'DecipherOnly',
 ];
 
-/** Go's numbers for extended key usages. */
+/** Extended key usage names indexed by Go's `x509.ExtKeyUsage` value. */
 export const purposeNumbers: readonly string[] = [
   'Any',
   'ServerAuth',
@@ -101,7 +101,7 @@ function message(name: string, fields: readonly FieldRow[], nestedType: MessageR
   return { name, field, nestedType };
 }
 
-/** Only for the worker: protobuf's package is loaded by it. */
+/** Builds the message registry. Call it only in the CEL process, because it loads the protobuf package. */
 export async function celMessages(): Promise<FileRegistry> {
   const { create, createFileRegistry } = await import('@bufbuild/protobuf');
   const { FileDescriptorSetSchema, file_google_protobuf_timestamp: timestamp } = await import('@bufbuild/protobuf/wkt');

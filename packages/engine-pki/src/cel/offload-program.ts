@@ -3,7 +3,10 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { celMillisecondsMax } from '../limits.ts';
 import type { CelProgram, CelResult, CelWork } from './run-program.ts';
 
-/** Runs a program, or without `input` only reads it. Refuses one that is wrong, takes too long, or refuses itself. */
+/**
+ * Runs a CEL program, or only validates it if `input` is omitted. Throws `invalid-input` if it is invalid, times out or
+ * denies the request.
+ */
 export async function runProgram(
   call: Pick<Call, 'offload'>,
   program: CelProgram,
@@ -31,7 +34,7 @@ export async function runProgram(
 async function offloaded(call: Pick<Call, 'offload'>, work: CelWork): Promise<CelResult> {
   try {
     return await call.offload<CelResult>({
-      // Beside this file, whether it runs as it is or compiled.
+      // Keep this file's extension, so that the path works for both source and compiled code.
       module: new URL(import.meta.url.replace(/offload-program(\.[a-z]+)$/, 'run-program$1')),
       exportName: 'runCelProgram',
       argument: work,

@@ -4,7 +4,7 @@ import type { CelFunc, CelInput, CelType } from '@bufbuild/cel';
 import { checkWords } from './check-words.ts';
 import { celMessages, celNamespace } from './messages.ts';
 
-// Loaded by the first role that needs them: a server can be installed without.
+// Loaded on first use, because these packages are optional dependencies.
 const cel = await import('@bufbuild/cel');
 const { strings } = await import('@bufbuild/cel/ext');
 const { toJson } = await import('@bufbuild/protobuf');
@@ -21,28 +21,28 @@ export interface CelProgram {
 export interface CelWork {
   readonly program: CelProgram;
   readonly millisecondsMax: number;
-  /** Absent where the program is only to be read. */
+  /** Program input; omitted to validate the program without running it. */
   readonly input?: { readonly request: JsonMap; readonly nowMs: number; readonly parsedCsr: JsonMap | undefined };
 }
 type JsonMap = { readonly [name: string]: unknown };
 
 export type CelResult =
   | { readonly kind: 'read' }
-  /** `ValidationOutput`, as protobuf's JSON has it. */
+  /** A `ValidationOutput` message in protobuf JSON form. */
   | { readonly kind: 'output'; readonly output: unknown }
   | { readonly kind: 'refused'; readonly why: string }
   | { readonly kind: 'wrong'; readonly why: string };
 
 export function runCelProgram(work: CelWork): CelResult {
   try {
-    // A timeout of this kind stops whatever runs inside, the evaluator included.
+    // The `node:vm` timeout interrupts all synchronous code, including the CEL evaluator.
     return runInNewContext('run()', { run: () => evaluate(work) }, { timeout: work.millisecondsMax });
   } catch (error) {
     return { kind: 'wrong', why: short(error instanceof Error ? error.message : String(error)) };
   }
 }
 
-/** A program can make texts of any length. */
+/** Truncates a message, because a program can build strings of any length. */
 const short = (text: string): string => (text.length > textMax ? `${text.slice(0, textMax)}…` : text);
 const textMax = 1_024;
 const outputMax = 65_536;
@@ -98,14 +98,14 @@ function resultOf(result: unknown): CelResult {
   if (typeof result === 'string') return { kind: 'refused', why: short(result) };
   if (typeof result === 'boolean') return { kind: 'refused', why: 'request denied' };
   if (!isReflectMessage(result) || result.desc.typeName !== `${celNamespace}.ValidationOutput`)
-    return { kind: 'wrong', why: 'expression: it must come to a ValidationOutput, a text or a bool' };
+    return { kind: 'wrong', why: 'expression: must evaluate to a ValidationOutput, a string or a bool' };
   const output = toJson(result.desc, result.message, { useProtoFieldName: true });
   return JSON.stringify(output).length <= outputMax
     ? { kind: 'output', output }
     : { kind: 'wrong', why: 'expression: its certificate is too large' };
 }
 
-/** Whole numbers of a request are CEL's integers. */
+/** Converts a JSON value to a CEL value. Whole numbers become CEL integers. */
 function inputOf(value: unknown): CelInput {
   if (typeof value === 'number') return Number.isSafeInteger(value) ? BigInt(value) : value;
   if (typeof value === 'string' || typeof value === 'boolean' || value === null) return value;
@@ -113,7 +113,7 @@ function inputOf(value: unknown): CelInput {
   return new Map(Object.entries(value ?? {}).map(([name, member]) => [name, inputOf(member)]));
 }
 
-/** What `JSON.stringify` takes, of what CEL has. */
+/** Converts a CEL value to a JSON-serializable value. */
 function jsonOf(value: unknown): unknown {
   if (typeof value === 'bigint') return Number(value);
   if (cel.isCelUint(value)) return Number(value.value);
@@ -124,7 +124,7 @@ function jsonOf(value: unknown): unknown {
   return value;
 }
 
-/** OpenBao's own functions. */
+/** Custom CEL functions defined by OpenBao. */
 const own: readonly CelFunc[] = [
   cel.celFunc('check_valid_email', [CelScalar.DYN], CelScalar.BOOL, (value) => {
     return typeof value === 'string' && /^[^\s@<>,;:"()[\]\\]+@[^\s@<>,;:"()[\]\\]+$/.test(value);

@@ -1,4 +1,4 @@
-// What a program answered, as protobuf's JSON has it, in the words of roles and requests.
+// Converts a CEL program's output to a role and a certificate request.
 import { LockstepError } from '@lockstep/contract/errors';
 import type { AskedLeaf } from '../certificates/issue-certificate.ts';
 import type { TimeValues } from '../certificates/issue-fields.ts';
@@ -8,7 +8,9 @@ import { purposeNumbers, usageBits } from './messages.ts';
 
 type Texts = readonly string[];
 
-/** `ValidationOutput` of messages.ts. Members at their default are absent; 64-bit numbers and bytes are texts. */
+/**
+ * JSON form of the `ValidationOutput` message. Default values are omitted, and 64-bit integers and bytes are strings.
+ */
 export interface ValidationOutput {
   readonly template?: Template;
   readonly issuer_ref?: string;
@@ -46,7 +48,7 @@ type UrlPart = 'Scheme' | 'Opaque' | 'Host' | 'Path' | 'RawQuery' | 'Fragment';
 
 export type CelLeaf = Omit<AskedLeaf, 'publicKey' | 'key'> & { readonly role: Role; readonly times: TimeValues };
 
-/** Refuses what the certificate of a leaf can't have. */
+/** Converts program output to a leaf certificate request. Throws if the template is missing or invalid. */
 export function leafOf(output: ValidationOutput): CelLeaf {
   const { template } = output;
   if (template === undefined) throw new LockstepError('invalid-input', 'cel_program: template is nil');
@@ -59,7 +61,7 @@ export function leafOf(output: ValidationOutput): CelLeaf {
       ips: (template.IPAddresses ?? []).map(({ IP }) => addressOf(IP ?? '')),
       uris: (template.URIs ?? []).map(urlOf),
       others: [],
-      // The template says which alternative names there are.
+      // The template lists all SANs explicitly.
       excludesCommonName: true,
     },
     serialNumber: template.Subject?.SerialNumber,

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { issue, trialPki } from '../trial-pki.fixture.ts';
 import { expiringWithin } from './expiring.ts';
 
-test('what ends soon is counted by the hour, and no more once it has ended', async () => {
+test('counts expiring certificates by the hour and excludes expired ones', async () => {
   const mount = await trialPki({ root: { ttl: '700h' }, role: { max_ttl: '600h' } });
   const counts = async (): Promise<unknown> => await expiringWithin(mount.state.readable, mount.nowMs());
   for (const ttl of ['30m', '90m', '23h', '100h', '500h']) await issue(mount, { common_name: 'a.example.com', ttl });

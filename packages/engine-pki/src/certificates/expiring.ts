@@ -11,7 +11,10 @@ const windows: readonly (readonly [name: string, hours: number])[] = [
   ['720h', 720],
 ];
 
-/** How many stored certificates end soon, from counts that are kept for each hour: exact to the hour, whatever there is. */
+/**
+ * Counts the stored certificates that expire within each window. Uses hourly counters, so the result is accurate to the
+ * hour and needs no certificate scan.
+ */
 export async function expiringWithin(
   state: ReadableState,
   nowMs: number,
@@ -34,7 +37,7 @@ export async function expiringWithin(
 export const certificateGauges: readonly EngineGauge[] = [
   {
     name: 'lockstep_pki_certificates_expiring',
-    help: 'Stored certificates, revoked ones too, that end within so long from now',
+    help: 'Stored certificates, including revoked ones, that expire within the given window',
     label: 'within',
     read: expiringWithin,
   },

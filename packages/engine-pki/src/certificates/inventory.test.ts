@@ -36,26 +36,26 @@ async function found(query: Raw): Promise<string> {
   }
 }
 
-describe('a search', () => {
+describe('certificate search', () => {
   test.each<readonly [string, Raw, string]>([
-    ['a name, in any case', { name: 'A.example.com' }, 'ac'],
-    ['a name that only begins like one', { name: 'example' }, 'none'],
-    ['the names below a domain, and it, each certificate once', { name: '.example.com' }, 'abc'],
-    ['an address, however it is written', { name: '0:0::1' }, 'c'],
+    ['a name case-insensitively', { name: 'A.example.com' }, 'ac'],
+    ['nothing for a name prefix', { name: 'example' }, 'none'],
+    ['a domain and its subdomains without duplicates', { name: '.example.com' }, 'abc'],
+    ['an IP address in any notation', { name: '0:0::1' }, 'c'],
     ['a URI', { name: 'spiffe://example.com/ns/x' }, 'd'],
-    ['an issuer by its name', { issuer: 'second', expires_before: '5h' }, 'cd'],
-    ['a role whose name begins like another', { role: 'web' }, 'ab'],
-    ['a role and an issuer that it has nothing of', { role: 'web', issuer: 'second' }, 'none'],
-    ['what ends soon', { expires_before: '150m' }, 'ab'],
-    ['what ends later, but not too late', { expires_after: '90m', expires_before: '210m' }, 'bc'],
-    ['what ends by a certain time', { expires_before: '2026-01-01T02:00:00Z' }, 'a'],
-    ['a name and a role', { name: '.example.com', role: 'web-2' }, 'c'],
+    ['certificates by issuer name', { issuer: 'second', expires_before: '5h' }, 'cd'],
+    ['certificates of a role whose name is a prefix of another', { role: 'web' }, 'ab'],
+    ['nothing for a role and issuer without common certificates', { role: 'web', issuer: 'second' }, 'none'],
+    ['certificates that expire soon', { expires_before: '150m' }, 'ab'],
+    ['certificates that expire within a range', { expires_after: '90m', expires_before: '210m' }, 'bc'],
+    ['certificates that expire before a timestamp', { expires_before: '2026-01-01T02:00:00Z' }, 'a'],
+    ['certificates by name and role', { name: '.example.com', role: 'web-2' }, 'c'],
   ])('finds %s', async (_, query, expected) => {
     expect(sorted(await found(query))).toEqual(sorted(expected));
   });
 
   test.each<Raw>([{ name: '.example.com' }, { role: 'web' }, { expires_before: '5h' }, {}])(
-    'goes on after the last certificate of a page: %o',
+    'paginates the results of %o',
     async (query) => {
       const whole = await found(query);
       let pages = '';
@@ -73,7 +73,7 @@ describe('a search', () => {
     [{ issuer: 'nobody' }, 'issuer nobody is not known'],
     [{ expires_before: 'soon' }, 'expires_before must be a duration'],
     [{ role: 'web', after: '01:02' }, 'after must be the serial of a certificate that is still stored'],
-  ])('is refused for %o', async (query, message) => {
+  ])('rejects %o', async (query, message) => {
     await expect(mount.request('list', 'certs/detailed', query)).rejects.toThrow(message);
   });
 });

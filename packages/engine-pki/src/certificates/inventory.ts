@@ -1,4 +1,5 @@
-// Searching the stored certificates by their indexes: what a page costs depends on the page, not on how many there are.
+// Searches stored certificates through indexes, so the cost of a page does not depend on the total number of
+// certificates.
 import type { Call } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
 import { parseDuration } from '@lockstep/contract/duration';
@@ -30,19 +31,19 @@ export interface SearchValues {
 }
 const text = (max: number, description: string): FieldSpec<string> => textField({ default: '', max, description });
 export const searchFields: { readonly [K in keyof SearchValues]: FieldSpec<SearchValues[K]> } = {
-  name: text(uriLengthMax, 'only those with this name; with a dot before it, with any name below that domain'),
-  issuer: text(nameLengthMax, 'only those of this issuer: a name, an id, or "default"'),
-  role: text(nameLengthMax, 'only those of this role; - for those of none'),
-  expires_before: text(64, 'only those that end before this time (RFC 3339), or before so long from now: 24h'),
-  expires_after: text(64, 'only those that end after it'),
+  name: text(uriLengthMax, 'filter by name; a leading dot matches the domain and its subdomains'),
+  issuer: text(nameLengthMax, 'filter by issuer: a name, an ID, or "default"'),
+  role: text(nameLengthMax, 'filter by role; - matches certificates issued without a role'),
+  expires_before: text(64, 'match certificates that expire before this time (RFC 3339) or duration from now, such as 24h'),
+  expires_after: text(64, 'match certificates that expire after this time (RFC 3339) or duration from now'),
 };
 
-/** A search as the indexes need it. Times are in seconds. */
+/** A parsed search query. Times are in Unix seconds. */
 interface Search {
-  /** Folded as in the index, without the dot. */
+  /** Name in its index encoding, without a leading dot. */
   readonly name: string;
   readonly isBelow: boolean;
-  /** As it stands in certificates. */
+  /** Name as it appears in certificates, in lower case. */
   readonly whole: string;
   readonly issuerId: string | undefined;
   readonly role: string | undefined;
@@ -51,13 +52,13 @@ interface Search {
 }
 
 export interface Candidate {
-  /** Lower-case hex. */
+  /** Serial number in lower-case hex. */
   readonly serial: string;
-  /** Undefined where the certificate is not one of those that are looked for. */
+  /** Certificate record; undefined if it does not match the query. */
   readonly certificate: Certificate | undefined;
 }
 
-/** Candidates in the order of the index that fits best, from after the one with the serial `after` on. */
+/** Yields candidates in the order of the most suitable index, starting after the serial number `after`. */
 export async function* search(call: Call, values: SearchValues, after: string): AsyncGenerator<Candidate> {
   const { state } = call;
   const asked = searchOf(call, values);
@@ -125,7 +126,7 @@ async function* keysFrom(state: ReadableState, prefix: string, from: string): As
   }
 }
 
-/** A certificate with several names below a domain is found once: by the first of them in the index's order. */
+/** Scans the name index. A certificate with several matching names is yielded once, at the first of them. */
 async function* byName(state: ReadableState, asked: Search, last: Last | undefined): AsyncGenerator<string> {
   const prefixes = asked.isBelow
     ? [`${namePrefix}${asked.name}/`, `${namePrefix}${asked.name}.`]
@@ -148,7 +149,7 @@ function firstName({ names }: Certificate, { name, isBelow }: Search): string | 
   return folded.toSorted()[0];
 }
 
-/** Goes from one issuer and role to the next, and within each from the first time to the last. */
+/** Scans the inventory by issuer, then role, then expiry time. */
 async function* byIssuerAndRole(state: ReadableState, asked: Search, last: Last | undefined): AsyncGenerator<string> {
   const prefix = asked.issuerId === undefined ? inventoryPrefix : `${inventoryPrefix}${asked.issuerId}/`;
   let from = last === undefined ? prefix : `${inventoryKey(last.issuerId, last.role, last)}\0`;
@@ -159,7 +160,7 @@ async function* byIssuerAndRole(state: ReadableState, asked: Search, last: Last 
     const group = inventoryOf(issuerId, role);
     const begin = `${inventoryOf(issuerId, asked.role ?? role)}${endingFrom(asked.after)}`;
     if (asked.role !== undefined && role !== asked.role) {
-      // Either this issuer's certificates of the role come later, or it has none left.
+      // Seek forward to the requested role, or to the next issuer if the scan has passed it.
       from = key < begin ? begin : `${inventoryPrefix}${issuerId}0`;
       continue;
     }
@@ -178,7 +179,7 @@ function fits(certificate: Certificate, asked: Search): boolean {
   if (asked.role !== undefined && role !== asked.role) return false;
   if (notAfterSeconds >= asked.before || notAfterSeconds < asked.after) return false;
   if (asked.name === '') return true;
-  // Folding keeps the beginning of very long names only.
+  // Compare the full names, because the index truncates long ones.
   return names.some((name) => {
     const own = name.toLowerCase();
     return own === asked.whole || (asked.isBelow && own.endsWith(`.${asked.whole}`));

@@ -27,7 +27,7 @@ beforeAll(async () => {
   mount = await trialPki();
 });
 
-/** What asking for this under a role changed so is refused with. */
+/** Requests a certificate with the given role overrides, and returns the error message or `allowed`. */
 async function refusal(role: Raw, fields: Raw): Promise<string> {
   await mount.request('write', 'roles/changed', webRole(role));
   return await mount.request('write', 'issue/changed', fields).then(
@@ -36,7 +36,7 @@ async function refusal(role: Raw, fields: Raw): Promise<string> {
   );
 }
 
-describe('a certificate is refused', () => {
+describe('rejects a certificate request', () => {
   test('under an unknown role', async () => {
     await expect(mount.request('write', 'issue/none', { common_name: 'a.example.com' })).rejects.toMatchObject({
       code: 'invalid-input',
@@ -44,7 +44,7 @@ describe('a certificate is refused', () => {
     });
   });
 
-  test('where the mount has no issuer, in the words that clients know', async () => {
+  test('with Vault’s error if the issuer does not exist', async () => {
     const empty = await trialPki();
     await empty.request('write', 'roles/lost', webRole({ issuer_ref: 'nobody' }));
     await expect(empty.request('write', 'issue/lost', { common_name: 'a.example.com' })).rejects.toMatchObject({
@@ -56,30 +56,30 @@ describe('a certificate is refused', () => {
   const long = `${'a'.repeat(commonNameLengthMax - '.example.com'.length + 1)}.example.com`;
   const refused: readonly (readonly [string, Raw, Raw, string])[] = [
     ['without a common name', {}, {}, 'the common_name field is required, or must be provided in a CSR'],
-    ['for a name elsewhere', {}, { common_name: 'a.evil.com' }, 'common name a.evil.com not allowed by this role'],
-    ['for a name that only ends alike', {}, { common_name: 'aexample.com' }, 'common name aexample.com not allowed'],
-    ['for the domain itself', {}, { common_name: 'example.com' }, 'common name example.com not allowed by this role'],
+    ['for a name outside the allowed domains', {}, { common_name: 'a.evil.com' }, 'common name a.evil.com not allowed by this role'],
+    ['for a name that only shares a suffix with an allowed domain', {}, { common_name: 'aexample.com' }, 'common name aexample.com not allowed'],
+    ['for the bare domain', {}, { common_name: 'example.com' }, 'common name example.com not allowed by this role'],
     [
-      'for a subdomain where only bare domains are allowed',
+      'for a subdomain if only bare domains are allowed',
       { allow_subdomains: false, allow_bare_domains: true },
       { common_name: 'a.example.com' },
       'not allowed by this role',
     ],
     [
-      'for a wildcard where only bare domains are allowed',
+      'for a wildcard if only bare domains are allowed',
       { allow_subdomains: false, allow_bare_domains: true },
       { common_name: '*.example.com' },
       'not allowed by this role',
     ],
     [
-      'for a wildcard that the role forbids, even with any name',
+      'for a forbidden wildcard, even with allow_any_name',
       { allow_any_name: true, allow_wildcard_certificates: false },
       { common_name: '*.example.com' },
       'wildcards are not allowed',
     ],
     ['for a partial wildcard', { allow_any_name: true }, { common_name: 'a*.example.com' }, 'it is not a hostname'],
     [
-      'for what is no hostname',
+      'for an invalid hostname',
       { allow_any_name: true },
       { common_name: 'My Service' },
       'common name My Service not allowed by this role: it is not a hostname',
@@ -92,85 +92,85 @@ describe('a certificate is refused', () => {
       'common_name must not contain control characters',
     ],
     [
-      'for a common name that hides its end',
+      'for a common name with a bidirectional override character',
       { allow_any_name: true, enforce_hostnames: false },
       { common_name: 'a\u202eb' },
       'common_name must not contain control characters',
     ],
     [
-      'for localhost where it is not allowed',
+      'for localhost if the role forbids it',
       { allow_localhost: false },
       { common_name: 'localhost' },
       'not allowed by this role',
     ],
     [
-      'for an alternative name elsewhere',
+      'for a SAN outside the allowed domains',
       {},
       { common_name: 'a.example.com', alt_names: 'b.example.com,evil.com' },
       'subject alternate name evil.com not allowed by this role',
     ],
     [
-      'for an address among alternative names',
+      'for an IP address in alt_names',
       { allow_any_name: true },
       { common_name: 'a.b', alt_names: '10.0.0.1' },
       'which belongs in ip_sans',
     ],
     [
-      'for an email address elsewhere',
+      'for an email address outside the allowed domains',
       {},
       { common_name: 'a.example.com', alt_names: 'me@evil.com' },
       'email address me@evil.com not allowed by this role',
     ],
     [
-      'for an email address as common name where none is taken',
+      'for an email common name that cn_validations excludes',
       { cn_validations: 'hostname', allow_any_name: true },
       { common_name: 'me@example.com' },
       'cn_validations do not include email',
     ],
     [
-      'for what is no address',
+      'for an invalid IP address',
       {},
       { common_name: 'a.example.com', ip_sans: '1.2.3' },
       'the value "1.2.3" is not a valid IP address',
     ],
     [
-      'for an address where none is allowed',
+      'for an IP SAN if the role allows none',
       { allow_ip_sans: false },
       { common_name: 'a.example.com', ip_sans: '10.0.0.1' },
       'IP Subject Alternative Names are not allowed in this role',
     ],
     [
-      'for an address outside the networks',
+      'for an IP SAN outside the allowed networks',
       { allowed_ip_sans_cidr: '10.0.0.0/8' },
       { common_name: 'a.example.com', ip_sans: '::ffff:11.0.0.1' },
       'the IP address "11.0.0.1" is not allowed in this role',
     ],
     [
-      'for a URI where none is allowed',
+      'for a URI SAN if the role allows none',
       {},
       { common_name: 'a.example.com', uri_sans: 'spiffe://x/y' },
       'URI Subject Alternative Names are not allowed in this role',
     ],
     [
-      'for a URI that the patterns leave out',
+      'for a URI that matches no allowed pattern',
       { allowed_uri_sans: 'spiffe://x/*' },
       { common_name: 'a.example.com', uri_sans: 'spiffe://y/x' },
       'is not valid for this role',
     ],
     [
-      'for what is no URI',
+      'for an invalid URI',
       { allowed_uri_sans: '*' },
       { common_name: 'a.example.com', uri_sans: 'not a uri' },
       'uri_sans must hold absolute URIs',
     ],
     [
-      'for another name where none is allowed',
+      'for an otherName SAN if the role allows none',
       {},
       { common_name: 'a.example.com', other_sans: '1.2.3;UTF8:x' },
       'other SAN OID 1.2.3 not allowed by this role',
     ],
     [
-      'for another name of another form',
+      'for an otherName SAN of an unsupported type',
       { allowed_other_sans: '*' },
       { common_name: 'a.example.com', other_sans: '1.2.3;INT:1' },
       'other_sans must hold elements of the form',
@@ -206,13 +206,13 @@ describe('a certificate is refused', () => {
       'not_after must be a time such as',
     ],
     [
-      'with not_after past the longest TTL',
+      'with not_after beyond the maximum TTL',
       { max_ttl: '48h' },
       { common_name: 'a.example.com', not_after: '2026-01-03T00:00:01Z' },
-      'not_after is later than this role allows: its longest TTL is 172800s',
+      'not_after is later than this role allows: its maximum TTL is 172800s',
     ],
     [
-      'with not_after where the role forbids it',
+      'with not_after if the role forbids it',
       { not_after_bound: 'forbid' },
       { common_name: 'a.example.com', not_after: '2026-01-02T00:00:00Z' },
       'its not_after_bound is "forbid"',
@@ -224,7 +224,7 @@ describe('a certificate is refused', () => {
       'its not_after_bound is 2026-01-02T00:00:00Z',
     ],
     [
-      'with not_after in the last year that can be written',
+      'with not_after in the year 9999',
       { not_after_bound: 'permit' },
       { common_name: 'a.example.com', not_after: '9999-12-31T23:59:59Z' },
       'beyond the expiration of the CA certificate',
@@ -236,25 +236,25 @@ describe('a certificate is refused', () => {
       'cannot satisfy request, as TTL would result in notAfter of 2026-01-31T01:00:00Z that is beyond the expiration of the CA certificate at 2026-01-31T00:00:00Z',
     ],
     [
-      'with not_before where the role forbids it',
+      'with not_before if the role forbids it',
       { not_before_bound: 'forbid' },
       { common_name: 'a.example.com', not_before: '2025-12-31T23:59:59Z' },
       'not_before is not allowed by this role',
     ],
     [
-      'with a beginning too early for its role',
+      'with not_before earlier than the role allows',
       { not_before_bound: 'duration' },
       { common_name: 'a.example.com', not_before: '2025-12-31T23:59:00Z' },
       'not_before is earlier than this role allows',
     ],
     [
-      'with a key that nobody makes',
+      'with an unsupported RSA key size',
       { key_type: 'any' },
       { common_name: 'a.example.com', key_type: 'rsa', key_bits: 1024 },
       'key_bits must be one of 2048, 3072, 4096',
     ],
     [
-      'with a curve that nobody uses',
+      'with an unsupported curve',
       { key_type: 'any' },
       { common_name: 'a.example.com', key_type: 'ec', key_bits: 224 },
       'key_bits must be one of 256, 384, 521',
@@ -270,7 +270,7 @@ describe('a certificate is refused', () => {
     expect(await refusal(role, fields)).toContain(message);
   });
 
-  test('with one name more than it can have, and not with as many', async () => {
+  test('only if it exceeds the limit on names', async () => {
     const names = (count: number): string[] => Array.from({ length: count }, (_, i) => `h${i}.example.com`);
     const { certificate } = await issue(mount, { common_name: 'h0.example.com', alt_names: names(namesMax) });
     expect(new X509Certificate(String(certificate)).subjectAltName?.split(', ')).toHaveLength(namesMax);
@@ -279,7 +279,7 @@ describe('a certificate is refused', () => {
     );
   });
 
-  test('by an issuer that has expired, or may not issue', async () => {
+  test('if the issuer has expired or may not issue', async () => {
     const aged = await trialPki({ root: { ttl: '1h' } });
     await aged.request('write', 'issuer/default', { usage: 'read-only,crl-signing' });
     await expect(issue(aged, { common_name: 'a.example.com', ttl: '1m' })).rejects.toThrow(
@@ -292,7 +292,7 @@ describe('a certificate is refused', () => {
     );
   });
 
-  test('by another issuer than the role names, where the body and not the path asks for it', async () => {
+  test('to override the issuer in the body, but honors the path', async () => {
     const two = await trialPki();
     await two.request('write', 'root/generate/internal', {
       common_name: 'Other',
@@ -305,13 +305,13 @@ describe('a certificate is refused', () => {
     expect([byBody.issuer, byPath.issuer]).toEqual(['CN=Trial Root', 'CN=Other']);
   });
 
-  test('with the name of the role in the refusal', async () => {
+  test('with the role’s name in the error', async () => {
     expect(await refusal({}, { common_name: 'evil.com' })).toContain('(role "changed")');
   });
 });
 
-describe('which names are allowed', () => {
-  /** Every name under every set of flags: the outcome that Vault's rules give. */
+describe('name validation', () => {
+  /** Names to check against Vault's rules under every combination of flags. */
   const names = [
     'example.com',
     'EXAMPLE.com',
@@ -349,7 +349,7 @@ describe('which names are allowed', () => {
     return on('allow_glob_domains') && lower === 'g1.glob.org';
   }
 
-  test('is decided by the flags, all 64 sets of them', async () => {
+  test('follows Vault’s rules for all 64 flag combinations', async () => {
     const wrong: string[] = [];
     for (let set = 0; set < 2 ** flags.length; set++) {
       const on = (flag: (typeof flags)[number]): boolean => (set & (1 << flags.indexOf(flag))) !== 0;
@@ -372,7 +372,7 @@ describe('which names are allowed', () => {
     expect(wrong).toEqual([]);
   });
 
-  test('never makes an email address a wildcard, nor a glob a name of its own', async () => {
+  test('rejects wildcard email addresses and ignores globs unless enabled', async () => {
     expect(
       await refusal({ allow_any_name: true }, { common_name: 'a.example.com', alt_names: 'me@*.example.com' }),
     ).toContain('not a mailbox');
@@ -383,7 +383,7 @@ describe('which names are allowed', () => {
 });
 
 describe('an issued certificate', () => {
-  test('is what independent parsers read', async () => {
+  test('is decoded correctly by independent parsers', async () => {
     await mount.request('write', 'roles/full', {
       key_type: 'any',
       allowed_domains: 'example.com',
@@ -463,7 +463,7 @@ describe('an issued certificate', () => {
   });
 
   test.for(['ec', 'ed25519', 'rsa'])(
-    'by a root with a key of type %s verifies, with its own key of each type',
+    'verifies against a root of type %s for every leaf key type',
     async (type, { skip }) => {
       const own = await trialPki({ root: { key_type: type } });
       const root = new X509Certificate(textOf(own.root, 'certificate'));
@@ -482,7 +482,7 @@ describe('an issued certificate', () => {
         expect(leaf['private_key_type']).toBe(key_type);
         made.push(textOf(leaf, 'certificate'));
       }
-      if (!hasOpenssl) skip('there is no openssl command');
+      if (!hasOpenssl) skip('openssl is not installed');
       const files = Object.fromEntries(made.map((text, at) => [`${at}.pem`, text]));
       const checked = openssl(
         ['verify', '-x509_strict', '-attime', String(own.nowMs() / 1000), '-CAfile', 'root.pem', ...Object.keys(files)],
@@ -495,7 +495,7 @@ describe('an issued certificate', () => {
     },
   );
 
-  test('under an RSA role is read by node-forge, and its hash is the one that the role of an RSA issuer asks for', async () => {
+  test('with RSA keys is accepted by node-forge and uses the role’s signature_bits', async () => {
     const own = await trialPki({ root: { key_type: 'rsa' }, role: { signature_bits: 512, key_type: 'rsa' } });
     const leaf = await issue(own, { common_name: 'a.example.com', ip_sans: '10.0.0.1' });
     const theirs = forge.pki.certificateFromPem(textOf(leaf, 'certificate'));
@@ -507,7 +507,7 @@ describe('an issued certificate', () => {
     );
   });
 
-  test('holds every name that was asked for, whatever they are, and OpenSSL agrees about each', async () => {
+  test('contains every requested name, as verified by OpenSSL', async () => {
     await mount.request('write', 'roles/any', {
       key_type: 'any',
       allow_any_name: true,
@@ -543,7 +543,7 @@ describe('an issued certificate', () => {
     );
   });
 
-  test('has the common name among its names, unless it is none or is kept out', async () => {
+  test('includes the common name as a SAN unless it is excluded or not a valid SAN', async () => {
     const sanOf = async (fields: Raw, path?: string): Promise<string | undefined> =>
       parsed(await issue(mount, fields, path)).subjectAltName;
     expect(await sanOf({ common_name: 'A.Example.com' })).toBe('DNS:a.example.com');
@@ -559,7 +559,7 @@ describe('an issued certificate', () => {
     expect(await sanOf({ common_name: 'ä.example.com' }, 'issue/loose')).toBe('DNS:xn--4ca.example.com');
   });
 
-  test('never names by its common name what the role forbids, even where common names go unchecked', async () => {
+  test('never gets a forbidden SAN from its common name, even if cn_validations is disabled', async () => {
     await mount.request('write', 'roles/unchecked', webRole({ cn_validations: 'disabled' }));
     expect(parsed(await issue(mount, { common_name: 'evil.com' }, 'issue/unchecked')).subjectAltName).toBeUndefined();
     expect(parsed(await issue(mount, { common_name: 'a.example.com' }, 'issue/unchecked')).subjectAltName).toBe(
@@ -567,7 +567,7 @@ describe('an issued certificate', () => {
     );
   });
 
-  test('is good from 30 s before until the TTL after the time of the call', async () => {
+  test('is valid from 30 s before the request until the TTL elapses', async () => {
     const start = Math.floor(mount.nowMs() / 1000);
     const made = await issue(mount, { common_name: 'a.example.com', ttl: '1h' });
     expect(made).toMatchObject({ not_before: start - 30, expiration: start + 3600 });
@@ -575,7 +575,7 @@ describe('an issued certificate', () => {
     expect(Date.parse(parsed(made).validTo) / 1000).toBe(start + 3600);
   });
 
-  test('is cut to the longest TTL, and says so', async () => {
+  test('is capped at the maximum TTL, with a warning', async () => {
     await mount.request('write', 'roles/short', webRole({ ttl: '1h', max_ttl: '2h' }));
     const reply = await mount.request('write', 'issue/short', { common_name: 'a.example.com', ttl: '3h' });
     expect(reply.warnings).toEqual(['TTL "3h0m0s" is longer than permitted maxTTL "2h0m0s", so maxTTL is being used']);
@@ -584,7 +584,7 @@ describe('an issued certificate', () => {
     expect(exact.warnings).toBeUndefined();
   });
 
-  test('is cut where the role has a longer TTL than the mount allows, and says so; the default of a mount is cut silently', async () => {
+  test('has a warning if the role’s TTL is capped, but not if the mount’s default TTL is', async () => {
     const own = await trialPki({ role: { ttl: '1000h' } });
     await own.request('patch', 'issuer/default', { leaf_not_after_behavior: 'permit' });
     const reply = await own.request('write', 'issue/web', { common_name: 'a.example.com' });
@@ -595,19 +595,19 @@ describe('an issued certificate', () => {
     expect((await own.request('write', 'issue/default', { common_name: 'a.example.com' })).warnings).toBeUndefined();
   });
 
-  test('ends with its issuer where that says so, or where nobody chose a TTL', async () => {
+  test('is truncated to its issuer’s expiry if so configured or if no TTL is set', async () => {
     const own = await trialPki({ role: { ttl: 0 } });
     const end = Math.floor(own.nowMs() / 1000) + 720 * 3600;
     const unasked = await own.request('write', 'issue/web', { common_name: 'a.example.com' });
     expect(unasked.data?.['expiration']).toBe(end);
-    expect(unasked.warnings).toEqual(['the certificate ends with its CA at 2026-01-31T00:00:00Z']);
+    expect(unasked.warnings).toEqual(['the validity was truncated to the CA\'s expiry at 2026-01-31T00:00:00Z']);
     await own.request('patch', 'issuer/default', { leaf_not_after_behavior: 'truncate' });
     expect((await issue(own, { common_name: 'a.example.com', ttl: '721h' }))['expiration']).toBe(end);
     await own.request('patch', 'issuer/default', { leaf_not_after_behavior: 'permit' });
     expect((await issue(own, { common_name: 'a.example.com', ttl: '721h' }))['expiration']).toBe(end + 3600);
   });
 
-  test('says where issuer, CRL and OCSP are: the mount says it, or the issuer in its place', async () => {
+  test('contains the mount’s AIA and CRL URLs unless the issuer overrides them', async () => {
     const own = await trialPki();
     await own.request('write', 'config/urls', {
       issuing_certificates: 'http://a/ca',
@@ -628,7 +628,7 @@ describe('an issued certificate', () => {
 });
 
 describe('the reply', () => {
-  test('in each format holds the same certificate and key', async () => {
+  test('contains a matching certificate and key in every format', async () => {
     for (const format of ['pem', 'der', 'pem_bundle']) {
       for (const private_key_format of ['der', 'pkcs8']) {
         const made = await issue(mount, { common_name: 'a.example.com', format, private_key_format });
@@ -651,7 +651,7 @@ describe('the reply', () => {
     }
   });
 
-  test('has the issuer and its chain, without the root where that is asked for', async () => {
+  test('contains the issuer and chain, and omits the root on request', async () => {
     const whole = await issue(mount, { common_name: 'a.example.com' });
     expect(whole['issuing_ca']).toBe(mount.root['certificate']);
     expect(whole['ca_chain']).toEqual([mount.root['certificate']]);
@@ -659,7 +659,7 @@ describe('the reply', () => {
     expect(cut['ca_chain']).toBeUndefined();
   });
 
-  test('is the only place that has the private key', async () => {
+  test('contains the only copy of the private key', async () => {
     const own = await trialPki();
     const made = await own.decide('write', 'issue/web', {
       common_name: 'a.example.com',
@@ -677,7 +677,7 @@ describe('the reply', () => {
     for (const fact of made.facts ?? []) expect(Buffer.from(fact).includes(scalar)).toBe(false);
   });
 
-  test('says that the role decides the key, where the request names another', async () => {
+  test('warns if the role overrides the requested key type', async () => {
     await mount.request('write', 'roles/fixed', webRole({ key_type: 'ec', key_bits: 384 }));
     const reply = await mount.request('write', 'issue/fixed', { common_name: 'a.example.com', key_type: 'rsa' });
     expect(reply.warnings).toEqual(['parameters key_type and key_bits ignored as role had specific values']);
@@ -689,8 +689,8 @@ describe('the reply', () => {
   });
 });
 
-describe('what a certificate leaves behind', () => {
-  test('is one value, its place in the inventory, its name and a count; under no_store nothing', async () => {
+describe('certificate storage', () => {
+  test('writes a record, two index entries and a counter, or nothing with no_store', async () => {
     const own = await trialPki();
     const before = own.state.size;
     await issue(own, { common_name: 'a.example.com' });
@@ -701,7 +701,7 @@ describe('what a certificate leaves behind', () => {
     expect(own.state.size).toBe(size);
   });
 
-  test('is nothing where role, issuer or default issuer changed meanwhile', async () => {
+  test('conflicts with a concurrent change to the role, issuer or default issuer', async () => {
     const changes: readonly (readonly ['write' | 'patch', string, Raw])[] = [
       ['write', 'roles/web', webRole({ ttl: '2h' })],
       ['patch', 'issuer/default', { issuer_name: 'renamed' }],
@@ -733,7 +733,7 @@ describe('what a certificate leaves behind', () => {
 });
 
 describe('serials', () => {
-  test('are positive and twenty bytes long, whatever is drawn', () => {
+  test('are positive and 20 bytes long for any random input', () => {
     for (const byte of [0x00, 0x7f, 0x80, 0xff]) {
       const serial = drawSerial((size) => Buffer.alloc(size, byte));
       expect(serial).toHaveLength(20);
@@ -741,7 +741,7 @@ describe('serials', () => {
       expect(serial[0]).toBeLessThan(0x80);
     }
   });
-  test('never come twice', async () => {
+  test('are unique', async () => {
     const own = await trialPki();
     const seen = new Set<unknown>();
     for (let i = 0; i < 500; i++) seen.add((await issue(own, { common_name: 'a.example.com' }))['serial_number']);
@@ -749,7 +749,7 @@ describe('serials', () => {
   });
 });
 
-describe('a repeat with the same idempotency key', () => {
+describe('a retry with the same idempotency key', () => {
   async function issueAgain(
     engine: TriedEngine,
     supersedes: Call['supersedes'],
@@ -769,7 +769,7 @@ describe('a repeat with the same idempotency key', () => {
     return { serial: textOf(recorded.reply.data ?? {}, 'serial_number'), results };
   }
 
-  test('revokes the first certificate in the transaction that issues the next, each time', async () => {
+  test('revokes the previous certificate in the transaction that issues the next', async () => {
     const own = await trialPki();
     const first = await issueAgain(own, undefined);
     const second = await issueAgain(own, first.results);
@@ -780,7 +780,7 @@ describe('a repeat with the same idempotency key', () => {
     expect((await own.request('list', 'certs/revoked')).data?.['keys']).toEqual([first.serial, second.serial]);
   });
 
-  test('does no harm where the first is gone or revoked already, or the results are of something else', async () => {
+  test('tolerates a missing or revoked previous certificate and unrelated results', async () => {
     const own = await trialPki();
     const first = await issueAgain(own, undefined);
     await own.request('write', 'revoke', { serial_number: first.serial });

@@ -18,8 +18,9 @@ import { rulesFor } from '../roles/templates.ts';
 import { leafValidity, type Validity } from './validity.ts';
 
 /**
- * Makes a key and a certificate for it. The private key is in the reply only. A repeat with the same idempotency key revokes the
- * certificate of the first time in the same transaction, so that one request never leaves two of them good.
+ * Generates a key and issues a certificate for it. The private key appears only in the reply. A retry with the same
+ * idempotency key revokes the previous certificate in the same transaction, so one request never leaves two valid
+ * certificates.
  */
 export async function issueCertificate(call: Call, values: IssueValues): Promise<Decision<PkiFact>> {
   const role = requireRole(call.state, values.role);
@@ -38,7 +39,7 @@ export async function issueCertificate(call: Call, values: IssueValues): Promise
   return { ...decision, facts: [...supersededFacts(call), ...(decision.facts ?? [])] };
 }
 
-/** The role's key, or where it leaves the type open the request's, or P-256. */
+/** Returns the role's key type and size. If the role allows any type, uses the request's, which defaults to P-256. */
 function issuedKey(role: Role, values: IssueValues): { spec: KeySpec; warnings: readonly string[] } {
   if (role.key_type === 'any') return { spec: keySpec(typeOf(values.key_type), values.key_bits), warnings: [] };
   const isIgnored =
@@ -54,7 +55,7 @@ export function typeOf(name: string): KeyType {
   return name === 'rsa' || name === 'ed25519' ? name : 'ec';
 }
 
-/** What to say of the certificates that an earlier run of this request issued. */
+/** Returns facts that revoke the certificates issued by an earlier attempt of this request. */
 export function supersededFacts(call: Call): readonly PkiFact[] {
   return (call.supersedes ?? []).flatMap((result) => {
     const serial = result?.['issued'];
@@ -62,7 +63,7 @@ export function supersededFacts(call: Call): readonly PkiFact[] {
   });
 }
 
-/** A leaf as asked for, its key known. */
+/** Requested names and key of a leaf certificate. */
 export interface AskedLeaf {
   readonly names: AskedNames;
   readonly serialNumber: string | undefined;
@@ -73,10 +74,12 @@ export interface AskedLeaf {
   readonly warnings: readonly string[];
 }
 
-/** What a request says of the certificate besides its names and its key. */
+/** Requested validity, output format and issuer. */
 type LeafForm = TimeValues & FormatValues & IssuerInPath;
 
-/** The rest of `issue` and `sign`: checks what is asked by the role, signs, and says what happened. */
+/**
+ * Validates a request against its role, signs the certificate and returns the decision. Shared by `issue` and `sign`.
+ */
 export function decideLeaf(call: Call, found: FoundRole, values: LeafForm, asked: AskedLeaf): Decision<PkiFact> {
   const { profile } = found;
   const { role } = profile;
@@ -118,16 +121,16 @@ export function decideLeaf(call: Call, found: FoundRole, values: LeafForm, asked
   );
 }
 
-/** A signed certificate, and what is to be said and kept of it. */
+/** A signed leaf certificate, with the metadata needed to store and return it. */
 export interface SignedLeaf {
   readonly certificate: Buffer;
-  /** Lower-case hex. */
+  /** Serial number in lower-case hex. */
   readonly serial: string;
   readonly signer: FoundIssuer;
   readonly validity: Validity;
   readonly key: KeyPair | undefined;
   readonly keyStore?: KeyStoreLock | undefined;
-  /** `-` for none. */
+  /** Role name, or `-` if no role was used. */
   readonly role: string;
   readonly isStored: boolean;
   readonly isLeased: boolean;
@@ -154,20 +157,20 @@ export function issuedLeaf(leaf: SignedLeaf, asked: FormatValues): Decision<PkiF
   };
 }
 
-/** It ends with the certificate, which can't be renewed either. */
+/** Builds a non-renewable lease that expires with the certificate. */
 function leaseOf({ serial, validity }: SignedLeaf): LeaseGrant {
   const ttlSeconds = Math.max(1, Math.ceil((validity.notAfterMs - validity.decidedMs) / 1000));
   return { ttlSeconds, maxTtlSeconds: ttlSeconds, isRenewable: false, payload: Buffer.from(serial, 'hex') };
 }
 
-/** A lease that was revoked, or ended with its certificate: then there is nothing to do. */
+/** Revokes the certificate of a revoked lease. Does nothing if the certificate has expired. */
 export function revokeLeased(call: Call, { payload }: Held): Promise<Decision<PkiFact>> {
   const fact = revocationFact(call.state, Buffer.from(payload).toString('hex'));
   const isGood = fact !== undefined && fact.notAfterSeconds * 1000 > call.now;
   return Promise.resolve({ facts: isGood ? [fact] : [], reply: {} });
 }
 
-/** What the inventory finds a certificate by, each name once. */
+/** Returns the distinct names under which the inventory indexes a certificate. */
 export function inventoryNames({ commonName, alternatives }: CheckedNames): readonly string[] {
   const { dns, emails, ips, uris, others } = alternatives;
   const all = [...dns, ...emails, ...ips.map(ipText), ...uris, ...others.map(({ value }) => value)];
@@ -191,7 +194,7 @@ function checkSubject(
   return { names: checkNames(asked.names, rulesFor(call, profile)), serialNumber, userIds: asked.userIds };
 }
 
-/** Runs a check whose refusals are the role's, and says which role that is. */
+/** Runs a check and appends the role's name to any `LockstepError` that it throws. */
 function namedBy<T>(role: string, check: () => T): T {
   try {
     return check();

@@ -1,4 +1,4 @@
-// The fields that `issue`, `sign` and `root/generate` have in common, as Vault names them.
+// Request fields shared by `issue`, `sign` and `root/generate`, with Vault's names.
 import {
   booleanField,
   durationField,
@@ -33,7 +33,7 @@ export const nameFields: { readonly [K in keyof NameValues]: FieldSpec<NameValue
   other_sans: list('<oid>;UTF8:<text>'),
   exclude_cn_from_sans: booleanField({
     default: false,
-    description: 'the common name does not become an alternative name',
+    description: 'do not add the common name to the SANs',
   }),
 };
 
@@ -43,9 +43,9 @@ export interface TimeValues {
   readonly not_before: string | undefined;
 }
 export const timeFields: { readonly [K in keyof TimeValues]: FieldSpec<TimeValues[K]> } = {
-  ttl: durationField({ description: 'validity from now on' }),
-  not_after: text(64, 'the end of validity (RFC 3339), in place of ttl'),
-  not_before: text(64, 'the beginning of validity (RFC 3339), where the role allows it'),
+  ttl: durationField({ description: 'validity period, starting now' }),
+  not_after: text(64, 'expiry time (RFC 3339), as an alternative to ttl'),
+  not_before: text(64, 'start of the validity period (RFC 3339), if the role allows it'),
 };
 
 export interface FormatValues {
@@ -57,16 +57,16 @@ export const formatFields: { readonly [K in keyof FormatValues]: FieldSpec<Forma
   format: textField({
     default: 'pem',
     oneOf: ['pem', 'der', 'pem_bundle'],
-    description: 'pem; der (in base64); or pem_bundle: key, certificate and chain in one text',
+    description: 'pem, der (in base64), or pem_bundle (key, certificate and chain concatenated)',
   }),
   private_key_format: textField({
     default: 'der',
     oneOf: ['', 'der', 'pem', 'pkcs8'],
-    description: 'pkcs8, or the older form of the type of key (der, pem)',
+    description: 'pkcs8, or der or pem for the traditional format of the key type',
   }),
   remove_roots_from_chain: booleanField({
     default: false,
-    description: 'leaves self-signed certificates out of ca_chain',
+    description: 'omit self-signed certificates from ca_chain',
   }),
 };
 
@@ -74,10 +74,10 @@ export interface RoleName {
   readonly role: string;
 }
 export const roleInPath: { readonly [K in keyof RoleName]: FieldSpec<RoleName[K]> } = {
-  role: textField({ required: true, max: nameLengthMax, description: 'the role that rules the certificate' }),
+  role: textField({ required: true, max: nameLengthMax, description: 'name of the role to issue with' }),
 };
 
-/** Only where the path names an issuer: in a body it would get round the policies on paths. */
+/** Issuer selected by the request path. It is never read from the body, which would bypass path-based ACL policies. */
 export interface IssuerInPath {
   readonly issuer_ref?: string;
 }
@@ -94,7 +94,7 @@ const subjectFields: { readonly [K in keyof SubjectValues]: FieldSpec<SubjectVal
   user_ids: list("the subject's userId attributes"),
 };
 
-/** What a leaf's request says, without its key. */
+/** Fields of a leaf certificate request, excluding the key. */
 type LeafFieldValues = NameValues & TimeValues & FormatValues & RoleName & SubjectValues;
 const leafFields: { readonly [K in keyof LeafFieldValues]: FieldSpec<LeafFieldValues[K]> } = {
   ...nameFields,
@@ -116,17 +116,17 @@ export const issueFields: { readonly [K in keyof IssueFieldValues]: FieldSpec<Is
   key_type: textField({
     default: '',
     oneOf: ['', 'rsa', 'ec', 'ed25519'],
-    description: 'type of the key, where the role leaves it open',
+    description: 'key type, if the role allows any type',
   }),
   key_bits: integerField({
     default: 0,
     max: 8192,
-    description: 'size of the key, where the role leaves its type open',
+    description: 'key size, if the role allows any type',
   }),
   pkcs12_password: textField({
     default: '',
     max: 256,
-    description: 'adds a PKCS #12 file with key, certificate and chain, in base64, locked by this password',
+    description: 'also return the key, certificate and chain as a base64 PKCS #12 file protected by this password',
   }),
 };
 
@@ -134,7 +134,7 @@ type SignFieldValues = LeafFieldValues & { readonly csr: string };
 export type SignValues = SignFieldValues & IssuerInPath;
 export const signFields: { readonly [K in keyof SignFieldValues]: FieldSpec<SignFieldValues[K]> } = {
   ...leafFields,
-  csr: textField({ default: '', max: csrTextMax, description: 'the certificate request (PKCS #10) in PEM' }),
+  csr: textField({ default: '', max: csrTextMax, description: 'PEM-encoded CSR (PKCS #10)' }),
 };
 
 export function askedNames(values: NameValues): AskedNames {

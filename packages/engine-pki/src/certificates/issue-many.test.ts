@@ -17,8 +17,8 @@ async function results(path: string, requests: readonly Raw[]): Promise<readonly
   return found;
 }
 
-describe('many certificates by one request', () => {
-  test('have each its own result, refusals too', async () => {
+describe('batch issuance', () => {
+  test('returns a result or error for each request', async () => {
     const size = mount.state.size;
     const found = await results('issue-many/web', [
       { common_name: 'a.example.com', ttl: '1h' },
@@ -38,21 +38,21 @@ describe('many certificates by one request', () => {
     expect(mount.state.size).toBe(size + 2 * 3 + 2);
   });
 
-  test('are signed for requests made elsewhere too', async () => {
+  test('signs CSRs', async () => {
     const keys = await Promise.all([0, 1].map(async () => await trialKey({ type: 'ec', bits: 256 })));
     const csrs = keys.map((key, at) => ({ csr: csrPem({ key, commonName: `${at}.example.com` }) }));
     const found = await results('sign-many/web', [...csrs, {}]);
     expect(found.map((result) => result['error'] === undefined)).toEqual([true, true, false]);
   });
 
-  test('are none where the role changes meanwhile', async () => {
+  test('conflicts with a concurrent change to the role', async () => {
     const requests = [{ common_name: 'a.example.com' }, { common_name: 'b.example.com' }];
     const decision = await mount.decide('write', 'issue-many/web', { requests });
     await mount.request('write', 'roles/web', webRole({ ttl: '2h' }));
     expect(mount.record(decision).kind).toBe('conflict');
   });
 
-  test('are as many as one transaction takes', async () => {
+  test('enforces the batch size limit', async () => {
     const one = { common_name: 'a.example.com' };
     const asked = (count: number): readonly Raw[] => Array.from({ length: count }, () => one);
     expect(await results('issue-many/web', asked(batchMax))).toHaveLength(batchMax);

@@ -1,4 +1,4 @@
-// Many certificates by one request: one token, one read index, one transaction and one fsync for all of them.
+// Batch issuance. All certificates in a batch share one token lookup, read index, transaction and fsync.
 import type { Call, Decision, Expect } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, type Fields, type FieldValues, isObject, parseFields } from '@lockstep/contract/fields';
@@ -31,9 +31,9 @@ export const manyFields: { readonly [K in keyof ManyValues]: FieldSpec<ManyValue
   },
 };
 
-/** As `issue`, for each of them. One that is refused says why in its place, and the others get their certificates. */
+/** Issues a certificate for each item. A rejected item gets an error in its result and does not affect the others. */
 export async function issueMany(call: Call, values: ManyValues & IssuerInPath): Promise<Decision<PkiFact>> {
-  // What an earlier run of the request issued is taken back once, not by each.
+  // Revoke the certificates of an earlier attempt once for the batch, not once per item.
   const each: Call = { ...call, supersedes: undefined };
   const decision = await many(values, issueFields, async (fields) => {
     return await issueCertificate(each, { ...fields, ...issuerOf(values) });
@@ -61,7 +61,7 @@ async function many<S extends Fields>(
       const { values } = parseFields(specs, { ...asked, role });
       const decision = await decide(values);
       if (decision.lease !== undefined)
-        throw new LockstepError('invalid-input', 'the role leases its certificates (generate_lease), one at a time');
+        throw new LockstepError('invalid-input', 'the role sets generate_lease, so its certificates must be requested one at a time');
       results.push(resultOf(decision));
       facts.push(...(decision.facts ?? []));
       for (const expect of decision.expects ?? []) expects.set(`${expect.kind} ${expect.key}`, expect);
@@ -78,6 +78,6 @@ async function many<S extends Fields>(
 
 function resultOf({ reply }: Decision<PkiFact>): JsonObject {
   if (typeof reply === 'function' || reply.data === undefined)
-    throw new Error('invariant broken: it says what it made');
+    throw new Error('invariant broken: an issuance reply must contain data');
   return reply.warnings === undefined ? reply.data : { ...reply.data, warnings: reply.warnings };
 }

@@ -12,9 +12,9 @@ const password = 'pässword 1';
 
 describe('a PKCS #12 file', () => {
   test.for(['ec', 'rsa', 'ed25519'])(
-    'with a key of type %s opens by its password in OpenSSL',
+    'with a key of type %s opens in OpenSSL only with its password',
     async (key_type, { skip }) => {
-      if (!hasOpenssl) skip('there is no openssl command');
+      if (!hasOpenssl) skip('openssl is not installed');
       const made = await issue(mount, { common_name: 'a.example.com', key_type, pkcs12_password: password });
       const files = { 'a.p12': Buffer.from(textOf(made, 'pkcs12'), 'base64') };
       const args = ['pkcs12', '-in', 'a.p12', '-nodes', '-passin', `pass:${password}`];
@@ -28,8 +28,8 @@ describe('a PKCS #12 file', () => {
     },
   );
 
-  test('is what Java reads', async ({ skip }) => {
-    if (spawnSync('keytool', ['-help']).error !== undefined) skip('there is no keytool command');
+  test('can be read by Java’s keytool', async ({ skip }) => {
+    if (spawnSync('keytool', ['-help']).error !== undefined) skip('keytool is not installed');
     const made = await issue(mount, { common_name: 'a.example.com', pkcs12_password: 'password' });
     const args = ['-list', '-v', '-keystore', 'a.p12', '-storetype', 'PKCS12', '-storepass', 'password'];
     const { output } = runWith('keytool', args, { 'a.p12': Buffer.from(textOf(made, 'pkcs12'), 'base64') });
@@ -37,8 +37,8 @@ describe('a PKCS #12 file', () => {
   });
 });
 
-test('an issuer’s chain comes in PKCS #7 too', async ({ skip }) => {
-  if (!hasOpenssl) skip('there is no openssl command');
+test('serves an issuer’s chain as PKCS #7', async ({ skip }) => {
+  if (!hasOpenssl) skip('openssl is not installed');
   const { raw } = await mount.request('read', 'issuer/default/p7c');
   const { output } = openssl(['pkcs7', '-inform', 'DER', '-in', 'c.p7c', '-print_certs'], { 'c.p7c': raw?.body ?? '' });
   expect(output).toContain('subject=CN = Trial Root');

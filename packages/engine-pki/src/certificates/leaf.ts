@@ -1,4 +1,5 @@
-// The certificate itself: pure, from checked parts. Everything here that could be encoded before has been.
+// Builds a leaf certificate from validated inputs, without reading state. Parts that depend only on the role or issuer
+// are pre-encoded.
 import { type Der, sequence } from '@lockstep/x509/der';
 import { subjectAltName, subjectKeyIdentifier } from '@lockstep/x509/extensions';
 import { nameCount } from '@lockstep/x509/general-names';
@@ -14,7 +15,7 @@ export interface Leaf {
   readonly issuer: ParsedIssuer;
   readonly signingKey: SigningKey;
   readonly profile: RoleProfile;
-  /** Authority information access and distribution points, one after the other. */
+  /** Concatenated DER of the authority information access and CRL distribution points extensions. */
   readonly locations: Buffer;
   readonly names: CheckedNames;
   readonly serialNumber: string | undefined;

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { issue, trialPki, webRole } from '../trial-pki.fixture.ts';
 
-test('a certificate with a lease is revoked with it, and ends it by its own end', async () => {
+test('revoking a lease revokes its certificate unless the certificate has expired', async () => {
   const mount = await trialPki();
   const reply = await mount.request('write', 'roles/leased', webRole({ generate_lease: true, ttl: '1h' }));
   expect(reply.warnings?.[0]).toContain('it is encouraged to disable generate_lease');
@@ -13,7 +13,7 @@ test('a certificate with a lease is revoked with it, and ends it by its own end'
   const first = await issue(mount, { common_name: 'a.example.com' }, 'issue/leased');
   await issue(mount, { common_name: 'b.example.com' }, 'issue/leased');
   const [one, two] = mount.leases();
-  if (one === undefined || two === undefined) throw new Error('there are two leases');
+  if (one === undefined || two === undefined) throw new Error('expected two leases');
   expect(one).toMatchObject({ isRenewable: false, expiresMs: mount.nowMs() + 3600_000 });
   await mount.revoke(one);
   expect(await revoked()).toEqual([first['serial_number']]);

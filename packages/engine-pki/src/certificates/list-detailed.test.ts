@@ -11,15 +11,15 @@ const keysOf = (reply: Reply): readonly string[] => valuesOf(reply)['keys'] as r
 const infoOf = (reply: Reply) =>
   valuesOf(reply)['key_info'] as { readonly [serial: string]: { readonly [name: string]: unknown } };
 
-describe('refusals', () => {
-  test('an empty mount has nothing to list', async () => {
+describe('errors', () => {
+  test('returns not-found for an empty mount', async () => {
     const { tryEngine } = await import('@lockstep/contract/try-engine');
     const { pki } = await import('../engine.ts');
     const empty = tryEngine(pki, { random: (size) => Buffer.alloc(size, 1), mountPath: 'pki/' });
     await expect(empty.request('list', 'certs/detailed', {})).rejects.toMatchObject({ code: 'not-found' });
   });
 
-  test('a page has at most so many, and `after` is a serial', async () => {
+  test('rejects an excessive limit or an invalid `after`', async () => {
     const pki = await trialPki();
     await expect(list(pki, { limit: detailedMax + 1 })).rejects.toMatchObject({ code: 'invalid-input' });
     await expect(list(pki, { after: 'x' })).rejects.toMatchObject({ code: 'invalid-input' });
@@ -27,8 +27,8 @@ describe('refusals', () => {
   });
 });
 
-describe('stored certificates with their details', () => {
-  test('are what was issued, root and revoked ones included', async () => {
+describe('the detailed certificate list', () => {
+  test('includes roots and revoked certificates', async () => {
     const pki = await trialPki();
     const leaf = await issue(pki, { common_name: 'a.example.com', alt_names: 'b.example.com', ip_sans: '' });
     const serial = textOf(leaf, 'serial_number');
@@ -58,7 +58,7 @@ describe('stored certificates with their details', () => {
     expect(reply.warnings).toBeUndefined();
   });
 
-  test('come in pages, each of which says where the next begins', async () => {
+  test('is paginated, with the next cursor in a warning', async () => {
     const pki = await trialPki();
     for (let at = 0; at < 4; at++) await issue(pki, { common_name: `n${at}.example.com` });
     const seen: string[] = [];
@@ -68,14 +68,14 @@ describe('stored certificates with their details', () => {
       seen.push(...keys);
       after = keys.at(-1) ?? '';
       expect(reply.warnings).toEqual(
-        pages === 2 ? undefined : [`the list is cut after 2 keys; go on with after=${after}`],
+        pages === 2 ? undefined : [`the list was truncated after 2 keys; continue with after=${after}`],
       );
     }
     expect(seen).toEqual(keysOf(await list(pki)));
     expect(seen.length).toBe(5);
   });
 
-  test('a page ends before its certificates have too many bytes', async () => {
+  test('ends a page at the byte limit', async () => {
     const pki = await trialPki({ role: { allow_any_name: true, enforce_hostnames: false } });
     const label = 'x'.repeat(60);
     const names = Array.from({ length: namesMax - 1 }, (_, at) => `${label}.${label}.${label}.${at}.example.com`);
@@ -90,7 +90,7 @@ describe('stored certificates with their details', () => {
       ({ certificate }) => new X509Certificate(String(certificate)).raw.length,
     );
     expect(listed.reduce((sum, one) => sum + one)).toBeLessThanOrEqual(detailedBytesMax);
-    expect(first.warnings?.[0]).toContain(`go on with after=${keysOf(first).at(-1)}`);
+    expect(first.warnings?.[0]).toContain(`continue with after=${keysOf(first).at(-1)}`);
     expect(keysOf(first).length + keysOf(rest).length).toBe(wanted + 1);
     expect(rest.warnings).toBeUndefined();
   });

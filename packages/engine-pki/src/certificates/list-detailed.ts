@@ -19,14 +19,14 @@ export const detailedFields: { readonly [K in keyof DetailedValues]: FieldSpec<D
   limit: integerField({
     default: 0,
     max: detailedMax,
-    description: `at most this many certificates; 0 is ${detailedDefault}`,
+    description: `maximum number of certificates; 0 means ${detailedDefault}`,
   }),
 };
 
 /**
- * Stored certificates, each with what is in it, as OpenBao has it, and the certificate itself; all of them in the order of their serials, or
- * those that a search finds. A page ends at `limit` certificates, at `detailedBytesMax` bytes of them, or after many that don't fit, and
- * says so when there may be more.
+ * Lists stored certificates with OpenBao's details and their PEM, in serial number order unless filtered. A page ends
+ * at `limit` results, `detailedListBytesMax` bytes or `searchCandidatesMax` candidates, with a warning if more may
+ * follow.
  */
 export async function listDetailed(call: Call, page: DetailedValues): Promise<Decision<PkiFact>> {
   const after = page.after === '' ? '' : parseSerial('after', page.after);

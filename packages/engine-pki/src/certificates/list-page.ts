@@ -1,4 +1,4 @@
-// Lists, one bounded page at a time.
+// Pagination for list endpoints.
 import type { Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, textField } from '@lockstep/contract/fields';
@@ -13,26 +13,26 @@ export interface PageValues {
   readonly limit: number;
 }
 export const pageFields: { readonly [K in keyof PageValues]: FieldSpec<PageValues[K]> } = {
-  after: textField({ default: '', max: serialTextMax, description: 'goes on after this key of an earlier page' }),
-  limit: limitField(listDefault, `at most this many keys; 0 is ${listDefault}`),
+  after: textField({ default: '', max: serialTextMax, description: 'start listing after this key' }),
+  limit: limitField(listDefault, `maximum number of keys; 0 means ${listDefault}`),
 };
 
 export interface Page {
-  /** What follows the prefix. */
+  /** Keys with the prefix removed. */
   readonly names: readonly string[];
   readonly isCut: boolean;
 }
 
-/** Keys below a prefix, without it, after `after`. */
+/** Reads one page of keys under `prefix`, starting after `after`, and strips the prefix. */
 export async function pageOf(state: ReadableState, prefix: string, { after, limit }: PageValues): Promise<Page> {
   const wanted = limit === 0 ? listDefault : limit;
-  // No key lies between a name and the name with U+0000, so this begins just after it.
+  // Appending U+0000 gives the smallest key greater than `after`.
   const from = after === '' ? prefix : `${prefix}${after}\0`;
   const keys = await state.keys({ prefix, from, limit: wanted + 1 });
   return { names: keys.slice(0, wanted).map((key) => key.slice(prefix.length)), isCut: keys.length > wanted };
 }
 
-/** Nothing to list is 404, as in Vault. A page that nobody asked to be short says that there is more. */
+/** Builds a list reply, with a warning if it is truncated. Throws `not-found` for an empty list, as Vault does. */
 export function listReply({ names, isCut }: Page, nameOf: (rest: string) => string): Decision<PkiFact> {
   if (names.length === 0) throw new LockstepError('not-found', '');
   const data = { keys: names.map(nameOf) };
@@ -40,5 +40,5 @@ export function listReply({ names, isCut }: Page, nameOf: (rest: string) => stri
 }
 
 export function cutWarning(count: number, last: string): string {
-  return `the list is cut after ${count} keys; go on with after=${last}`;
+  return `the list was truncated after ${count} keys; continue with after=${last}`;
 }

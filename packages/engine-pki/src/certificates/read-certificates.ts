@@ -36,7 +36,7 @@ export function readCertificatePem(call: Call, { serial }: SerialValues): Decisi
 
 export const derReply = (der: Uint8Array): Reply => ({ raw: { contentType: 'application/pkix-cert', body: der } });
 
-/** Where there is no issuer yet: an answer, and nothing in it. */
+/** Reply with an empty body, returned if the mount has no issuer. */
 export const emptyReply: Reply = { raw: { contentType: 'application/pkix-cert', body: Buffer.alloc(0) } };
 
 export function pemReply(ders: readonly Uint8Array[]): Reply {
@@ -50,13 +50,13 @@ function storedCertificate(state: ReadableState, text: string): Certificate {
   return certificateCodec.decode(stored);
 }
 
-/** Serials of all stored certificates, in their own order. */
+/** Lists the serial numbers of stored certificates in sorted order. */
 export async function listCertificates(call: Call, page: PageValues): Promise<Decision<PkiFact>> {
   const after = page.after === '' ? '' : parseSerial('after', page.after);
   return listReply(await pageOf(call.state, certificatePrefix, { ...page, after }), colonSerial);
 }
 
-/** Serials of revoked certificates: by issuer, and in the order in which they were revoked. */
+/** Lists the serial numbers of revoked certificates, by issuer and then in order of revocation. */
 export async function listRevoked(call: Call, page: PageValues): Promise<Decision<PkiFact>> {
   if (page.after !== '') throw new LockstepError('invalid-input', 'after is not supported for revoked certificates');
   return listReply(await pageOf(call.state, revokedPrefix, page), (rest) =>

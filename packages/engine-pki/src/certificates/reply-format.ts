@@ -1,4 +1,4 @@
-// A new certificate as the caller wants it: PEM, DER in base64, or one bundle.
+// Formats an issued certificate as PEM, base64 DER or a PEM bundle.
 import type { JsonObject } from '@lockstep/contract/json';
 import type { KeyPair } from '@lockstep/x509/generate-key';
 import { writeKeyStore } from '@lockstep/x509/pkcs12';
@@ -9,14 +9,14 @@ import type { ParsedIssuer } from '../issuers/load-issuer.ts';
 
 export interface Issuance {
   readonly certificate: Buffer;
-  /** Lower-case hex. */
+  /** Serial number in lower-case hex. */
   readonly serial: string;
   readonly notBeforeMs: number;
   readonly notAfterMs: number;
   readonly issuer: ParsedIssuer;
-  /** Where it was made here: the only place that it is ever told. */
+  /** Generated key pair, if any. The private key is returned only in this response. */
   readonly key: KeyPair | undefined;
-  /** Where a PKCS #12 file was asked for. */
+  /** Password and salt, if a PKCS #12 file was requested. */
   readonly keyStore: KeyStoreLock | undefined;
 }
 

@@ -23,13 +23,13 @@ async function refusal(role: Raw, fields: Raw): Promise<string> {
 }
 const ip = (...bytes: readonly number[]): Uint8Array => Uint8Array.from(bytes);
 
-describe('a request is refused', () => {
+describe('rejects a signing request', () => {
   test('without a CSR', async () => {
     expect(await refusal({}, { common_name: 'a.example.com' })).toContain('"csr" is empty');
     expect(await refusal({}, { csr: '' })).toContain('"csr" is empty');
   });
 
-  test('when it names what the role forbids, whatever the fields say', async () => {
+  test('if the CSR has a forbidden name, regardless of the fields', async () => {
     const csr = csrPem({ key, commonName: 'a.example.com', names: { dns: ['evil.com'] } });
     expect(await refusal({}, { csr, alt_names: 'b.example.com' })).toContain(
       'subject alternate name evil.com not allowed by this role',
@@ -40,7 +40,7 @@ describe('a request is refused', () => {
     );
   });
 
-  test('when its address is outside the networks of the role', async () => {
+  test('if an IP SAN is outside the role’s networks', async () => {
     const csr = (...bytes: readonly number[]): string =>
       csrPem({ key, commonName: 'a.example.com', names: { ips: [ip(...bytes)] } });
     expect(await refusal({ allowed_ip_sans_cidr: '10.0.0.0/8' }, { csr: csr(11, 0, 0, 1) })).toContain(
@@ -53,7 +53,7 @@ describe('a request is refused', () => {
     expect(await refusal({ allowed_ip_sans_cidr: '10.0.0.0/8' }, { csr: csr(10, 0, 0, 1) })).toBe('allowed');
   });
 
-  test('when its key is not what the role requires', async () => {
+  test('if the key type or size does not satisfy the role', async () => {
     const ec = csrPem({ key, commonName: 'a.example.com' });
     const large = csrPem({ key: rsa, commonName: 'a.example.com' });
     expect(await refusal({ key_type: 'rsa' }, { csr: ec })).toBe('role requires keys of type rsa');
@@ -67,13 +67,13 @@ describe('a request is refused', () => {
     expect(await refusal({}, { csr: large })).toBe('allowed');
   });
 
-  test('when its text is longer than any request', async () => {
+  test('if the CSR is too long', async () => {
     expect(await refusal({}, { csr: 'x'.repeat(24_577) })).toBe('csr must be at most 24576 characters long');
   });
 });
 
 describe('a signed certificate', () => {
-  test('is for the key of the request, with its names, as cert-manager asks for it', async () => {
+  test('has the CSR’s key and names for a cert-manager request', async () => {
     const csr = csrPem({
       key: rsa,
       commonName: 'a.example.com',
@@ -99,7 +99,7 @@ describe('a signed certificate', () => {
     expect(values['ca_chain']).toEqual([mount.root['certificate']]);
   });
 
-  test('has nothing of the extensions that the request asks for but its names', async () => {
+  test('ignores all CSR extensions except the SANs', async () => {
     const authority = sequence(oids.basicConstraints, derTrue, octetString(sequence(derTrue)));
     const certificate = parsed(
       await issue(mount, { csr: csrPem({ key, commonName: 'a.example.com', extensions: [authority] }) }, 'sign/web'),
@@ -108,7 +108,7 @@ describe('a signed certificate', () => {
     expect(certificate.keyUsage).toEqual(['1.3.6.1.5.5.7.3.1', '1.3.6.1.5.5.7.3.2']);
   });
 
-  test('takes names from the fields where the role says so, and its warning where names were left out', async () => {
+  test('takes names from the fields or the CSR as the role specifies, and warns about ignored names', async () => {
     const csr = csrPem({ key, commonName: 'c.example.com', names: { dns: ['d.example.com'] } });
     await mount.request('write', 'roles/fields', webRole({ use_csr_common_name: false, use_csr_sans: false }));
     const byFields = await issue(

@@ -10,7 +10,7 @@ import type { AskedNames } from '../roles/name-rules.ts';
 import type { PkiFact, Role } from '../facts.generated.ts';
 import { requireRole } from '../roles/role-profile.ts';
 
-/** Signs a certificate for the key of a request, with the names that the role takes from it or from the fields. */
+/** Signs a CSR. The role determines whether names come from the CSR or from the request fields. */
 export function signCsr(call: Call, values: SignValues): Decision<PkiFact> {
   const found = requireRole(call.state, values.role);
   const { role } = found.profile;
@@ -27,7 +27,7 @@ export function signCsr(call: Call, values: SignValues): Decision<PkiFact> {
   });
 }
 
-/** Refuses a key that is not of the role's type, or too short. */
+/** Throws `invalid-input` if the key is not of the role's type or is too small. */
 export function checkKey(key: PublicKey, role: Role): void {
   if (role.key_type !== 'any' && role.key_type !== key.type)
     throw new LockstepError('invalid-input', `role requires keys of type ${role.key_type}`);
@@ -56,7 +56,7 @@ function signedNames(csr: VerifiedCsr, role: Role, asked: AskedNames): AskedName
   };
 }
 
-/** Says which names of the fields are not in the certificate because the role takes them from the CSR. */
+/** Returns warnings for requested names that were ignored because the role takes names from the CSR. */
 function leftOut(role: Role, asked: AskedNames, taken: AskedNames): readonly string[] {
   const warnings: string[] = [];
   if (

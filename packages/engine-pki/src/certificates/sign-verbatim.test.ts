@@ -27,8 +27,8 @@ async function signed(csr: string, fields: Raw = {}, path = 'sign-verbatim'): Pr
   return new x509.X509Certificate(textOf(await issue(mount, { csr, ...fields }, path), 'certificate'));
 }
 
-describe('a request that is signed as it is', () => {
-  test('keeps its subject, names and extensions, but is no authority', async () => {
+describe('sign-verbatim', () => {
+  test('keeps the CSR’s subject, names and extensions, but never issues a CA', async () => {
     const csr = csrPem({ key, subject, names: { dns: ['a.evil.org'] }, extensions: [mustStaple, authority] });
     const certificate = await signed(csr);
     expect(certificate.subject).toBe('O=Anybody, CN=evil.org');
@@ -41,7 +41,7 @@ describe('a request that is signed as it is', () => {
     expect(reply.warnings?.[0]).toContain('Basic Constraints extension that was ignored');
   });
 
-  test('has the fields’ usages only where it names none itself', async () => {
+  test('applies the requested usages only if the CSR has none', async () => {
     const fields = { key_usage: 'DigitalSignature', ext_key_usage: 'CodeSigning' };
     const plain = await signed(csrPem({ key, subject }), fields);
     expect(plain.getExtension(x509.KeyUsagesExtension)?.usages).toBe(x509.KeyUsageFlags.digitalSignature);
@@ -51,7 +51,7 @@ describe('a request that is signed as it is', () => {
     expect(own.extensions.filter(({ type }) => type === '2.5.29.15')).toHaveLength(1);
   });
 
-  test('lives as long as the role says, where one is named', async () => {
+  test('applies the role’s TTL limits if a role is given', async () => {
     const csr = csrPem({ key, subject });
     const hoursOf = async (path: string, fields: Raw = {}): Promise<number> =>
       ((await signed(csr, fields, path)).notAfter.getTime() - mount.nowMs()) / 3600_000;
@@ -61,20 +61,20 @@ describe('a request that is signed as it is', () => {
   });
 
   test.each<readonly [string, string, () => Raw, string]>([
-    ['without a request', 'sign-verbatim', () => ({}), '"csr" is empty'],
-    ['by an unknown role', 'sign-verbatim/none', () => ({ csr: csrPem({ key }) }), 'unknown role: none'],
+    ['without a CSR', 'sign-verbatim', () => ({}), '"csr" is empty'],
+    ['with an unknown role', 'sign-verbatim/none', () => ({ csr: csrPem({ key }) }), 'unknown role: none'],
     [
-      'with an authority’s usage',
+      'with a CA key usage',
       'sign-verbatim',
       () => ({ csr: csrPem({ key, extensions: [usage(0, 5)] }) }),
       'CertSign and CRLSign are for certificate authorities only',
     ],
-    ['by a hash that is none', 'sign-verbatim', () => ({ csr: csrPem({ key }), signature_bits: 1 }), 'signature_bits'],
-  ])('is refused %s', async (_, path, fields, message) => {
+    ['with unsupported signature_bits', 'sign-verbatim', () => ({ csr: csrPem({ key }), signature_bits: 1 }), 'signature_bits'],
+  ])('rejects a request %s', async (_, path, fields, message) => {
     await expect(mount.request('write', path, fields())).rejects.toThrow(message);
   });
 
-  test('is not stored where the role stores nothing', async () => {
+  test('does not store the certificate if the role sets no_store', async () => {
     await mount.request('write', 'roles/gone', webRole({ no_store: true }));
     const size = mount.state.size;
     await signed(csrPem({ key, subject }), {}, 'sign-verbatim/gone');

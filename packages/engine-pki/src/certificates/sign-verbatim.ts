@@ -42,30 +42,30 @@ export interface VerbatimValues extends TimeValues, FormatValues {
 export const verbatimFields: { readonly [K in keyof VerbatimValues]: FieldSpec<VerbatimValues[K]> } = {
   ...timeFields,
   ...formatFields,
-  csr: textField({ default: '', max: csrTextMax, description: 'the certificate request (PKCS #10) in PEM' }),
+  csr: textField({ default: '', max: csrTextMax, description: 'PEM-encoded CSR (PKCS #10)' }),
   key_usage: withCanonicalForm(
     listField({
       default: ['DigitalSignature', 'KeyAgreement', 'KeyEncipherment'],
-      description: 'key usages, where the request names none',
+      description: 'key usages, if the CSR has none',
     }),
     canonicalKeyUsage,
   ),
   ext_key_usage: withCanonicalForm(
-    listField({ default: [], description: 'extended key usages by name, where the request names none' }),
+    listField({ default: [], description: 'extended key usages by name, if the CSR has none' }),
     canonicalKeyUsage,
   ),
-  ext_key_usage_oids: listField({ default: [], description: 'the same by object identifier' }),
+  ext_key_usage_oids: listField({ default: [], description: 'extended key usages by OID, if the CSR has none' }),
   signature_bits: integerField({ default: 0, max: 512, description: 'SHA-2 variant for RSA: 256, 384 or 512' }),
-  use_pss: booleanField({ default: false, description: 'signs by RSASSA-PSS, where the issuer has an RSA key' }),
+  use_pss: booleanField({ default: false, description: 'sign with RSASSA-PSS if the issuer has an RSA key' }),
   basic_constraints_valid_for_non_ca: booleanField({
     default: false,
-    description: 'says in the certificate that it is no authority',
+    description: 'add a basic constraints extension with CA:FALSE',
   }),
 };
 
 /**
- * Signs a request with the subject, names and extensions that it has: who may do this may have any certificate but an authority's. A role
- * gives issuer, validity and whether it is stored.
+ * Signs a CSR with its own subject, names and extensions. A caller with access to this endpoint can obtain any non-CA
+ * certificate. An optional role sets the issuer, the validity limits and whether the certificate is stored.
  */
 export function signVerbatim(call: Call, values: VerbatimValues & Partial<RoleName> & IssuerInPath): Decision<PkiFact> {
   refuseSignature(values);
@@ -138,7 +138,7 @@ function verbatimRole(role: Role | undefined, values: VerbatimValues): Role {
   };
 }
 
-/** The request's own, and of the fields what it doesn't say itself. */
+/** Returns the CSR's extensions, supplemented by the request fields for those that it lacks. */
 function leafExtensions(csr: VerifiedCsr, role: Role): readonly Der[] {
   const asked = csr.extensions.filter(({ id }) => !issuersOwn.some((own) => own.equals(id)));
   const has = (oid: Buffer): boolean => asked.some(({ id }) => oid.equals(id));
@@ -151,7 +151,7 @@ function leafExtensions(csr: VerifiedCsr, role: Role): readonly Der[] {
   return [usual.extensions[csr.publicKey.type], ...asked.map(({ der }) => der)];
 }
 
-/** What the issuer says, whatever a request asks for. */
+/** Extensions that are never copied from a CSR. */
 const issuersOwn = [
   oids.basicConstraints,
   oids.subjectKeyIdentifier,

@@ -1,4 +1,4 @@
-// How long a certificate is good for. All times come from the call; certificates hold whole seconds.
+// Computes certificate validity periods from the call's clock, in whole seconds.
 import { goDuration } from '@lockstep/contract/duration';
 import type { Call } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
@@ -12,14 +12,14 @@ export interface Validity {
   readonly notBeforeMs: number;
   readonly notAfterMs: number;
   readonly warnings: readonly string[];
-  /** The leader's time when it was decided. */
+  /** Leader's time at which the validity was computed. */
   readonly decidedMs: number;
 }
 
 export interface AskedValidity {
-  /** Seconds; undefined and 0 leave it to the role. */
+  /** Requested TTL in seconds; undefined or 0 selects the role's default. */
   readonly ttl: number | undefined;
-  /** RFC 3339, as `notBefore` is. */
+  /** Requested expiry as an RFC 3339 timestamp. `notBefore` has the same format. */
   readonly notAfter: string | undefined;
   readonly notBefore: string | undefined;
 }
@@ -27,8 +27,8 @@ export interface AskedValidity {
 export type TimeOfCall = Pick<Call, 'now' | 'mount'>;
 
 /**
- * A leaf's validity: as asked, within the role's and the mount's longest TTL, and within the issuer's own as that issuer's
- * `leaf_not_after_behavior` says.
+ * Computes a leaf's validity, limited by the maximum TTL of the role and mount, and by the issuer's expiry according to
+ * `leaf_not_after_behavior`.
  */
 export function leafValidity(call: TimeOfCall, role: Role, issuer: ParsedIssuer, asked: AskedValidity): Validity {
   if (issuer.certificate.notAfterMs <= call.now)
@@ -44,7 +44,7 @@ export function leafValidity(call: TimeOfCall, role: Role, issuer: ParsedIssuer,
   const wanted = requestedEnd(call, limits, { ...asked, notAfter: fixed });
   if (fixed !== undefined && asked.notAfter !== undefined) checkEndBound(call, role, { ...wanted, ...limits });
   const isAsked = fixed !== undefined || (asked.ttl ?? 0) !== 0 || role.ttl !== 0;
-  // A length that nobody chose, the mount's default, is no reason to refuse.
+  // If the TTL is only the mount's default, truncate it instead of rejecting the request.
   const end = withinIssuer(wanted.notAfterMs, issuer, isAsked ? issuer.record.leafNotAfterBehavior : 'truncate');
   return ordered({
     notBeforeMs: leafBeginning(call, role, asked),
@@ -79,12 +79,12 @@ function ordered(validity: Validity): Validity {
 
 interface TtlLimits {
   readonly defaultSeconds: number;
-  /** Somebody has chosen it, for this role: then it isn't cut without a word. */
+  /** Whether the role sets the default TTL. If so, capping it produces a warning. */
   readonly isDefaultChosen: boolean;
   readonly maxSeconds: number;
 }
 
-/** A certificate authority's own validity: its TTL is limited by the mount only. */
+/** Computes a root CA's validity. Only the mount limits its TTL. */
 export function rootValidity(
   call: TimeOfCall,
   values: TimeValues & { readonly not_before_duration: number },
@@ -96,7 +96,7 @@ export function rootValidity(
   return ordered({ notBeforeMs, decidedMs: call.now, ...requestedEnd(call, limits, { ttl, notAfter }) });
 }
 
-/** As `rootValidity`, of an authority that another one signs. It may outlive its issuer, as in Vault, but is told. */
+/** Computes an intermediate CA's validity. As in Vault it may outlive its issuer, which produces a warning. */
 export function signedValidity(
   call: TimeOfCall,
   issuer: ParsedIssuer,
@@ -105,7 +105,7 @@ export function signedValidity(
   const validity = rootValidity(call, values);
   const issuerEndMs = issuer.certificate.notAfterMs;
   if (validity.notAfterMs <= issuerEndMs) return validity;
-  const warning = `the certificate outlives its issuer, which ends at ${isoTime(issuerEndMs)}`;
+  const warning = `the certificate outlives its issuer, which expires at ${isoTime(issuerEndMs)}`;
   return { ...validity, warnings: [...validity.warnings, warning] };
 }
 
@@ -113,7 +113,7 @@ function mountDefault(call: TimeOfCall): Pick<TtlLimits, 'defaultSeconds' | 'isD
   return { defaultSeconds: call.mount.defaultLeaseTtlSeconds, isDefaultChosen: false };
 }
 
-/** A role's own `not_after` stands unless the request names one. */
+/** Returns the request's `not_after`, or the role's if the request sets neither `not_after` nor `ttl`. */
 function fixedEnd(role: Role, asked: AskedValidity): string | undefined {
   if (asked.notAfter !== undefined && asked.notAfter !== '') return asked.notAfter;
   const namesTtl = asked.ttl !== undefined && asked.ttl !== 0;
@@ -149,7 +149,7 @@ function requestedEnd(
   };
 }
 
-/** What `not_after_bound` says of a request's `not_after`. */
+/** Checks the requested `not_after` against the role's `not_after_bound`. */
 function checkEndBound(call: TimeOfCall, role: Role, asked: TtlLimits & { readonly notAfterMs: number }): void {
   const refuse = (limit: string): never => {
     throw new LockstepError('invalid-input', `not_after is later than this role allows: ${limit}`);
@@ -164,7 +164,7 @@ function checkEndBound(call: TimeOfCall, role: Role, asked: TtlLimits & { readon
       );
     case 'ttl-limited':
       if (asked.notAfterMs > wholeSeconds(call.now) + asked.maxSeconds * 1000)
-        refuse(`its longest TTL is ${asked.maxSeconds}s, and its not_after_bound is "ttl-limited"`);
+        refuse(`its maximum TTL is ${asked.maxSeconds}s, and its not_after_bound is "ttl-limited"`);
       return;
     default:
       if (asked.notAfterMs > parseTime('not_after_bound', role.not_after_bound))
@@ -180,7 +180,7 @@ function withinIssuer(
   const issuerEndMs = issuer.certificate.notAfterMs;
   if (notAfterMs <= issuerEndMs || behavior === 'permit') return { notAfterMs, warnings: [] };
   if (behavior === 'truncate')
-    return { notAfterMs: issuerEndMs, warnings: [`the certificate ends with its CA at ${isoTime(issuerEndMs)}`] };
+    return { notAfterMs: issuerEndMs, warnings: [`the validity was truncated to the CA's expiry at ${isoTime(issuerEndMs)}`] };
   throw new LockstepError(
     'invalid-input',
     `cannot satisfy request, as TTL would result in notAfter of ${isoTime(notAfterMs)} that is beyond the expiration of the CA certificate at ${isoTime(issuerEndMs)}`,
@@ -190,7 +190,7 @@ function withinIssuer(
 const shorter = (seconds: number, limit: number): number => (seconds === 0 ? limit : Math.min(seconds, limit));
 const wholeSeconds = (ms: number): number => Math.floor(ms / 1000) * 1000;
 
-/** Milliseconds of an RFC 3339 time, to the second. Refuses a date that doesn't exist. */
+/** Parses an RFC 3339 timestamp to Unix milliseconds, dropping fractional seconds. Throws on an invalid date. */
 export function parseTime(field: string, text: string): number {
   const found = /^(\d{4}-\d{2}-\d{2}T\d{2}:\d{2}:\d{2})(?:\.\d{1,9})?(Z|[+-]\d{2}:\d{2})$/.exec(text);
   const local = found === null ? Number.NaN : Date.parse(`${found[1]}Z`);

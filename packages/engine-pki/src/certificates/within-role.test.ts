@@ -1,5 +1,5 @@
-// What a role forbids is held against the certificate that results, whatever was asked: by another reading of the rules, on what an
-// independent parser finds in it.
+// Property test: checks each issued certificate against its role, with an independent parser and a second
+// implementation of the rules.
 import '@lockstep/x509/reflect.fixture';
 import { LockstepError } from '@lockstep/contract/errors';
 import { ipBytes } from '@lockstep/x509/general-names';
@@ -58,7 +58,7 @@ interface TrialRole {
   readonly no_store: boolean;
 }
 
-/** The other name that Windows logs in by. */
+/** OID of the user principal name (UPN), the otherName used for Windows logon. */
 const upn = '1.3.6.1.4.1.311.20.2.3';
 
 const domain = fc.constantFrom(
@@ -109,7 +109,7 @@ const role: fc.Arbitrary<TrialRole> = fc.record({
   basic_constraints_valid_for_non_ca: fc.boolean(),
   no_store: fc.boolean(),
 });
-/** Where the type of key is chosen, its size can be. */
+/** Roles with a random key size if the key type is `ec`. */
 const sizedRole = fc
   .tuple(role, fc.constantFrom(0, 256, 384))
   .map(([rules, key_bits]) => (rules.key_type === 'ec' ? { ...rules, key_bits } : rules));
@@ -139,7 +139,7 @@ const name = fc.constantFrom(
   '*',
 );
 
-/** Most are harmless, or hardly any request would get its certificate. */
+/** Names biased towards valid ones, so that enough requests succeed. */
 const usualName = fc.oneof(
   { weight: 4, arbitrary: fc.constantFrom('a.example.com', 'b.a.example.com', 'example.com') },
   { weight: 1, arbitrary: name },
@@ -167,7 +167,7 @@ const request = fc.record({
   exclude_cn_from_sans: fc.boolean(),
 });
 
-/** Vault's rules as its documentation has them, on a name as it stands in the certificate. */
+/** Checks a name from a certificate against Vault's documented rules. */
 function isAllowed(text: string, rules: TrialRole): boolean {
   const host = text.replace(/^.*@/, '').replace(/^\*\./, '');
   if (text.includes('*') && !rules.allow_wildcard_certificates) return false;
@@ -198,7 +198,7 @@ function isInNetworks(text: string, { allow_ip_sans, allowed_ip_sans_cidr: netwo
   return allow_ip_sans && (networks.length === 0 || networks.some((cidr) => known[cidr] === true));
 }
 
-/** Everything about the certificate that its role doesn't allow. */
+/** Lists every way in which the certificate violates its role. */
 function broken(pem: string, rules: TrialRole): readonly string[] {
   const certificate = new x509.X509Certificate(pem);
   const found: string[] = [];
@@ -206,14 +206,14 @@ function broken(pem: string, rules: TrialRole): readonly string[] {
   const commonNames = certificate.subjectName.getField('CN');
   must(commonNames.length > 0 || !rules.require_cn, 'no common name');
   for (const text of commonNames) {
-    // A name that is no host's is for roles that don't enforce hostnames.
+    // A common name may be a non-hostname only if `enforce_hostnames` is off.
     const isHost = /^(\*\.)?([a-z0-9-]+\.)*[a-z0-9-]+$/i.test(text.replace(/^.*@/, ''));
     if (rules.cn_validations.includes('disabled')) continue;
     must(
       rules.cn_validations.includes(text.includes('@') ? 'email' : 'hostname'),
       `common name of the form of ${text}`,
     );
-    must(isHost || !rules.enforce_hostnames, `common name ${text} is no host`);
+    must(isHost || !rules.enforce_hostnames, `common name ${text} is not a hostname`);
     must(isAllowed(text, rules), `common name ${text}`);
   }
   const names = certificate.getExtension(x509.SubjectAlternativeNameExtension)?.names.items ?? [];
@@ -251,18 +251,18 @@ function brokenTimes(certificate: x509.X509Certificate, rules: TrialRole): reado
   const [beginsMs, endsMs, nowMs] = [certificate.notBefore.getTime(), certificate.notAfter.getTime(), mount.nowMs()];
   const usualMs = Math.floor(nowMs / 1000) * 1000 - rules.not_before_duration * 1000;
   if (rules.not_before_bound !== 'permit' && beginsMs < usualMs) found.push('begins too early');
-  if (rules.not_before_bound === 'forbid' && beginsMs !== usualMs) found.push('begins when its request says');
+  if (rules.not_before_bound === 'forbid' && beginsMs !== usualMs) found.push('uses a forbidden not_before');
   const longestMs = nowMs + (rules.max_ttl === 0 ? 768 * 3600 : rules.max_ttl) * 1000;
   const others = [rules.not_after, rules.not_after_bound].map((time) => Date.parse(time)).filter((ms) => ms > 0);
   const isBound = rules.not_after_bound !== 'permit';
   if (isBound && endsMs > Math.max(longestMs, ...others))
-    found.push(`lives until ${certificate.notAfter.toISOString()}`);
+    found.push(`expires at ${certificate.notAfter.toISOString()}`);
   if (endsMs > new x509.X509Certificate(textOf(mount.root, 'certificate')).notAfter.getTime())
     found.push('outlives its issuer');
   return found;
 }
 
-/** What the certificate is good for, beyond what its role says. */
+/** Lists violations of the role's key, constraint and usage settings. */
 function brokenUses(certificate: x509.X509Certificate, rules: TrialRole): readonly string[] {
   const found: string[] = [];
   const { algorithm } = certificate.publicKey;
@@ -271,7 +271,7 @@ function brokenUses(certificate: x509.X509Certificate, rules: TrialRole): readon
   const bits = 'namedCurve' in algorithm ? Number(String(algorithm.namedCurve).slice(2)) : 0;
   if (rules.key_bits > bits) found.push(`key of ${bits} bits`);
   const constraints = certificate.getExtension(x509.BasicConstraintsExtension);
-  if (constraints?.ca === true) found.push('is an authority');
+  if (constraints?.ca === true) found.push('is a CA');
   if ((constraints !== null) !== rules.basic_constraints_valid_for_non_ca) found.push('basic constraints');
   const flags = x509.KeyUsageFlags;
   const usages: { readonly [name: string]: number } = {
@@ -295,7 +295,7 @@ function brokenUses(certificate: x509.X509Certificate, rules: TrialRole): readon
   return found;
 }
 
-test('no certificate is outside its role, over random roles and requests', async () => {
+test('no certificate violates its role, for random roles and requests', async () => {
   let issued = 0;
   const decide = async (rules: TrialRole, path: string, fields: Raw): Promise<void> => {
     try {
@@ -312,8 +312,8 @@ test('no certificate is outside its role, over random roles and requests', async
       await mount.request('write', 'roles/random', { ...rules });
       await decide(rules, 'issue/random', fields);
       const key = keys[keyAt];
-      if (key === undefined) throw new Error('there are two keys');
-      // A request for an authority, of a company that it is not of.
+      if (key === undefined) throw new Error('expected two keys');
+      // The CSR tries to obtain a CA certificate with a different organization.
       const commonName =
         asked.common_name === undefined ? [] : [attribute(oids.commonName, utf8String(asked.common_name))];
       const subject = sequence(attribute(oid('2.5.4.10'), utf8String('Theirs')), ...commonName);
@@ -333,6 +333,6 @@ test('no certificate is outside its role, over random roles and requests', async
     }),
     { numRuns: 1_000 },
   );
-  // Else it would say nothing.
+  // The test would be vacuous if nearly all requests were rejected.
   expect(issued).toBeGreaterThan(100);
 }, 60_000);

@@ -26,7 +26,7 @@ function revokedEvents(state: ReadableState, facts: readonly PkiFact[]): readonl
   });
 }
 
-/** A `pki/certificate-expiring` event, unless the certificate is revoked or removed. */
+/** Returns a `pki/certificate-expiring` event, or none if the certificate is revoked or deleted. */
 export function expiringEvents(state: ReadableState, serial: string): readonly Happening[] {
   const stored = storedCertificate(state, serial);
   if (stored === undefined || stored.revokedAtMs !== undefined) return [];

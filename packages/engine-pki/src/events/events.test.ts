@@ -20,7 +20,7 @@ async function step(mount: TrialPki, afterMs: number, state = mount.state.readab
   return decision.events ?? [];
 }
 
-test('a certificate is reported once, unless it is revoked, expired or of another role', async () => {
+test('reports a certificate once, unless it is revoked, expired or filtered out by role', async () => {
   const mount = await open();
   await mount.request('write', 'roles/other', webRole({}));
   for (const ttl of ['1h', '10h', '30h']) await issue(mount, { common_name: `${ttl}.example.com`, ttl });
@@ -35,7 +35,7 @@ test('a certificate is reported once, unless it is revoked, expired or of anothe
   expect(mount.state.due(mount.nowMs() + hour)).not.toContain(expiryScanKey);
 });
 
-test('steps are bounded, and do not read certificates outside their slice', async () => {
+test('scan steps are bounded and skip certificates outside the notice period', async () => {
   const mount = await open();
   const count = expiryStepKeysMax + 20;
   for (let at = 0; at < count; at++) await issue(mount, { common_name: `n${at}.example.com`, ttl: '30h' });
@@ -61,7 +61,7 @@ test('an issuer is reported daily until it expires', async () => {
   expect(counts).toEqual([0, 1, 0, 1, 0]);
 });
 
-test('only the first revocation is an event', async () => {
+test('emits an event only for the first revocation', async () => {
   const mount = await open();
   const { serial_number } = await issue(mount, { common_name: 'a.example.com' });
   const first = await mount.decide('write', 'revoke', { serial_number });

@@ -25,7 +25,10 @@ export function readExpiryConfig({ state }: Call): Decision<PkiFact> {
   return { reply: { data } };
 }
 
-/** Omitted fields keep their values. The scan restarts, so everything within the notice is reported again. */
+/**
+ * Configures expiry events. Omitted fields keep their values. The scan restarts, so everything in the notice period is
+ * reported again.
+ */
 export function writeExpiryConfig(call: Call, values: Values): Decision<PkiFact> {
   requireFactVersion(call, 3, 'reporting expiring certificates');
   const before = readExpiryScan(call.state);

@@ -11,7 +11,10 @@ import { expiringEvents } from './certificate-events.ts';
 import { readExpiryScan } from './expiry-record.ts';
 import type { ExpiryScan, PkiFact } from '../facts.generated.ts';
 
-/** One bounded step. Its events and the new position are one transaction, so a failover neither repeats nor loses any. */
+/**
+ * Runs one bounded step of the expiry scan. The events and the new cursor commit together, so a failover neither
+ * repeats nor loses events.
+ */
 export async function scanExpiry({ state, now }: Call): Promise<Decision<PkiFact>> {
   const expects = [unchanged(state, expiryScanKey)];
   const before = readExpiryScan(state);
@@ -30,7 +33,10 @@ export async function scanExpiry({ state, now }: Call): Promise<Decision<PkiFact
   };
 }
 
-/** A new pass starts where the last one ended. It skips certificates that have expired already. */
+/**
+ * Returns the scan pass in progress, or starts a new one at the end of the previous time range, skipping expired
+ * certificates.
+ */
 function currentPass(scan: ExpiryScan, nowSeconds: number): ExpiryScan {
   if (scan.cursor !== '') return scan;
   const fromSeconds = Math.max(scan.untilSeconds, nowSeconds);

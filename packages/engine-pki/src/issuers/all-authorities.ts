@@ -1,4 +1,4 @@
-// Every issuer and key of a mount at once, for decisions that change how they belong together.
+// Loads all issuers and keys of a mount, and builds the issuers' CA chains.
 import { type Expect, unchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { memoise, type ReadableState } from '@lockstep/contract/state';
@@ -25,7 +25,7 @@ export interface KnownKey {
 export interface Authorities {
   readonly issuers: readonly KnownIssuer[];
   readonly keys: readonly KnownKey[];
-  /** Nothing was added or taken away since. */
+  /** Expectation that no issuer or key has been added or deleted since the read. */
   readonly unchanged: Expect;
 }
 
@@ -56,7 +56,7 @@ export function refuseMoreThan(max: number, { issuers, keys }: Pick<Authorities,
   if (keys.length > max) throw new LockstepError('invalid-input', `a mount has at most ${max} keys`);
 }
 
-/** What to say of new issuers, and of old ones whose chains now are others. */
+/** Builds the facts that add new issuers and update existing issuers whose chains have changed. */
 export async function issuerFacts(
   before: readonly KnownIssuer[],
   added: readonly { readonly id: string; readonly record: Issuer }[],
@@ -79,8 +79,8 @@ const isSameChain = (a: readonly Uint8Array[], b: readonly Uint8Array[]): boolea
   a.length === b.length && a.every((der, at) => Buffer.compare(der, b[at] ?? Buffer.alloc(0)) === 0);
 
 /**
- * Who is above an issuer, the nearest first. Where one was signed by several (a cross-signed root), all of them are in it, so that
- * a client that trusts any of them finds its way.
+ * Returns an issuer's ancestor certificates, nearest first. Includes all cross-signed parents, so a client that trusts
+ * any of them can build a path.
  */
 export async function chainOf(
   known: KnownIssuer,
@@ -123,7 +123,7 @@ export function findParents(
   });
 }
 
-/** The same name and key, signed by somebody else: a cross-signed root. */
+/** Reports whether two issuers share a subject and key, as a root and its cross-signed certificate do. */
 function isTwin({ issuer: { certificate } }: KnownIssuer, { issuer: { certificate: other } }: KnownIssuer): boolean {
   return (
     Buffer.compare(certificate.subject, other.subject) === 0 &&
@@ -131,6 +131,9 @@ function isTwin({ issuer: { certificate } }: KnownIssuer, { issuer: { certificat
   );
 }
 
-/** OpenSSL takes the first that fits, and gives up at a root that it doesn't trust, though a cross-signed twin would lead further. */
+/**
+ * Sorts roots last. OpenSSL takes the first match and stops at an untrusted root, even if a cross-signed certificate
+ * would complete the path.
+ */
 const rootsLast = (a: KnownIssuer, b: KnownIssuer): number =>
   Number(isSelfIssued(a.issuer.certificate)) - Number(isSelfIssued(b.issuer.certificate));

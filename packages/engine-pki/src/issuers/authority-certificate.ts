@@ -1,4 +1,4 @@
-// The certificate of an authority: checked parts in, DER out.
+// Builds the subject and extensions of a CA certificate.
 import type { Call, Expect, Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
@@ -21,7 +21,7 @@ import { checkName } from '../roles/names-in-paths.ts';
 import type { AuthoritySubject, ConstraintValues } from './authority-fields.ts';
 import { constraintsOf } from './authority-fields.ts';
 
-/** An authority may have any name: who may make one is for policies to say. */
+/** Rules that allow any name. CA creation is restricted by ACL policies instead. */
 const anyName = nameRules({
   ...roleCodec.initial,
   allow_any_name: true,
@@ -50,7 +50,7 @@ export function authorityNames(values: AuthoritySubject): AuthorityNames {
   return { subject: encode(subject), names };
 }
 
-/** All extensions but those that name the issuer. */
+/** Builds a CA certificate's extensions, except those that refer to its issuer. */
 export function authorityExtensions(
   values: ConstraintValues,
   keyId: Uint8Array,
@@ -69,24 +69,24 @@ export function authorityExtensions(
 }
 const noFlags = { server_flag: false, client_flag: false, code_signing_flag: false, email_protection_flag: false };
 
-/** Refuses a name that is none, or in use; expects it to be free still. */
+/** Rejects an invalid or duplicate issuer name, and returns the expectation that the name is still unused. */
 export function freeIssuerName(state: ReadableState, name: string): readonly Expect[] {
   if (name === '') return [];
   checkName('issuer_name', name);
   if (name === 'default')
-    throw new LockstepError('invalid-input', 'issuer_name must not be "default", which is a reference');
+    throw new LockstepError('invalid-input', 'issuer_name must not be "default", which is reserved');
   const key = issuerNameKey(name);
   if (state.get(key) !== undefined)
     throw new LockstepError('invalid-input', `issuer name already in use: issuer_name "${name}" is in use`);
   return [{ kind: 'absent', key }];
 }
 
-/** Without the word "warnings" where there are none. */
+/** Builds a reply, omitting `warnings` if there are none. */
 export function replyWith(data: JsonObject, warnings: readonly string[]): Reply {
   return warnings.length === 0 ? { data } : { data, warnings };
 }
 
-/** In Vault's words, which tell operators of a mount whose certificates name no CRL. */
+/** Returns Vault's warning if the mount has no AIA or CRL URLs configured. */
 export function urlWarnings(call: Pick<Call, 'state'>): readonly string[] {
   if (call.state.get(urlsKey) !== undefined) return [];
   return [

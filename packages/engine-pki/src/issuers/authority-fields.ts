@@ -1,4 +1,4 @@
-// The fields of requests that make certificate authorities, as Vault names them.
+// Request fields for creating CAs, with Vault's names.
 import { LockstepError } from '@lockstep/contract/errors';
 import {
   booleanField,
@@ -29,7 +29,7 @@ import { canonicalKeyUsage } from '../canonical-forms.ts';
 const list = (description: string): FieldSpec<readonly string[]> => listField({ default: [], description });
 const name = (description: string): FieldSpec<string> => textField({ default: '', max: nameLengthMax, description });
 
-/** What every authority's subject and signature are made of. */
+/** Subject and signature parameters common to all CA requests. */
 export interface AuthoritySubject extends NameValues, FormatValues, Organisation {
   readonly serial_number: string;
   readonly signature_bits: number;
@@ -39,7 +39,7 @@ const subjectFields: { readonly [K in keyof AuthoritySubject]: FieldSpec<Authori
   ...nameFields,
   ...formatFields,
   signature_bits: integerField({ default: 0, max: 512, description: 'SHA-2 variant for RSA: 256, 384 or 512' }),
-  use_pss: booleanField({ default: false, description: 'signs by RSASSA-PSS, where the signing key is RSA' }),
+  use_pss: booleanField({ default: false, description: 'sign with RSASSA-PSS if the signing key is RSA' }),
   serial_number: textField({ default: '', max: 64, description: "the subject's serialNumber attribute" }),
   ou: list('organizational units of the subject'),
   organization: list('organizations of the subject'),
@@ -61,9 +61,9 @@ export const keyFields: { readonly [K in keyof KeyValues]: FieldSpec<KeyValues[K
   exported: textField({
     required: true,
     oneOf: ['internal', 'exported', 'existing', 'kms'],
-    description: 'internal keeps the key; exported tells it once; existing takes the one that key_ref names',
+    description: 'internal never returns the private key; exported returns it once; existing uses the key in key_ref',
   }),
-  key_name: name('a name for its key'),
+  key_name: name('name of the key'),
   key_ref: textField({
     default: 'default',
     max: nameLengthMax,
@@ -73,11 +73,11 @@ export const keyFields: { readonly [K in keyof KeyValues]: FieldSpec<KeyValues[K
   key_bits: integerField({
     default: 0,
     max: 8192,
-    description: 'size of the key (ec: 256, 384, 521; rsa: 2048, 3072, 4096); 0 is the smallest',
+    description: 'size of the key (ec: 256, 384, 521; rsa: 2048, 3072, 4096); 0 selects the smallest',
   }),
 };
 
-/** What a certificate of an authority has besides, whoever signs it. */
+/** Validity, usage and constraint parameters for root and intermediate CA certificates. */
 export interface ConstraintValues extends TimeValues {
   readonly issuer_name: string;
   readonly max_path_length: number;
@@ -101,21 +101,21 @@ const constraintFields: { readonly [K in keyof ConstraintValues]: FieldSpec<Cons
     default: -1,
     min: -1,
     max: 64,
-    description: 'authorities allowed below this one; -1 sets no limit',
+    description: 'maximum depth of subordinate CAs; -1 for no limit',
   }),
-  permitted_dns_domains: list('the only domains that certificates below may name'),
-  excluded_dns_domains: list('domains that certificates below may not name'),
-  permitted_ip_ranges: list('the only networks that certificates below may name'),
-  excluded_ip_ranges: list('networks that certificates below may not name'),
-  permitted_email_addresses: list('the only mailboxes, or domains of them, that certificates below may name'),
-  excluded_email_addresses: list('mailboxes, or domains of them, that certificates below may not name'),
-  permitted_uri_domains: list('the only domains that URIs in certificates below may have'),
-  excluded_uri_domains: list('domains that URIs in certificates below may not have'),
+  permitted_dns_domains: list('name constraint: permitted DNS domains'),
+  excluded_dns_domains: list('name constraint: excluded DNS domains'),
+  permitted_ip_ranges: list('name constraint: permitted IP ranges'),
+  excluded_ip_ranges: list('name constraint: excluded IP ranges'),
+  permitted_email_addresses: list('name constraint: permitted email addresses or domains'),
+  excluded_email_addresses: list('name constraint: excluded email addresses or domains'),
+  permitted_uri_domains: list('name constraint: permitted URI domains'),
+  excluded_uri_domains: list('name constraint: excluded URI domains'),
   not_before_duration: durationField({
     default: notBeforeSecondsDefault,
-    description: 'backdating, against clocks that differ',
+    description: 'duration by which to backdate notBefore, to allow for clock skew',
   }),
-  key_usage: withCanonicalForm(list('key usages besides signing certificates and CRLs'), canonicalKeyUsage),
+  key_usage: withCanonicalForm(list('key usages in addition to CertSign and CRLSign'), canonicalKeyUsage),
   ext_key_usage: withCanonicalForm(list('extended key usages by name, such as ServerAuth'), canonicalKeyUsage),
   ext_key_usage_oids: list('extended key usages by object identifier'),
 };
@@ -133,7 +133,7 @@ export const intermediateFields: { readonly [K in keyof IntermediateValues]: Fie
   ...keyFields,
   add_basic_constraints: booleanField({
     default: false,
-    description: 'the request itself asks to be an authority, as some issuers want',
+    description: 'add a CA basic constraints extension to the CSR, which some issuers require',
   }),
 };
 
@@ -147,7 +147,10 @@ export function refuseSignature(values: Pick<AuthoritySubject, 'signature_bits'>
     throw new LockstepError('invalid-input', 'signature_bits must be 0, 256, 384 or 512');
 }
 
-/** The extension that the fields ask for, or undefined. Refuses what is no domain, mailbox or network, naming the field. */
+/**
+ * Builds the name constraints extension, or returns undefined if none is requested. Throws on an invalid domain,
+ * mailbox or network.
+ */
 export function constraintsOf(values: ConstraintValues): Der | undefined {
   const part = (kind: 'permitted' | 'excluded'): NameConstraints => ({
     dns: domains(`${kind}_dns_domains`, values[`${kind}_dns_domains`]),
@@ -161,10 +164,10 @@ export function constraintsOf(values: ConstraintValues): Der | undefined {
 }
 
 function refuse(field: string, text: string, wanted: string): never {
-  throw new LockstepError('invalid-input', `${field} holds "${text}", which is not ${wanted}`);
+  throw new LockstepError('invalid-input', `${field} contains "${text}", which is not ${wanted}`);
 }
 
-/** A leading dot stays: it leaves the domain itself out, for verifiers that know it. */
+/** Normalizes domains. Preserves a leading dot, which some verifiers interpret as subdomains only. */
 function domains(field: string, texts: readonly string[]): readonly string[] {
   return texts.map((text) => {
     const host = hostnameOf(text.replace(/^\./, ''));

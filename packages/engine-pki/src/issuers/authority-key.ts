@@ -1,4 +1,4 @@
-// The key of a new authority: made here, or one that the mount has.
+// Generates or looks up the key for a new CA.
 import { type Call, type Expect, unchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { ReadableState } from '@lockstep/contract/state';
@@ -23,9 +23,9 @@ export interface ChosenKey {
   readonly signing: SigningKey;
   readonly name: string;
   readonly publicKey: PublicKey;
-  /** Where the caller is to be told it. */
+  /** Key pair to return to the caller, if an exported key was requested. */
   readonly told: KeyPair | undefined;
-  /** Of a new one: that it was added. */
+  /** Facts that store a new key; empty for an existing key. */
   readonly facts: readonly PkiFact[];
   readonly expects: readonly Expect[];
 }
@@ -75,7 +75,7 @@ export interface FoundKey {
   readonly record: CaKey;
 }
 
-/** By `default`, id or name. Refuses where there is none, in Vault's words. */
+/** Looks up a key by ID, name or `default`. Throws Vault's error message if it does not exist. */
 export async function findKey(state: ReadableState, ref: string): Promise<FoundKey> {
   const id = ref === 'default' ? defaultKeyId(state) : ref;
   const bytes = id === undefined ? undefined : state.get(authorityKeyKey(id));
@@ -87,7 +87,7 @@ export async function findKey(state: ReadableState, ref: string): Promise<FoundK
   throw new LockstepError('invalid-input', reason);
 }
 
-/** The one that was chosen, or else the default issuer's. */
+/** Returns the ID of the configured default key, falling back to the default issuer's key. */
 export function defaultKeyId(state: ReadableState): string | undefined {
   const stored = state.get(defaultKeyKey);
   return stored === undefined ? findIssuer(state, 'default')?.issuer.record.keyId : idOf(stored);
@@ -105,12 +105,12 @@ export async function checkKeyName(state: ReadableState, name: string): Promise<
   if (name === '') return;
   checkName('key_name', name);
   if (name === 'default')
-    throw new LockstepError('invalid-input', 'key_name must not be "default", which is a reference');
+    throw new LockstepError('invalid-input', 'key_name must not be "default", which is reserved');
   if ((await allKeys(state)).some(({ record }) => record.name === name))
     throw new LockstepError('invalid-input', `key name "${name}" is already in use`);
 }
 
-/** A private key for the one reply that tells it. */
+/** Encodes a private key in the requested response format. */
 export function toldKey(key: KeyPair, asked: Pick<FormatValues, 'format' | 'private_key_format'>): string {
   const form = asked.private_key_format === 'pkcs8' ? { label: 'PRIVATE KEY', der: key.pkcs8 } : key.traditional;
   return asked.format === 'der' ? form.der.toString('base64') : pem(form.label, form.der);

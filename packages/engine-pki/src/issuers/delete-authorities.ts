@@ -5,7 +5,10 @@ import { issuerKey } from '../keys.ts';
 import { allAuthorities, issuerFacts } from './all-authorities.ts';
 import { findIssuer } from './load-issuer.ts';
 
-/** Its certificates stay, and can still be revoked; its CRL and OCSP answers end. Its key stays too. */
+/**
+ * Deletes an issuer, which ends its CRL and OCSP service. Its key and certificates remain, and the certificates can
+ * still be revoked.
+ */
 export async function deleteIssuer(call: Call, { issuer_ref }: Required<IssuerInPath>): Promise<Decision<PkiFact>> {
   const found = findIssuer(call.state, issuer_ref);
   if (found === undefined) return { reply: {} };
@@ -21,7 +24,7 @@ export async function deleteIssuer(call: Call, { issuer_ref }: Required<IssuerIn
   };
 }
 
-/** Every issuer and every key. */
+/** Deletes all issuers and keys of the mount. */
 export async function deleteRoot(call: Call): Promise<Decision<PkiFact>> {
   const { issuers, keys, unchanged: expect } = await allAuthorities(call.state);
   return {

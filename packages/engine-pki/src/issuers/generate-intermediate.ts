@@ -13,8 +13,8 @@ import { type IntermediateValues, intermediateFields, refuseSignature } from './
 import { chooseKey, toldKey } from './authority-key.ts';
 
 /**
- * Makes the request (PKCS #10) by which an authority elsewhere signs one of this mount: the company's own root, say. The key stays here,
- * and `intermediate/set-signed` brings the certificate back to it.
+ * Generates a CSR (PKCS #10) for an intermediate CA and stores its key. After the parent CA signs the CSR,
+ * `intermediate/set-signed` imports the certificate.
  */
 export async function generateIntermediate(call: Call, values: IntermediateValues): Promise<Decision<PkiFact>> {
   refuseSignature(values);
@@ -50,7 +50,7 @@ type CrossSignValues = Omit<IntermediateValues, 'exported'>;
 const { exported: _, ...withoutKind } = intermediateFields;
 export const crossSignFields: { readonly [K in keyof CrossSignValues]: FieldSpec<CrossSignValues[K]> } = withoutKind;
 
-/** A request for a key that the mount has, so that another authority signs it too. */
+/** Generates a CSR for an existing key, so that another CA can cross-sign it. */
 export async function crossSign(call: Call, values: CrossSignValues): Promise<Decision<PkiFact>> {
   return await generateIntermediate(call, { ...values, exported: 'existing' });
 }

@@ -12,11 +12,11 @@ beforeAll(async () => {
   mount = await trialPki();
 });
 
-describe('a root is refused', () => {
+describe('rejects a root', () => {
   const refused: readonly (readonly [string, string, Raw, string])[] = [
     ['without a common name', 'internal', {}, 'the common_name field is required'],
     [
-      'with a key that is not there',
+      'with an unknown key',
       'existing',
       { common_name: 'x', key_ref: 'y' },
       'unable to find PKI key for reference: y',
@@ -24,7 +24,7 @@ describe('a root is refused', () => {
     ['with a key in a KMS', 'kms', { common_name: 'x' }, 'keys in a KMS are not supported'],
     ['of an unknown kind', 'external', { common_name: 'x' }, 'exported must be one of internal, exported'],
     [
-      'with another hash',
+      'with unsupported signature_bits',
       'internal',
       { common_name: 'x', signature_bits: 1 },
       'signature_bits must be 0, 256, 384 or 512',
@@ -42,12 +42,12 @@ describe('a root is refused', () => {
       'common_name must be at most 64 characters',
     ],
     [
-      'named like the reference to the default',
+      'named "default"',
       'internal',
       { common_name: 'x', issuer_name: 'default' },
       'issuer_name must not be "default"',
     ],
-    ['with a name that is none', 'internal', { common_name: 'x', issuer_name: 'a/b' }, 'issuer_name must be letters'],
+    ['with an invalid issuer name', 'internal', { common_name: 'x', issuer_name: 'a/b' }, 'issuer_name must be letters'],
     [
       'with a path length below -1',
       'internal',
@@ -55,31 +55,31 @@ describe('a root is refused', () => {
       'max_path_length must be from -1 to 64',
     ],
     [
-      'with a permitted domain that is none',
+      'with an invalid permitted domain',
       'internal',
       { common_name: 'x', permitted_dns_domains: 'a_b' },
-      'permitted_dns_domains holds "a_b"',
+      'permitted_dns_domains contains "a_b"',
     ],
     [
-      'that ends before it begins',
+      'that expires before not_before',
       'internal',
       { common_name: 'x', not_before: '2027-01-01T00:00:00Z', ttl: '1h' },
       'a certificate must begin (not_before) before it ends',
     ],
-    ['with an end in the past', 'internal', { common_name: 'x', not_after: '2020-01-01T00:00:00Z' }, 'is in the past'],
+    ['with not_after in the past', 'internal', { common_name: 'x', not_after: '2020-01-01T00:00:00Z' }, 'is in the past'],
   ];
   test.each(refused)('%s', async (_, kind, fields, message) => {
     await expect(mount.request('write', `root/generate/${kind}`, fields)).rejects.toThrow(message);
   });
 
-  test('with the name of another', async () => {
+  test('with a duplicate issuer name', async () => {
     await mount.request('write', 'root/generate/internal', { common_name: 'One', key_type: 'ec', issuer_name: 'one' });
     await expect(
       mount.request('write', 'root/generate/internal', { common_name: 'Two', key_type: 'ec', issuer_name: 'one' }),
     ).rejects.toThrow('issuer_name "one" is in use');
   });
 
-  test('where two take one name at once', async () => {
+  test('whose name a concurrent request took', async () => {
     const first = await mount.decide('write', 'root/generate/internal', {
       common_name: 'One',
       key_type: 'ec',
@@ -101,7 +101,7 @@ describe('a root', () => {
     ['ed25519', 0, undefined],
     ['rsa', 2048, undefined],
   ])(
-    'of type %s %d signs itself, is an authority, and keeps its key',
+    'of type %s %d is a self-signed CA whose key is not returned',
     async ([key_type, key_bits, curve], { skip }) => {
       const made = valuesOf(
         await mount.request('write', 'root/generate/internal', {
@@ -136,7 +136,7 @@ describe('a root', () => {
       expect(theirs.getExtension(x509.AuthorityKeyIdentifierExtension)?.keyId).toBe(
         theirs.getExtension(x509.SubjectKeyIdentifierExtension)?.keyId,
       );
-      if (!hasOpenssl) skip('there is no openssl command');
+      if (!hasOpenssl) skip('openssl is not installed');
       const checked = openssl(
         [
           'verify',
@@ -154,7 +154,7 @@ describe('a root', () => {
     },
   );
 
-  test('that is exported tells its key, which is the one that it keeps', async () => {
+  test('returns its private key if exported', async () => {
     const made = valuesOf(
       await mount.request('write', 'root/generate/exported', {
         common_name: 'Told',
@@ -170,8 +170,8 @@ describe('a root', () => {
     expect(textOf(made, 'certificate')).toContain('BEGIN PRIVATE KEY');
   });
 
-  test('limits the names of what is below it, as openssl sees it', async ({ skip }) => {
-    if (!hasOpenssl) skip('there is no openssl command');
+  test('has name constraints that OpenSSL enforces', async ({ skip }) => {
+    if (!hasOpenssl) skip('openssl is not installed');
     const own = await trialPki({ root: { permitted_dns_domains: 'example.org' } });
     const leaf = valuesOf(await own.request('write', 'issue/web', { common_name: 'a.example.com' }));
     const checked = openssl(['verify', '-attime', String(own.nowMs() / 1000), '-CAfile', 'r.pem', 'l.pem'], {
@@ -181,7 +181,7 @@ describe('a root', () => {
     expect(checked.output).toContain('permitted subtree violation');
   });
 
-  test('is the default only where it is the first, and is stored like every certificate', async () => {
+  test('becomes the default only if it is the first, and is stored by serial number', async () => {
     const own = await trialPki({ root: { issuer_name: 'first' } });
     const second = valuesOf(
       await own.request('write', 'issuers/generate/root/internal', { common_name: 'Second', issuer_name: 'second' }),
@@ -193,7 +193,7 @@ describe('a root', () => {
     expect(stored === undefined ? undefined : certificateCodec.decode(stored).issuerId).toBe(second['issuer_id']);
   });
 
-  test('is cut to the longest TTL of the mount, and says so', async () => {
+  test('is capped at the mount’s maximum TTL, with a warning', async () => {
     const reply = await mount.request('write', 'root/generate/internal', {
       common_name: 'Long',
       key_type: 'ec',
@@ -203,7 +203,7 @@ describe('a root', () => {
     expect(reply.warnings?.[0]).toContain('so maxTTL is being used');
   });
 
-  test('may end when it says, past 2049 too', async () => {
+  test('accepts a not_after beyond 2049', async () => {
     const made = valuesOf(
       await mount.request('write', 'root/generate/internal', {
         common_name: 'Far',

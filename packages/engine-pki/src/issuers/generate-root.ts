@@ -23,8 +23,8 @@ import { refuseSignature, type RootValues } from './authority-fields.ts';
 import { type ChosenKey, chooseKey, toldKey } from './authority-key.ts';
 
 /**
- * Makes a self-signed certificate authority. The first one of a mount is its default issuer. The private key is stored (that is the
- * feature; state and log are sealed), and told only to who asked for `exported`.
+ * Generates a self-signed root CA. A mount's first root becomes its default issuer. The private key is stored
+ * encrypted, and is returned only for `exported`.
  */
 export async function generateRoot(call: Call, values: RootValues): Promise<Decision<PkiFact>> {
   refuseSignature(values);
@@ -65,12 +65,15 @@ export async function generateRoot(call: Call, values: RootValues): Promise<Deci
   };
 }
 
-/** As `generateRoot`, for a root that takes over later: its name is `next` unless it is given one. */
+/** Generates a successor root, named `next` unless the request gives a name. */
 export async function rotateRoot(call: Call, values: RootValues): Promise<Decision<PkiFact>> {
   return await generateRoot(call, { ...values, issuer_name: values.issuer_name === '' ? 'next' : values.issuer_name });
 }
 
-/** The first issuer is the default one, and each latest where the mount says so. */
+/**
+ * Returns a fact that makes the issuer the default, if there is no default yet or the default follows the latest
+ * issuer.
+ */
 export function defaultFacts(call: Pick<Call, 'state'>, issuerId: string): readonly PkiFact[] {
   const isTaken = call.state.get(defaultIssuerKey) !== undefined && call.state.get(followsLatestKey) === undefined;
   return isTaken ? [] : [{ type: 'defaultIssuerSet', issuerId }];

@@ -25,11 +25,11 @@ export const bundleFields: { readonly [K in keyof BundleValues]: FieldSpec<Bundl
   pem_bundle: textField({ default: '', max: bundleTextMax, description: 'certificates and private keys in PEM' }),
   certificate: aliasField(
     'pem_bundle',
-    textField({ default: '', max: bundleTextMax, description: 'the same, by the name of set-signed' }),
+    textField({ default: '', max: bundleTextMax, description: 'alias of pem_bundle, used by set-signed' }),
   ),
 };
 
-/** Certificates alone: what `set-signed` and `issuers/import/cert` take. */
+/** Imports certificates and rejects private keys. Handles `set-signed` and `issuers/import/cert`. */
 export async function importCertificates(call: Call, values: BundleValues): Promise<Decision<PkiFact>> {
   const blocks = blocksOf(values);
   if (blocks.some(isPrivateKey))
@@ -54,25 +54,25 @@ function blocksOf({ pem_bundle, certificate }: BundleValues): readonly PemBlock[
       'provided data for import was too short; perhaps a path was passed to the API rather than the contents of a PEM file',
     );
   const blocks = pemBlocks(text, field);
-  if (blocks.length === 0) throw fieldError(field, 'holds no PEM block');
+  if (blocks.length === 0) throw fieldError(field, 'contains no PEM block');
   return blocks;
 }
 
 interface ImportedKey {
   readonly id: string;
   readonly publicKey: PublicKey;
-  /** Absent where the mount had it before. */
+  /** New key record; undefined if the mount already has the key. */
   readonly added: CaKey | undefined;
 }
 
 interface ImportedIssuer {
   readonly id: string;
   readonly keyId: string;
-  /** Absent where the mount had it before. */
+  /** New issuer record; undefined if the mount already has the issuer. */
   readonly added: Issuer | undefined;
 }
 
-/** Adds what the mount doesn't have. A certificate finds its key by the public part, whichever of them came first. */
+/** Imports new keys and certificates. Links them by public key, regardless of which was imported first. */
 async function importBlocks(call: Call, blocks: readonly PemBlock[]): Promise<Decision<PkiFact>> {
   const before = await allAuthorities(call.state);
   refuseMoreThan(issuersMax - blocks.length, before);
@@ -87,7 +87,7 @@ async function importBlocks(call: Call, blocks: readonly PemBlock[]): Promise<De
   );
   const added = issuers.flatMap(({ id, added: record }) => (record === undefined ? [] : [{ id, record }]));
   const signer = issuers.find((issuer) => issuer.keyId !== '' && issuer.added !== undefined);
-  // A certificate that came before its key can sign from now on.
+  // Link the imported keys to existing issuers that had no key.
   const known = before.issuers.map((one) => {
     const { record, certificate } = one.issuer;
     const key = keys.find(({ publicKey }) => record.keyId === '' && isSameKey(publicKey, certificate.publicKey));
@@ -122,7 +122,7 @@ async function importBlocks(call: Call, blocks: readonly PemBlock[]): Promise<De
   };
 }
 
-/** Vault's replies have null for an empty list here, and its clients are used to it. */
+/** Returns null for an empty list, as Vault's clients expect in this response. */
 const listOrNull = (ids: readonly string[]): readonly string[] | null => (ids.length === 0 ? null : ids);
 
 const isSameKey = (a: PublicKey, b: PublicKey): boolean => Buffer.compare(a.spki, b.spki) === 0;
@@ -134,19 +134,21 @@ function importedKey(call: Call, block: PemBlock, { keys }: Authorities): Import
   return { id: generateUuid(call.random), publicKey, added: { name: '', ...key } };
 }
 
-/** Each certificate once. Refuses what is no authority's: a leaf here is a mistake that would be found late. */
+/**
+ * Parses and deduplicates CA certificates. Rejects leaf certificates, which would otherwise cause errors much later.
+ */
 async function certificatesOf(blocks: readonly PemBlock[]): Promise<readonly ParsedCertificate[]> {
   const found: ParsedCertificate[] = [];
   await mapYielding(blocks, ({ label, der }) => {
     if (label.endsWith('PRIVATE KEY') || label === 'EC PARAMETERS') return;
     if (label !== 'CERTIFICATE' && label !== 'X509 CERTIFICATE' && label !== 'TRUSTED CERTIFICATE')
-      throw new LockstepError('invalid-input', `the bundle holds a ${label}, which is neither a certificate nor a key`);
+      throw new LockstepError('invalid-input', `the bundle contains a ${label}, which is neither a certificate nor a key`);
     const certificate = parseCertificate(der, 'certificate');
     parseUntrustedPublicKey(certificate.publicKey.spki, 'certificate');
     if (!certificate.isAuthority)
       throw new LockstepError(
         'invalid-input',
-        `unable to parse provided issuer certificates as valid CAs: the certificate with serial ${certificate.serial} is no CA`,
+        `unable to parse provided issuer certificates as valid CAs: the certificate with serial ${certificate.serial} is not a CA`,
       );
     if (!found.some((other) => Buffer.compare(other.der, der) === 0)) found.push(certificate);
   });
@@ -176,7 +178,7 @@ export interface KeyImportValues {
 }
 export const keyImportFields: { readonly [K in keyof KeyImportValues]: FieldSpec<KeyImportValues[K]> } = {
   pem_bundle: textField({ required: true, max: bundleTextMax, description: 'one private key in PEM' }),
-  key_name: textField({ default: '', max: 128, description: 'a name for it' }),
+  key_name: textField({ default: '', max: 128, description: 'name of the key' }),
 };
 
 export async function importKey(call: Call, values: KeyImportValues): Promise<Decision<PkiFact>> {
@@ -193,7 +195,7 @@ export async function importKey(call: Call, values: KeyImportValues): Promise<De
     return { reply: { data: { ...data, key_name: name } } };
   }
   await checkKeyName(call.state, values.key_name);
-  // A certificate that came before its key can sign from now on.
+  // Link the key to issuers that were imported before it.
   const waiting = before.issuers.filter(({ issuer }) => isSameKey(issuer.certificate.publicKey, publicKey));
   return {
     facts: [

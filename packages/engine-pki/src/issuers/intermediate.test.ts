@@ -17,7 +17,7 @@ async function onlyIssuer(mount: TriedEngine): Promise<string> {
   return String(Array.isArray(keys) && keys.length === 1 ? keys[0] : undefined);
 }
 
-/** Does openssl find a way from the leaf to the root over the chain? */
+/** Verifies the leaf and its chain against the root, and returns OpenSSL's output. */
 function isTrusted(mount: TriedEngine, leaf: Raw, root: Raw): string {
   const chain = leaf['ca_chain'];
   const { output } = openssl(
@@ -41,7 +41,7 @@ function isTrusted(mount: TriedEngine, leaf: Raw, root: Raw): string {
   return output.trim();
 }
 
-describe('an authority under the company’s own root', () => {
+describe('an intermediate CA under an external root', () => {
   let company: TriedEngine & { readonly root: Raw };
   let mount: TriedEngine;
   let csr: string;
@@ -51,7 +51,7 @@ describe('an authority under the company’s own root', () => {
     csr = textOf(await write(mount, 'intermediate/generate/internal', { common_name: 'Ours', key_type: 'ec' }), 'csr');
   });
 
-  test('issues once the root has signed it, with a chain that leads there', async ({ skip }) => {
+  test('issues certificates that chain to the root', async ({ skip }) => {
     const signed = await write(company, 'root/sign-intermediate', { csr, common_name: 'Ours', ttl: '600h' });
     const bundle = `${textOf(signed, 'certificate')}\n${textOf(company.root, 'certificate')}`;
     const imported = await write(mount, 'intermediate/set-signed', { certificate: bundle });
@@ -66,19 +66,19 @@ describe('an authority under the company’s own root', () => {
     expect(leaf['ca_chain']).toHaveLength(2);
     const short = await issue(mount, { common_name: 'a.example.com', ttl: '1h', remove_roots_from_chain: true });
     expect(short['ca_chain']).toHaveLength(1);
-    if (!hasOpenssl) skip('there is no openssl command');
+    if (!hasOpenssl) skip('openssl is not installed');
     expect(isTrusted(mount, leaf, company.root)).toBe('l.pem: OK');
   });
 
-  test('is itself told that it is one: leaves are refused, keys where only certificates belong too', async () => {
+  test('rejects leaf certificates and private keys in set-signed', async () => {
     const leaf = await issue(company, { common_name: 'a.example.com' });
-    await expect(write(emptyMount(), 'intermediate/set-signed', leaf)).rejects.toThrow('is no CA');
+    await expect(write(emptyMount(), 'intermediate/set-signed', leaf)).rejects.toThrow('is not a CA');
     const exported = await write(emptyMount(), 'root/generate/exported', { common_name: 'x', key_type: 'ec' });
     const certificate = `${textOf(exported, 'private_key')}\n${textOf(exported, 'certificate')}`;
     await expect(write(emptyMount(), 'intermediate/set-signed', { certificate })).rejects.toThrow('private keys found');
   });
 
-  test('has no more authorities below it than its issuer may have', async () => {
+  test('inherits its issuer’s path length constraint', async () => {
     const signedBy = async (path: number, asked: Raw = {}): Promise<string> => {
       await write(company, 'root/generate/internal', {
         common_name: 'Short',
@@ -96,7 +96,7 @@ describe('an authority under the company’s own root', () => {
     });
   });
 
-  test('can’t issue where its key is elsewhere', async () => {
+  test('cannot issue without its private key', async () => {
     const stranger = emptyMount();
     await write(stranger, 'issuers/import/cert', { pem_bundle: textOf(company.root, 'certificate') });
     expect((await stranger.request('read', 'config/issuers')).data?.['default']).toBe('');
@@ -108,8 +108,8 @@ describe('an authority under the company’s own root', () => {
   });
 });
 
-describe('an imported authority', () => {
-  test('finds its key, whichever of them came first', async () => {
+describe('an imported CA', () => {
+  test('is linked to its key in any import order', async () => {
     const made = await write(emptyMount(), 'root/generate/exported', {
       common_name: 'Old',
       key_type: 'ec',
@@ -129,23 +129,23 @@ describe('an imported authority', () => {
   test.each<readonly [string, string]>([
     ['', "'pem_bundle' and 'certificate' parameters were empty"],
     ['/etc/ssl/ca.pem', 'provided data for import was too short'],
-    [`${'x'.repeat(80)}`, 'holds no PEM block'],
-    [`-----BEGIN CERTIFICATE-----\n${'A'.repeat(80)}`, 'has a block CERTIFICATE without its end'],
+    [`${'x'.repeat(80)}`, 'contains no PEM block'],
+    [`-----BEGIN CERTIFICATE-----\n${'A'.repeat(80)}`, 'has an unterminated CERTIFICATE block'],
     [
       `-----BEGIN ENCRYPTED PRIVATE KEY-----\n${'A'.repeat(80)}\n-----END ENCRYPTED PRIVATE KEY-----`,
       'a ENCRYPTED PRIVATE KEY is not supported',
     ],
     [`-----BEGIN PRIVATE KEY-----\n${'A'.repeat(80)}\n-----END PRIVATE KEY-----`, 'pem_bundle: malformed DER'],
-    [`-----BEGIN X509 CRL-----\n${'A'.repeat(80)}\n-----END X509 CRL-----`, 'holds a X509 CRL'],
-  ])('is refused as %j', async (pem_bundle, message) => {
+    [`-----BEGIN X509 CRL-----\n${'A'.repeat(80)}\n-----END X509 CRL-----`, 'contains a X509 CRL'],
+  ])('is rejected for the bundle %j', async (pem_bundle, message) => {
     const mount = emptyMount();
     await expect(write(mount, 'issuers/import/bundle', { pem_bundle })).rejects.toThrow(message);
     expect(mount.state.size).toBe(0);
   });
 });
 
-describe('a root that is rotated', () => {
-  test('takes over when it is told, and the old one’s friends trust it by a cross-signed certificate', async ({
+describe('root rotation', () => {
+  test('replaces the default issuer and chains to the old root through a cross-signed certificate', async ({
     skip,
   }) => {
     const mount = await trialPki({ root: { common_name: 'Old', ttl: '700h' } });
@@ -161,17 +161,17 @@ describe('a root that is rotated', () => {
     const asked = { common_name: 'a.example.com', ttl: '1h', remove_roots_from_chain: true };
     const leaf = await issue(mount, asked);
     expect(new X509Certificate(textOf(leaf, 'certificate')).issuer).toBe('CN=New');
-    if (!hasOpenssl) skip('there is no openssl command');
+    if (!hasOpenssl) skip('openssl is not installed');
     expect(isTrusted(mount, leaf, next)).toBe('l.pem: OK');
     expect(isTrusted(mount, leaf, mount.root)).toBe('l.pem: OK');
   });
 
-  test('may sign another root as it is', async ({ skip }) => {
+  test('cross-signs another root with sign-self-issued', async ({ skip }) => {
     const mount = await trialPki({ root: { common_name: 'Ours', ttl: '700h' } });
     const theirs = await trialPki({ root: { common_name: 'Theirs', ttl: '600h' } });
     const signed = await write(mount, 'root/sign-self-issued', { certificate: textOf(theirs.root, 'certificate') });
     const leaf = await issue(theirs, { common_name: 'a.example.com', ttl: '1h' });
-    if (!hasOpenssl) skip('there is no openssl command');
+    if (!hasOpenssl) skip('openssl is not installed');
     expect(isTrusted(mount, { ...leaf, ca_chain: [signed['certificate']] }, mount.root)).toBe('l.pem: OK');
     const certificate = textOf(leaf, 'certificate');
     await expect(write(mount, 'root/sign-self-issued', { certificate })).rejects.toThrow('is not a CA certificate');
@@ -179,7 +179,7 @@ describe('a root that is rotated', () => {
 });
 
 describe('an issuer that is deleted or revoked', () => {
-  test('leaves the others’ chains, and frees its key', async () => {
+  test('is removed from other chains on deletion, and releases its key', async () => {
     const mount = await trialPki({ root: { issuer_name: 'root', key_name: 'root-key', ttl: '700h' } });
     const made = await write(mount, 'intermediate/generate/internal', { common_name: 'Below', key_type: 'ec' });
     const signed = await write(mount, 'root/sign-intermediate', {
@@ -198,7 +198,7 @@ describe('an issuer that is deleted or revoked', () => {
     expect((await mount.request('list', 'keys')).data?.['keys']).toEqual([made['key_id']]);
   });
 
-  test('issues nothing more, and is in its parent’s CRL', async () => {
+  test('stops issuing on revocation and appears in its parent’s CRL', async () => {
     const mount = await trialPki({ root: { issuer_name: 'root', ttl: '700h' } });
     const made = await write(mount, 'intermediate/generate/internal', { common_name: 'Below', key_type: 'ec' });
     const signed = await write(mount, 'root/sign-intermediate', {

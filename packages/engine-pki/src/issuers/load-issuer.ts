@@ -1,4 +1,4 @@
-// Finding the certificate authority that signs, parsed once for as long as its state is unchanged.
+// Looks up issuers and their keys. Parsed values are cached until the stored record changes.
 import { type Expect, unchanged } from '@lockstep/contract/engine';
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import { memoise, type ReadableState } from '@lockstep/contract/state';
@@ -30,15 +30,15 @@ export interface ParsedIssuer {
   readonly record: Issuer;
   readonly certificate: ParsedCertificate;
   readonly pem: string;
-  /** The issuer itself first, then up to its root, as far as the mount has them. */
+  /** CA chain from this issuer towards its root, limited to the certificates in the mount. */
   readonly chain: readonly ChainLink[];
-  /** The extension that its certificates name it by. */
+  /** Encoded authority key identifier extension for the certificates that this issuer signs. */
   readonly authorityKeyId: Buffer;
-  /** Its own locations, where it has any that need no filling in. */
+  /** Encoded AIA and CRL URL extensions, if the issuer has its own URLs and they are not templated. */
   readonly locations: Buffer | undefined;
 }
 
-/** An issuer, and what a decision that uses it relies on. */
+/** An issuer, with the expectations that a decision using it must include. */
 export interface FoundIssuer {
   readonly id: string;
   readonly issuer: ParsedIssuer;
@@ -71,7 +71,7 @@ const parseUrls = memoise((bytes): { readonly record: StoredUrls; readonly exten
 });
 const noExtensions = Buffer.alloc(0);
 
-/** By `default`, id or name; undefined where there is none. */
+/** Looks up an issuer by ID, name or `default`. Returns undefined if it does not exist. */
 export function findIssuer(state: ReadableState, ref: string): FoundIssuer | undefined {
   const indexKey = ref === 'default' ? defaultIssuerKey : issuerNameKey(ref);
   const isId = ref !== 'default' && state.get(issuerKey(ref)) !== undefined;
@@ -79,7 +79,7 @@ export function findIssuer(state: ReadableState, ref: string): FoundIssuer | und
   const id = isId ? ref : named === undefined ? undefined : idOf(named);
   if (id === undefined) return undefined;
   const bytes = state.get(issuerKey(id));
-  assert(bytes !== undefined, 'an issuer that is named exists');
+  assert(bytes !== undefined, 'an indexed issuer must exist');
   return {
     id,
     issuer: parseIssuer(bytes),
@@ -87,7 +87,7 @@ export function findIssuer(state: ReadableState, ref: string): FoundIssuer | und
   };
 }
 
-/** As `findIssuer`. Refuses where there is none, in Vault's words. */
+/** Looks up an issuer like `findIssuer`, but throws Vault's error message if it does not exist. */
 export function requireIssuer(state: ReadableState, ref: string): FoundIssuer {
   const found = findIssuer(state, ref);
   if (found !== undefined) return found;
@@ -96,7 +96,7 @@ export function requireIssuer(state: ReadableState, ref: string): FoundIssuer {
   throw new LockstepError('failed-precondition', `could not fetch the CA certificate (was one set?): ${reason}`);
 }
 
-/** As `requireIssuer`, of one that has its key here and is there to sign certificates. */
+/** Looks up an issuer, and throws unless it has a private key and may issue certificates. */
 export function requireSigner(state: ReadableState, ref: string): FoundIssuer {
   const found = requireIssuer(state, ref);
   const { record } = found.issuer;
@@ -117,11 +117,14 @@ export function signingKeyOf(state: ReadableState, issuer: ParsedIssuer): Signin
 
 export function signingKeyOfId(state: ReadableState, keyId: string): SigningKey {
   const bytes = state.get(authorityKeyKey(keyId));
-  assert(bytes !== undefined, 'an issuer has its key');
+  assert(bytes !== undefined, 'the key of an issuer must exist');
   return parseKey(bytes);
 }
 
-/** The extensions that say where issuer, CRL and OCSP are: the issuer's own, or else the mount's. `serial` is the new certificate's. */
+/**
+ * Encodes the AIA and CRL URL extensions from the issuer's URLs, or else the mount's. The new certificate's `serial`
+ * selects the CRL shard.
+ */
 export function locationsFor(
   state: ReadableState,
   { id, issuer }: Pick<FoundIssuer, 'id' | 'issuer'>,
@@ -135,7 +138,7 @@ export function locationsFor(
   return parseUrls(bytes).extensions ?? encoded(urlsOf(state, { id, issuer }, shard));
 }
 
-/** Where an issuer, its CRL and its OCSP responder are, for certificates whose revocation would be in this shard. */
+/** Returns the issuer, CRL and OCSP URLs, with templates expanded for the given CRL shard. */
 export function urlsOf(
   state: ReadableState,
   { id, issuer }: Pick<FoundIssuer, 'id' | 'issuer'>,
@@ -151,7 +154,7 @@ export function mountUrls(state: ReadableState): StoredUrls {
   return bytes === undefined ? storedUrlsCodec.initial : parseUrls(bytes).record;
 }
 
-/** In Vault's words, where a certificate or list is asked for in the envelope. */
+/** Creates Vault's error for JSON certificate and CRL endpoints when no default issuer is set. */
 export function noDefaultIssuer(): LockstepError {
   return new LockstepError('invalid-input', 'no default issuer currently configured');
 }

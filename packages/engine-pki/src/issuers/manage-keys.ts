@@ -1,4 +1,5 @@
-// The keys of a mount: listed, made, renamed, deleted. None is ever told but in the reply to who asked for an exported one.
+// Handlers that list, generate, rename and delete CA keys. A private key is returned only when it is generated as
+// `exported`.
 import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, textField } from '@lockstep/contract/fields';
@@ -57,7 +58,7 @@ export async function renameKey(
   };
 }
 
-/** Refuses while an issuer needs it. */
+/** Deletes a key. Throws if an issuer still uses it. */
 export async function deleteKey(call: Call, { key_ref }: KeyInPath): Promise<Decision<PkiFact>> {
   const before = await allAuthorities(call.state);
   const known = before.keys.find(({ id, record }) => id === key_ref || record.name === key_ref);

@@ -13,7 +13,7 @@ import { issuersMax } from '../limits.ts';
 import { type FoundIssuer, findIssuer, issuerOfId, noDefaultIssuer } from './load-issuer.ts';
 import { derReply, emptyReply, pemReply } from '../certificates/read-certificates.ts';
 
-/** The default issuer's certificate; an empty answer where there is none yet. */
+/** Returns the default issuer's certificate in DER, or an empty response if there is none. */
 export function readCaDer(call: Call): Decision<PkiFact> {
   const found = findIssuer(call.state, 'default');
   return { reply: found === undefined ? emptyReply : derReply(found.issuer.record.certificate) };
@@ -29,7 +29,7 @@ export function readCaChain(call: Call): Decision<PkiFact> {
   return { reply: found === undefined ? emptyReply : pemReply(found.issuer.chain.map(({ der }) => der)) };
 }
 
-/** As `cert/ca` and `cert/ca_chain` have it: within the envelope. */
+/** Returns the default issuer's certificate and chain as JSON, for `cert/ca` and `cert/ca_chain`. */
 export function readCaJson(call: Call): Decision<PkiFact> {
   const found = findIssuer(call.state, 'default');
   if (found === undefined) throw noDefaultIssuer();
@@ -71,7 +71,7 @@ export function readIssuer(call: Call, { issuer_ref }: Required<IssuerInPath>): 
   return { reply: { data: issuerReply(existingIssuer(call, issuer_ref)) } };
 }
 
-/** The public part, for who has no token. */
+/** Returns an issuer's public fields. Requires no token. */
 export function readIssuerJson(call: Call, { issuer_ref }: Required<IssuerInPath>): Decision<PkiFact> {
   const { id, issuer } = existingIssuer(call, issuer_ref);
   return {
@@ -94,7 +94,7 @@ export function readIssuerPem(call: Call, { issuer_ref }: Required<IssuerInPath>
   return { reply: pemReply([existingIssuer(call, issuer_ref).issuer.record.certificate]) };
 }
 
-/** With its chain, as a certificate's URL for its issuer may give it (RFC 5280 §4.2.2.1). */
+/** Returns an issuer and its chain as a PKCS #7 bundle, for use at a caIssuers URL (RFC 5280 §4.2.2.1). */
 export function readIssuerP7c(call: Call, { issuer_ref }: Required<IssuerInPath>): Decision<PkiFact> {
   const { issuer } = existingIssuer(call, issuer_ref);
   const body = writeCertificateBag(issuer.chain.map(({ der }) => der));

@@ -8,7 +8,7 @@ import { allAuthorities, findParents } from './all-authorities.ts';
 import { findIssuer, parseIssuerRecord } from './load-issuer.ts';
 import { existingIssuer, issuerReply } from './read-issuers.ts';
 
-/** For ever: it issues nothing more, and is in the CRLs of those issuers of this mount that signed it. */
+/** Revokes an issuer permanently. It stops issuing, and appears in its parent's CRL if the parent is in this mount. */
 export async function revokeIssuer(call: Call, { issuer_ref }: Required<IssuerInPath>): Promise<Decision<PkiFact>> {
   const { id, issuer } = existingIssuer(call, issuer_ref);
   const { record, certificate } = issuer;

@@ -32,15 +32,15 @@ export const signIntermediateFields: {
   readonly [K in keyof SignIntermediateValues]: FieldSpec<SignIntermediateValues[K]>;
 } = {
   ...signedAuthorityFields,
-  csr: textField({ default: '', max: csrTextMax, description: 'the certificate request (PKCS #10) in PEM' }),
+  csr: textField({ default: '', max: csrTextMax, description: 'PEM-encoded CSR (PKCS #10)' }),
   use_csr_values: booleanField({
     default: false,
-    description: "takes the request's subject and alternative names, not the fields'",
+    description: 'use the subject and SANs of the CSR instead of the request fields',
   }),
-  skid: textField({ default: '', max: 128, description: 'the subject key identifier in hex, in place of our own' }),
+  skid: textField({ default: '', max: 128, description: 'subject key identifier in hex; derived from the key by default' }),
 };
 
-/** Signs a certificate for an authority elsewhere. */
+/** Signs the CSR of an intermediate CA. */
 export function signIntermediate(call: Call, values: SignIntermediateValues & IssuerInPath): Decision<PkiFact> {
   refuseSignature(values);
   const found = requireSigner(call.state, values.issuer_ref ?? 'default');
@@ -85,7 +85,10 @@ export function signIntermediate(call: Call, values: SignIntermediateValues & Is
   };
 }
 
-/** An issuer that has no limit gives none. Refuses where the chain would be valid for nobody (RFC 5280 §4.2.1.9). */
+/**
+ * Defaults the path length to one less than the issuer's limit, if any. Throws if that limit is zero (RFC 5280
+ * §4.2.1.9).
+ */
 function withinIssuer(values: SignIntermediateValues, { certificate }: ParsedIssuer): SignIntermediateValues {
   const { pathLength } = certificate;
   if (pathLength === undefined) return values;
@@ -97,13 +100,13 @@ function withinIssuer(values: SignIntermediateValues, { certificate }: ParsedIss
   return values.max_path_length < 0 ? { ...values, max_path_length: pathLength - 1 } : values;
 }
 
-/** The request's own common name where the fields have none. */
+/** Uses the CSR's common name if the request gives none. */
 function withName<T extends SignIntermediateValues>(values: T, csr: VerifiedCsr): T {
   const isNamed = values.common_name !== undefined && values.common_name !== '';
   return isNamed ? values : { ...values, common_name: csr.commonName };
 }
 
-/** The request's subject as it stands. Its names are checked as a caller's are. */
+/** Returns the CSR's subject verbatim. Its names get the same validation as request fields. */
 function namesOfCsr(csr: VerifiedCsr, values: SignIntermediateValues): AuthorityNames {
   const { names } = authorityNames({
     ...values,
@@ -143,7 +146,7 @@ function signedForms(
   return {
     certificate: format === 'pem_bundle' ? [own, ...chain].join('\n') : own,
     issuing_ca: issuer.pem,
-    // With itself first: what the new authority is to hand on with its own certificates.
+    // The chain starts with the new CA's certificate, so that the CA can serve it unchanged.
     ca_chain: [own, ...chain],
   };
 }

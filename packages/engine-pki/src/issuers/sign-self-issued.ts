@@ -20,14 +20,14 @@ export interface SelfIssuedValues {
   readonly require_matching_certificate_algorithms: boolean;
 }
 export const selfIssuedFields: { readonly [K in keyof SelfIssuedValues]: FieldSpec<SelfIssuedValues[K]> } = {
-  certificate: textField({ required: true, max: certificateTextMax, description: 'a self-signed authority in PEM' }),
+  certificate: textField({ required: true, max: certificateTextMax, description: 'PEM-encoded self-signed CA certificate' }),
   require_matching_certificate_algorithms: booleanField({
     default: false,
-    description: "the certificate's key must be of the issuer's type",
+    description: 'require the certificate\'s key type to match the issuer\'s',
   }),
 };
 
-/** Signs another root's certificate as it is, so that who trusts this issuer trusts that root too. */
+/** Cross-signs another root's certificate, so that clients that trust this issuer also trust that root. */
 export function signSelfIssued(call: Call, values: SelfIssuedValues & IssuerInPath): Decision<PkiFact> {
   const found = requireSigner(call.state, values.issuer_ref ?? 'default');
   const { id, issuer, expects } = found;
@@ -77,7 +77,7 @@ function selfIssued(text: string): ParsedCertificate {
   return certificate;
 }
 
-/** What names the issuer, and so can't be copied from a certificate of another. */
+/** Extensions that refer to the issuer and must not be copied from the original certificate. */
 const ownExtensions = [
   oids.authorityKeyIdentifier,
   oids.authorityInfoAccess,

@@ -25,15 +25,15 @@ export const issuerUpdateFields: { readonly [K in keyof IssuerUpdate]: FieldSpec
   issuer_name: textField({ max: 128, description: 'a name for the issuer' }),
   leaf_not_after_behavior: textField({
     oneOf: ['err', 'truncate', 'permit'],
-    description: 'what happens to a certificate that would outlive the issuer',
+    description: 'behavior if a certificate would outlive the issuer',
   }),
   usage: listField({ description: 'read-only, issuing-certificates, crl-signing, ocsp-signing' }),
   manual_chain: listField({
-    description: 'the chain as issuers, itself first (or "self"); empty follows who signed whom',
+    description: 'issuers of the chain, starting with this one (or "self"); empty builds the chain automatically',
   }),
   revocation_signature_algorithm: textField({
     max: 64,
-    description: 'how CRLs and OCSP answers are signed, such as SHA256WithRSAPSS; empty is the usual way of the key',
+    description: 'signature algorithm for CRLs and OCSP responses, such as SHA256WithRSAPSS; empty uses the default for the key',
   }),
   enable_aia_url_templating: templatingField,
 };
@@ -44,7 +44,7 @@ type Settings = Omit<Issuer, 'keyId' | 'certificate' | 'chain' | 'revokedAtMs'>;
 const { keyId: _, certificate: __, chain: ___, revokedAtMs: ____, ...nothingSet } = issuerCodec.initial;
 const defaults: Settings = { ...nothingSet, leafNotAfterBehavior: 'err', mayIssue: true };
 
-/** Sets an issuer's fields; those that the request leaves out go back to their defaults, as in Vault. */
+/** Replaces an issuer's settings. Omitted fields are reset to their defaults, as in Vault. */
 export async function updateIssuer(
   call: Call,
   values: IssuerUpdate & Required<IssuerInPath>,
@@ -52,7 +52,7 @@ export async function updateIssuer(
   return await changed(call, values, defaults);
 }
 
-/** Changes the fields that the request names. */
+/** Updates only the fields present in the request. */
 export async function patchIssuer(
   call: Call,
   values: IssuerUpdate & Required<IssuerInPath>,
@@ -120,7 +120,7 @@ function chainIds(call: Call, id: string, refs: readonly string[] | undefined): 
   if (refs.length > chainLinksMax)
     throw new LockstepError('invalid-input', `manual_chain must have at most ${chainLinksMax} issuers`);
   const ids = refs.map((ref, at) => {
-    // So that an issuer without a name can be written into its own chain.
+    // `self` lets an unnamed issuer refer to itself.
     if (at === 0 && ref === 'self') return id;
     const found = findIssuer(call.state, ref);
     if (found === undefined)
@@ -137,5 +137,5 @@ function checkSignatureAlgorithm(call: Call, record: Issuer): void {
   if (name === '' || keyId === '') return;
   const key = signingKeyOf(call.state, parseIssuerRecord(record)).record;
   if (algorithmNamed(name, key) === undefined)
-    throw new LockstepError('invalid-input', `revocation_signature_algorithm "${name}" is not one of the issuer's key`);
+    throw new LockstepError('invalid-input', `revocation_signature_algorithm "${name}" is not supported by the issuer's key`);
 }

@@ -10,7 +10,7 @@ import { answerOcspInBody } from './answer-ocsp.ts';
 
 let mount: TrialPki;
 beforeEach(async () => {
-  // The tools that read answers know no clock but the machine's.
+  // Start at the real time, because the tools that verify responses use the system clock.
   mount = await trialPki({ root: { ttl: '700h' }, startMs: Date.now() });
 });
 
@@ -31,7 +31,7 @@ async function get(body: Uint8Array): Promise<Answer> {
   return { status: reply.http?.status ?? 200, body: Buffer.from(reply.raw?.body ?? []) };
 }
 
-/** What openssl asks about a certificate, and what it makes of the answer. */
+/** Sends an OCSP request built by OpenSSL, and returns OpenSSL's output for the response. */
 async function checked(leaf: Raw, ask = post): Promise<string> {
   const files = { 'r.pem': textOf(leaf, 'issuing_ca'), 'l.pem': textOf(leaf, 'certificate') };
   const request = openssl(['ocsp', '-issuer', 'r.pem', '-cert', 'l.pem', '-reqout', 'made'], files).made;
@@ -49,10 +49,10 @@ async function checked(leaf: Raw, ask = post): Promise<string> {
 
 describe('openssl', () => {
   beforeEach(({ skip }) => {
-    if (!hasOpenssl) skip('there is no openssl command');
+    if (!hasOpenssl) skip('openssl is not installed');
   });
 
-  test('is told that a certificate is good, and that it is revoked at once after it was', async () => {
+  test('sees the status good, then revoked immediately after revocation', async () => {
     const leaf = await issue(mount, { common_name: 'a.example.com' });
     expect(await checked(leaf)).toMatch(/Cert Status: good[^]*Response verify OK/);
     await mount.request('write', 'revoke', { serial_number: leaf['serial_number'] });
@@ -62,7 +62,7 @@ describe('openssl', () => {
     expect(revoked).toContain('OCSP Nonce');
   });
 
-  test.each(['rsa', 'ec', 'ed25519'])('takes answers that a key of type %s signed', async (key_type) => {
+  test.each(['rsa', 'ec', 'ed25519'])('accepts responses signed with a key of type %s', async (key_type) => {
     const own = await trialPki({ root: { key_type, ttl: '700h' }, startMs: Date.now() });
     const leaf = await issue(own, { common_name: 'a.example.com' });
     expect(await checked(leaf, async (body) => await post(body, own))).toMatch(
@@ -70,7 +70,7 @@ describe('openssl', () => {
     );
   });
 
-  test('is answered by the issuer that it asks about, which need not be the default one', async () => {
+  test('accepts a response for a non-default issuer', async () => {
     await mount.request('write', 'root/generate/internal', {
       common_name: 'Other',
       issuer_name: 'other',
@@ -82,7 +82,7 @@ describe('openssl', () => {
   });
 });
 
-test('GnuTLS reads the answer too', async ({ skip }) => {
+test('GnuTLS verifies the response', async ({ skip }) => {
   if (!hasOpenssl || !hasCerttool) skip('openssl or certtool is not installed');
   const leaf = await issue(mount, { common_name: 'a.example.com' });
   const files = { 'r.pem': textOf(leaf, 'issuing_ca'), 'l.pem': textOf(leaf, 'certificate') };
@@ -104,7 +104,7 @@ const question = (serial = 1): ReturnType<typeof sequence> =>
 const requestOf = (questions: number): Buffer =>
   encode(sequence(sequence(sequence(...Array.from({ length: questions }, (_, at) => question(at + 1))))));
 
-test('a request in a path is understood though the path lost one of two slashes', async () => {
+test('accepts a GET request whose double slash was collapsed', async () => {
   const ca = parseCertificate((await mount.request('read', 'ca')).raw?.body ?? new Uint8Array(0), 'ca');
   const hashOf = (bytes: Uint8Array): ReturnType<typeof octetString> => octetString(hash('sha1', bytes, 'buffer'));
   const requestFor = (at: number): string => {
@@ -121,7 +121,7 @@ test('a request in a path is understood though the path lost one of two slashes'
   expect((await mount.request('read', `ocsp/${lost}`)).http).toBeUndefined();
 });
 
-describe('a request is refused', () => {
+describe('rejects an OCSP request', () => {
   const malformed = { status: 400, body: Buffer.from('30030a0101', 'hex') };
   const unauthorized = { status: 401, body: Buffer.from('30030a0106', 'hex') };
 
@@ -135,7 +135,7 @@ describe('a request is refused', () => {
     expect((await mount.request('read', 'ocsp/!')).http?.status).toBe(400);
   });
 
-  test('where nobody may answer it', async () => {
+  test('as unauthorized if no issuer may respond', async () => {
     expect(await post(requestOf(ocspQuestionsMax))).toEqual(unauthorized);
     const leaf = await issue(mount, { common_name: 'a.example.com' });
     await mount.request('patch', 'issuer/default', { usage: 'issuing-certificates,crl-signing' });

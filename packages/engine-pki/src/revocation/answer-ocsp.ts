@@ -1,4 +1,4 @@
-// OCSP (RFC 6960) for every issuer of a mount, by any node: each reads the same state, and has the keys.
+// OCSP responder (RFC 6960) for all issuers of a mount. Any node can respond, because all have the same state and keys.
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, textField } from '@lockstep/contract/fields';
@@ -25,11 +25,11 @@ export interface OcspInPath {
   readonly req: string;
 }
 export const ocspInPath: { readonly [K in keyof OcspInPath]: FieldSpec<OcspInPath[K]> } = {
-  req: textField({ required: true, max: ocspRequestBytesMax * 2, description: 'the request in base64' }),
+  req: textField({ required: true, max: ocspRequestBytesMax * 2, description: 'base64-encoded OCSP request' }),
 };
 
 export async function answerOcspInPath(call: Call, { req }: OcspInPath): Promise<Decision<PkiFact>> {
-  // Clients write the base64 with its own characters, escaped, or in the form for URLs.
+  // Clients send standard, percent-encoded or URL-safe base64.
   const base64 = req.replaceAll('-', '+').replaceAll('_', '/').replaceAll(' ', '+');
   for (const text of spellings(base64)) {
     const answer = await answerOcsp(call, Buffer.from(text, 'base64'));
@@ -38,13 +38,16 @@ export async function answerOcspInPath(call: Call, { req }: OcspInPath): Promise
   return await answerOcsp(call, /^[A-Za-z0-9+/]+={0,2}$/.test(base64) ? Buffer.from(base64, 'base64') : undefined);
 }
 
-/** A path has lost the second of two slashes in a row, or one at its end: one request in forty. Whole base64 has a length of fours. */
+/**
+ * Returns the possible originals of base64 that is one character short. Path normalization drops a doubled or trailing
+ * slash in about one request in 40.
+ */
 function spellings(base64: string): readonly string[] {
   if (base64.length % 4 !== 3) return [];
   const places = [...base64.matchAll(/\//g)].map(({ index }) => index).slice(0, slashesMax);
   return [...places, base64.length].map((at) => `${base64.slice(0, at)}/${base64.slice(at)}`);
 }
-/** Each is tried by itself. A usual request has two or three. */
+/** Maximum slash positions to try. A typical request has two or three slashes. */
 const slashesMax = 16;
 
 export async function answerOcspInBody(call: Call): Promise<Decision<PkiFact>> {
@@ -86,13 +89,16 @@ function parsed(der: Uint8Array): OcspRequest | undefined {
   try {
     return readOcspRequest(der);
   } catch (cause) {
-    // Who asks by this protocol is told by it.
+    // The caller reports this as an OCSP `malformedRequest` response instead of an API error.
     if (cause instanceof LockstepError) return undefined;
     throw cause;
   }
 }
 
-/** The issuer that is asked about, where it may answer; the default one first, which most questions are for. */
+/**
+ * Finds the issuer named in the request, if it may sign OCSP responses. Tries the default issuer first, as the common
+ * case.
+ */
 async function responderFor(state: ReadableState, asked: CertificateId): Promise<ParsedIssuer | undefined> {
   const usual = findIssuer(state, 'default')?.issuer;
   if (usual !== undefined && canAnswer(usual, asked)) return usual;
@@ -108,8 +114,8 @@ const canAnswer = (issuer: ParsedIssuer, asked: CertificateId): boolean =>
   issuer.record.keyId !== '' && !issuer.record.mayNotSignOcsp && isIssuerOf(issuer.certificate, asked);
 
 /**
- * Good is what was not revoked, as in Vault: a certificate that is not known may come from a role that stores none. Issuers of one name
- * and key (a root that was signed anew) answer for each other.
+ * Returns a certificate's OCSP status. As in Vault, an unknown serial number is `good`, because its role may set
+ * `no_store`. Issuers with the same name and key, such as a reissued root, respond for each other.
  */
 function statusOf(state: ReadableState, responder: ParsedIssuer, asked: CertificateId): OcspAnswer['status'] {
   if (!isIssuerOf(responder.certificate, asked)) return 'unknown';

@@ -1,4 +1,4 @@
-// Which list is current: a function of the state and the log's time, so that every node makes the same one.
+// Derives the current CRL version from the state and the log's time, so that every node builds the same CRL.
 import { integerOfBytes, type Der } from '@lockstep/x509/der';
 import { crlEpochSeconds } from '../limits.ts';
 import type { CrlConfig } from '../facts.generated.ts';
@@ -6,17 +6,18 @@ import { settingsOf } from '../settings/crl-config.ts';
 import type { RevokedEntries } from './revoked-entries.ts';
 
 export interface Edition {
-  /** The last revocation that is in it. */
+  /** Ordinal of the last revocation included in the CRL. */
   readonly through: number;
-  /** When it was made, as it says itself. */
+  /** Nominal build time of the CRL, in Unix seconds. */
   readonly atSeconds: number;
-  /** What else changed lists, so that numbers grow by it too. */
+  /** Count of configuration changes and rotations, which also increase the CRL number. */
   readonly generation: number;
 }
 
 /**
- * The complete list. Usually it has everything and is dated to whole epochs, so that a busy reader costs one signature a minute. With
- * `auto_rebuild` it stays as it is for its life less the grace period, or until `crl/rotate`.
+ * Returns the version of the complete CRL. By default it includes all revocations and its time is rounded to the
+ * minute, which limits re-signing. With `auto_rebuild` it is unchanged until the grace period begins or `crl/rotate` is
+ * called.
  */
 export function completeEdition(config: CrlConfig, entries: RevokedEntries, nowMs: number): Edition {
   const settings = settingsOf(config);
@@ -25,7 +26,7 @@ export function completeEdition(config: CrlConfig, entries: RevokedEntries, nowM
   return upTo(config, entries, since(config, nowMs, lifeSeconds));
 }
 
-/** What a delta CRL has beyond the complete one. */
+/** Returns the version of the delta CRL. */
 export function deltaEdition(config: CrlConfig, entries: RevokedEntries, nowMs: number): Edition {
   const settings = settingsOf(config);
   if (!settings.hasDeltas) return everything(config, entries, nowMs);
@@ -44,16 +45,16 @@ function upTo(config: CrlConfig, entries: RevokedEntries, atSeconds: number): Ed
   return { through: entries.throughTime(atSeconds), atSeconds, generation: config.generation };
 }
 
-/** The last multiple of the interval, or the last time that lists were asked for anew. */
+/** Returns the start of the current interval or the time of the last forced rebuild, whichever is later. */
 function since({ changedAtMs }: CrlConfig, nowMs: number, intervalSeconds: number): number {
   const begun = Math.floor(nowMs / 1000 / intervalSeconds) * intervalSeconds;
   return Math.max(begun, Math.floor(changedAtMs / 1000));
 }
 
 /**
- * The number grows with every revocation that is in a list and with its date, and lists of one number are the same but for the
- * randomness in their signature (RFC 5280 §5.2.3). A restore or recovery can decrease the counters, so the time of the last one,
- * `rollbackMs`, forms the most significant bytes. The RFC allows 20 bytes.
+ * Encodes the CRL number (RFC 5280 §5.2.3, at most 20 bytes). It increases with each revocation and with time, and CRLs
+ * with the same number differ only in their signature. A restore or recovery can decrease the counters, so its time,
+ * `rollbackMs`, forms the most significant bytes.
  */
 export function editionNumber({ through, generation, atSeconds }: Edition, rollbackMs: number): Der {
   const bytes = Buffer.alloc(18);

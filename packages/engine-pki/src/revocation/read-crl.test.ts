@@ -32,7 +32,7 @@ async function revokedOne(engine: TriedEngine, ttl = '24h'): Promise<string> {
 }
 
 describe('a CRL', () => {
-  test('is an empty answer where there is no issuer, and none of an unknown one', async () => {
+  test('is empty without a default issuer, and not found for an unknown issuer', async () => {
     const { tryEngine } = await import('@lockstep/contract/try-engine');
     const { pki } = await import('../engine.ts');
     const bare = tryEngine(pki, { random: (size) => Buffer.alloc(size) });
@@ -44,7 +44,7 @@ describe('a CRL', () => {
       await expect(bare.request('read', path)).rejects.toMatchObject({ code: 'not-found' });
   });
 
-  test('has what was revoked before it was read, at once', async () => {
+  test('includes a revocation immediately', async () => {
     expect(serials(await crlOf(mount))).toEqual([]);
     const first = await revokedOne(mount);
     expect(serials(await crlOf(mount))).toEqual([first]);
@@ -52,7 +52,7 @@ describe('a CRL', () => {
     expect(serials(await crlOf(mount))).toEqual([first, second].sort());
   });
 
-  test('is the same in every form', async () => {
+  test('is the same in every format', async () => {
     const one = await revokedOne(mount);
     const id = String(mount.root['issuer_id']);
     for (const path of ['crl', `issuer/${id}/crl/der`]) expect(serials(await crlOf(mount, path))).toEqual([one]);
@@ -65,7 +65,7 @@ describe('a CRL', () => {
   });
 
   test.for(['ec', 'ed25519', 'rsa'])(
-    'by a root with a key of type %s is what openssl goes by',
+    'signed with a key of type %s is enforced by OpenSSL',
     async (key_type, { skip }) => {
       const own = await trialPki({ root: { key_type } });
       const good = await issue(own, { common_name: 'a.example.com' });
@@ -75,7 +75,7 @@ describe('a CRL', () => {
       const crl = textOf(valuesOf(await own.request('read', 'cert/crl')), 'certificate');
       const root = textOf(own.root, 'certificate');
       expect(await new x509.X509Crl(crl).verify({ publicKey: new x509.X509Certificate(root) })).toBe(true);
-      if (!hasOpenssl) skip('there is no openssl command');
+      if (!hasOpenssl) skip('openssl is not installed');
       const files = {
         'r.pem': root,
         'c.pem': crl,
@@ -165,7 +165,7 @@ describe('a CRL', () => {
     expect((await mount.request('read', 'crl')).raw?.body).not.toBe(first.raw?.body);
   });
 
-  test('is never dated in the future, and ends when it is configured to', async () => {
+  test('is never dated in the future, and has the configured expiry', async () => {
     mount.advance(90_000);
     await revokedOne(mount);
     const crl = await crlOf(mount);
@@ -178,7 +178,7 @@ describe('a CRL', () => {
     expect((short.nextUpdate?.getTime() ?? 0) - short.thisUpdate.getTime()).toBe(300_000);
   });
 
-  test('drops a certificate only after a list of a time past its end has had it', async () => {
+  test('drops a certificate only after listing it beyond its expiry', async () => {
     await mount.request('write', 'config/crl', { expiry: '1h' });
     const one = await revokedOne(mount, '2h');
     const later = await revokedOne(mount, '24h');
@@ -189,7 +189,7 @@ describe('a CRL', () => {
     expect((await mount.request('list', 'certs/revoked')).data?.['keys']).toHaveLength(2);
   });
 
-  test('is of its own issuer only', async () => {
+  test('lists only its own issuer’s revocations', async () => {
     await mount.request('write', 'root/generate/internal', {
       common_name: 'Other',
       key_type: 'ec',
@@ -201,7 +201,7 @@ describe('a CRL', () => {
     expect(serials(await crlOf(mount))).toEqual([one]);
   });
 
-  test('read by many at once while others revoke misses nothing that was acknowledged', async () => {
+  test('includes every acknowledged revocation under concurrent reads and writes', async () => {
     const acknowledged: string[] = [];
     const read = async (): Promise<void> => {
       const before = [...acknowledged];
@@ -215,7 +215,7 @@ describe('a CRL', () => {
     expect(serials(await crlOf(mount))).toEqual(acknowledged.sort());
   });
 
-  test('of a thousand revocations has them all, and costs a revocation no more', async () => {
+  test('handles a thousand revocations', async () => {
     const all: string[] = [];
     for (let i = 0; i < 1000; i++) all.push(await revokedOne(mount));
     const start = performance.now();
@@ -227,7 +227,7 @@ describe('a CRL', () => {
     expect(first).toBeLessThan(2000);
   });
 
-  test('refuses to be read where it could not hold every entry, at the bound not yet', async () => {
+  test('fails only above the entry limit', async () => {
     const id = String(mount.root['issuer_id']);
     await revokedOne(mount);
     await revokedOne(mount);
@@ -237,7 +237,7 @@ describe('a CRL', () => {
     );
   });
 
-  test('of a state that was put back to an earlier one has that one’s entries', async () => {
+  test('reflects the restored state after a rollback', async () => {
     const id = String(mount.root['issuer_id']);
     const one = await revokedOne(mount);
     const two = await revokedOne(mount);
@@ -260,7 +260,7 @@ describe('with auto_rebuild', () => {
     minutes(1);
   });
 
-  test('the complete list stays as it is, and a delta says what came after it', async () => {
+  test('the complete CRL is unchanged and the delta CRL lists new revocations', async () => {
     const before = await crlOf(mount);
     const one = await revokedOne(mount);
     minutes(15);
@@ -277,14 +277,14 @@ describe('with auto_rebuild', () => {
     expect(serials(await crlOf(mount, 'crl/delta'))).toEqual([]);
   });
 
-  test('crl/rotate makes it anew at once', async () => {
+  test('crl/rotate rebuilds the CRL immediately', async () => {
     const one = await revokedOne(mount);
     await mount.request('read', 'crl/rotate');
     expect(serials(await crlOf(mount))).toEqual([one]);
     expect(serials(await crlOf(mount, 'crl/delta'))).toEqual([]);
   });
 
-  test('a list is asked for before it ends', async () => {
+  test('the CRL is rebuilt before it expires', async () => {
     for (let hour = 0; hour < 40; hour++) {
       minutes(60);
       expect((await crlOf(mount)).nextUpdate?.getTime()).toBeGreaterThanOrEqual(mount.nowMs() + 12 * 3600_000);
@@ -292,8 +292,8 @@ describe('with auto_rebuild', () => {
   });
 });
 
-describe('the certificate of the authority', () => {
-  test('is what everybody can read', async () => {
+describe('the CA certificate', () => {
+  test('is the same on every endpoint', async () => {
     const root = new X509Certificate(textOf(mount.root, 'certificate'));
     const body = async (path: string): Promise<Buffer> =>
       Buffer.from((await mount.request('read', path)).raw?.body ?? []);

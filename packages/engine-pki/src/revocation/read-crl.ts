@@ -1,9 +1,9 @@
-// Certificate revocation lists (RFC 5280 §5), made when they are read.
+// Certificate revocation lists (RFC 5280 §5), built on read.
 //
-// A revocation is one small fact whatever the list's length; the list is a function of the state and the log's time, so every node
-// makes the same one, and a reader on any node sees each revocation that was acknowledged before. A list in the log would cost its
-// whole length for each revocation, and be a value without bound. What a read costs: the keys that are new since the last one, one
-// copy of the entries and one signature for each change or minute; else nothing.
+// A revocation is one small fact, whatever the CRL's size. The CRL is derived from the state and the log's time, so
+// every node builds the same one and includes every acknowledged revocation. Storing CRLs in the log would instead
+// rewrite an unbounded value for each revocation. A read scans only new revocations, and copies and signs the entries
+// once per change or per minute.
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, integerField } from '@lockstep/contract/fields';
@@ -25,7 +25,7 @@ import { RevokedEntries, revocationCount } from './revoked-entries.ts';
 import { RevokedShards } from './revoked-shards.ts';
 
 type Kind = 'complete' | 'delta';
-/** A shard's list is complete for the certificates that name it. */
+/** A CRL kind or a shard number. A shard's CRL is complete for the certificates that refer to it. */
 type Scope = Kind | ShardInPath['shard'];
 type Read = (call: Call, values: IssuerInPath) => Promise<Decision<PkiFact>>;
 
@@ -33,7 +33,7 @@ export interface ShardInPath {
   readonly shard: number;
 }
 export const shardInPath: { readonly shard: FieldSpec<number> } = {
-  shard: integerField({ required: true, max: crlShards - 1, description: 'which of the lists of an issuer' }),
+  shard: integerField({ required: true, max: crlShards - 1, description: 'CRL shard number' }),
 };
 
 export const readCrlDer = (kind: Kind): Read => {
@@ -73,7 +73,7 @@ const pemOf = (crl: Crl): Decision<PkiFact> => ({
   reply: { raw: { contentType: 'application/x-pem-file', body: crl.pem } },
 });
 
-/** Written as PEM once, and only where somebody wants it: with a hundred thousand entries that takes as long as signing. */
+/** A signed CRL. The PEM form is built lazily and cached, because for 100,000 entries it costs as much as signing. */
 class Crl {
   readonly der: Buffer;
   #pem: Buffer | undefined;
@@ -88,7 +88,7 @@ class Crl {
   }
 }
 
-/** As `cert/crl` has it: within the envelope. */
+/** Creates a handler that returns the default issuer's CRL as JSON, as `cert/crl` does. */
 export const readCrlJson = (kind: Kind): Read => {
   return async (call) => {
     const crl = await currentCrl(call, kind, 'default');
@@ -98,7 +98,7 @@ export const readCrlJson = (kind: Kind): Read => {
   };
 };
 
-/** As `issuer/:issuer_ref/crl` has it. */
+/** Creates a handler that returns an issuer's CRL as JSON, as `issuer/:issuer_ref/crl` does. */
 export const readIssuerCrl = (kind: Kind): Read => {
   return async (call, { issuer_ref = 'default' }) => {
     const crl = await currentCrl(call, kind, issuer_ref);
@@ -109,16 +109,16 @@ export const readIssuerCrl = (kind: Kind): Read => {
   };
 };
 
-/** A new CRL with a higher number, although nothing has changed. */
+/** Forces new CRLs with a higher number. */
 export function rotateCrl(_call: Call): Decision<PkiFact> {
   return { facts: [{ type: 'crlRotated' }], reply: { data: { success: true } } };
 }
 
-/** What a node keeps of an issuer's lists between reads, for as long as the issuer's state is unchanged. */
+/** A node's CRL cache for one issuer, valid until the issuer's record changes. */
 interface Kept {
   readonly entries: RevokedEntries;
   readonly shards: RevokedShards;
-  /** By scope, and so as many as there are shards, and two. */
+  /** Latest signed CRL for each scope: complete, delta and each shard. */
   readonly last: Map<Scope, { readonly edition: string; readonly crl: Promise<Crl> }>;
 }
 const noneKept = (): Kept => ({ entries: new RevokedEntries(), shards: new RevokedShards(), last: new Map() });
@@ -145,11 +145,11 @@ async function currentCrl(call: Call, scope: Scope, ref: string): Promise<Crl | 
   const { kept } = known;
   await (isShard ? kept.shards : kept.entries).catchUp(state, found.id, count);
   const entries = isShard ? kept.shards.of(scope) : kept.entries;
-  assert(entries !== undefined, 'a shard is checked as a field');
+  assert(entries !== undefined, 'the shard number must be in range');
   return await makeCrl(call, found, { scope, entries, last: kept.last });
 }
 
-/** Who comes while a list is being signed waits for the same one. */
+/** Returns the cached CRL or signs a new one. Concurrent readers share one signing operation. */
 function makeCrl(
   call: Call,
   found: FoundIssuer,
@@ -158,7 +158,7 @@ function makeCrl(
   // Earlier builds ignore rollbacks, and all nodes must produce the same numbers.
   const rollbackMs = call.factVersion >= 4 ? call.cluster.rollback().timeMs : 0;
   const stored = crlConfigOf(call.state.get(crlConfigKey));
-  // A rollback rebuilds the lists, so that thisUpdate does not go backwards either.
+  // A rollback rebuilds the CRLs, so that thisUpdate does not go backwards either.
   const config = { ...stored, changedAtMs: Math.max(stored.changedAtMs, rollbackMs) };
   const base = completeEdition(config, entries, call.now);
   const delta = scope === 'delta' ? deltaEdition(config, entries, call.now) : undefined;
@@ -174,7 +174,10 @@ function makeCrl(
   return crl;
 }
 
-/** What the certificates of a shard name as the places of their list, so that no other list is taken for it. */
+/**
+ * Returns the distribution point URLs specific to a shard. They scope its CRL, so that another shard's CRL cannot be
+ * substituted.
+ */
 function placesOf(state: ReadableState, found: FoundIssuer, shard: number): readonly string[] {
   const places = urlsOf(state, found, shard).crlDistributionPoints;
   const others = new Set(urlsOf(state, found, (shard + 1) % crlShards).crlDistributionPoints);
@@ -182,7 +185,7 @@ function placesOf(state: ReadableState, found: FoundIssuer, shard: number): read
   if (own.length > 0) return own;
   throw new LockstepError(
     'failed-precondition',
-    `issuer ${found.id} has one CRL: no crl_distribution_points with {{crl_shard}} are set for it`,
+    `the CRL of issuer ${found.id} is not sharded: no crl_distribution_points with {{crl_shard}} are set for it`,
   );
 }
 
@@ -190,14 +193,17 @@ interface List {
   readonly entries: RevokedEntries;
   readonly config: CrlConfig;
   readonly base: Edition;
-  /** Absent for a complete list. */
+  /** Version of the delta CRL; undefined for a complete CRL. */
   readonly delta: Edition | undefined;
-  /** Where a shard's list is; none for a list of all. */
+  /** URLs of the shard; empty for an unsharded CRL. */
   readonly places: readonly string[];
   readonly rollbackMs: number;
 }
 
-/** An entry leaves only after a list of a later time than its certificate's end has had it (RFC 5280 §3.3). */
+/**
+ * Signs a CRL. An entry is dropped only after it has appeared in a CRL issued after the certificate's expiry (RFC 5280
+ * §3.3).
+ */
 async function signList(
   state: ReadableState,
   { issuer }: FoundIssuer,

@@ -13,24 +13,24 @@ async function revocation(engine: TriedEngine, serial: string): Promise<unknown>
   return (await engine.request('read', `cert/${serial}`)).data?.['revocation_time'];
 }
 
-describe('a revocation is refused', () => {
+describe('rejects a revocation', () => {
   test.each([
-    ['of nothing', {}, 'The serial number or certificate to revoke must be provided.'],
+    ['without a serial or certificate', {}, 'The serial number or certificate to revoke must be provided.'],
     [
       'of an empty serial',
       { serial_number: '', certificate: '' },
       'The serial number or certificate to revoke must be provided.',
     ],
-    ['of a serial and a certificate', { serial_number: 'aa', certificate: 'x' }, 'not both'],
-    ['of a serial that nobody has', { serial_number: 'aa:bb' }, 'certificate with serial aa:bb not found.'],
-    ['of what is no serial', { serial_number: 'xyz' }, 'serial_number must be hexadecimal bytes'],
-    ['of half a byte', { serial_number: 'abc' }, 'serial_number must be hexadecimal bytes'],
+    ['with both a serial and a certificate', { serial_number: 'aa', certificate: 'x' }, 'not both'],
+    ['of an unknown serial', { serial_number: 'aa:bb' }, 'certificate with serial aa:bb not found.'],
+    ['of a non-hexadecimal serial', { serial_number: 'xyz' }, 'serial_number must be hexadecimal bytes'],
+    ['of a serial with an odd number of digits', { serial_number: 'abc' }, 'serial_number must be hexadecimal bytes'],
     [
       'of a serial of 129 characters',
       { serial_number: 'a'.repeat(129) },
       'serial_number must be at most 128 characters long',
     ],
-    ['of what is no certificate', { certificate: 'x' }, 'certificate must be a PEM block'],
+    ['of a malformed certificate', { certificate: 'x' }, 'certificate must be a PEM block'],
   ])('%s', async (_, fields, message) => {
     await expect(mount.request('write', 'revoke', fields)).rejects.toMatchObject({
       code: 'invalid-input',
@@ -44,7 +44,7 @@ describe('a revocation is refused', () => {
     );
   });
 
-  test('of a certificate by somebody else, whatever its names say', async () => {
+  test('of a certificate from another CA with the same name', async () => {
     const twin = await trialPki();
     const { certificate } = await issue(twin, { common_name: 'a.example.com' });
     await expect(mount.request('write', 'revoke', { certificate })).rejects.toThrow(
@@ -52,7 +52,7 @@ describe('a revocation is refused', () => {
     );
   });
 
-  test('of an expired certificate with a warning and no more', async () => {
+  test('of an expired certificate with only a warning', async () => {
     const made = await issue(mount, { common_name: 'a.example.com', ttl: '1h' });
     mount.advance(2 * 3_600_000);
     const reply = await mount.request('write', 'revoke', { serial_number: made['serial_number'] });
@@ -62,7 +62,7 @@ describe('a revocation is refused', () => {
 });
 
 describe('a revocation', () => {
-  test('holds from its log time on, and a second one answers the first', async () => {
+  test('uses the log’s time and is idempotent', async () => {
     const made = await issue(mount, { common_name: 'a.example.com' });
     expect(await revocation(mount, serialOf(made))).toBe(0);
     mount.advance(90_500);
@@ -82,21 +82,21 @@ describe('a revocation', () => {
   test.each([
     ['hyphens', (serial: string) => serial.replaceAll(':', '-')],
     ['upper case', (serial: string) => serial.toUpperCase()],
-    ['nothing between its bytes', (serial: string) => serial.replaceAll(':', '')],
-  ])('takes a serial with %s', async (_, form) => {
+    ['no separators', (serial: string) => serial.replaceAll(':', '')],
+  ])('accepts a serial with %s', async (_, form) => {
     const made = await issue(mount, { common_name: 'a.example.com' });
     await mount.request('write', 'revoke', { serial_number: form(serialOf(made)) });
     expect(await revocation(mount, form(serialOf(made)))).not.toBe(0);
   });
 
-  test('takes the certificate in place of its serial', async () => {
+  test('accepts the certificate instead of its serial', async () => {
     const made = await issue(mount, { common_name: 'a.example.com' });
     await mount.request('write', 'revoke', { certificate: made['certificate'] });
     expect(await revocation(mount, serialOf(made))).not.toBe(0);
   });
 
   test.each(['ec', 'ed25519', 'rsa'])(
-    'takes a certificate that was never stored, by an issuer of type %s, and stores it',
+    'accepts and stores an unstored certificate from an issuer of type %s',
     async (key_type) => {
       const own = await trialPki({ root: { key_type }, role: webRole({ no_store: true }) });
       const made = await issue(own, { common_name: 'a.example.com' });
@@ -124,12 +124,12 @@ describe('certificates are read', () => {
     });
   });
 
-  test('by no serial that is none or unknown', async () => {
+  test('only by a valid, known serial', async () => {
     await expect(mount.request('read', 'cert/aa:bb')).rejects.toMatchObject({ code: 'not-found' });
     await expect(mount.request('read', 'cert/zz')).rejects.toMatchObject({ code: 'invalid-input' });
   });
 
-  test('in a list, by pages', async () => {
+  test('as a paginated list', async () => {
     const serials = [serialOf(mount.root)];
     for (let i = 0; i < 4; i++) serials.push(serialOf(await issue(mount, { common_name: 'a.example.com' })));
     serials.sort();

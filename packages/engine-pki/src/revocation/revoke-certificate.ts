@@ -30,11 +30,14 @@ export const revokeFields: { readonly [K in keyof RevokeValues]: FieldSpec<Revok
   ),
   certificate: textField({
     max: certificateTextMax,
-    description: 'the certificate in PEM, which need not be stored here',
+    description: 'PEM-encoded certificate, which does not have to be stored',
   }),
 };
 
-/** Revokes for ever; a second time answers the time of the first. It is in the CRL that any node serves after this was acknowledged. */
+/**
+ * Revokes a certificate permanently. A repeated request returns the original revocation time. Once acknowledged, the
+ * revocation is visible on every node.
+ */
 export async function revokeCertificate(call: Call, values: RevokeValues): Promise<Decision<PkiFact>> {
   return revocation(call, await revokedBy(call, values));
 }
@@ -54,7 +57,10 @@ export function revocation(call: Call, revoked: CertificateRevoked): Decision<Pk
   return { facts: [revoked], reply: ([data]) => (data === undefined ? {} : { data }) };
 }
 
-/** A stored certificate's revocation, whether it is the first or not; undefined where none is stored. */
+/**
+ * Builds the revocation fact for a stored certificate, even if it is already revoked. Returns undefined if it is not
+ * stored.
+ */
 export function revocationFact(state: ReadableState, serial: string): CertificateRevoked | undefined {
   const stored = state.get(certificateKey(serial));
   if (stored === undefined) return undefined;
@@ -77,7 +83,9 @@ export async function revokedBy(call: Call, values: RevokeValues): Promise<Certi
   return known;
 }
 
-/** A certificate that is shown: known by its serial, or else signed by an issuer of this mount. */
+/**
+ * Builds the revocation fact for a PEM certificate, which must be stored in this mount or signed by one of its issuers.
+ */
 async function presented(call: Call, text: string): Promise<CertificateRevoked> {
   const der = derFromPem(text, { field: 'certificate', labels: ['CERTIFICATE'], bytesMax: certificateBytesMax });
   const shown = parseCertificate(der, 'certificate');
@@ -87,7 +95,7 @@ async function presented(call: Call, text: string): Promise<CertificateRevoked> 
     if (Buffer.compare(certificateCodec.decode(stored).certificate, der) === 0) return known;
     throw new LockstepError(
       'invalid-input',
-      `certificate: another one with serial ${colonSerial(shown.serial)} is stored`,
+      `certificate: a different certificate with serial ${colonSerial(shown.serial)} is stored`,
     );
   }
   const issuerId = await issuerThatSigned(call.state, shown);

@@ -15,8 +15,8 @@ beforeAll(async () => {
 const revoke = async (fields: Raw): Promise<Raw> =>
   (await mount.request('write', 'revoke-with-key', fields)).data ?? {};
 
-describe('who has a certificate’s private key', () => {
-  test('may revoke it, and no other', async () => {
+describe('revoke-with-key', () => {
+  test('revokes only the certificate that matches the key', async () => {
     const { serial_number, private_key } = leaf;
     await expect(revoke({ serial_number: other['serial_number'], private_key })).rejects.toThrow(
       'provided private key does not match the certificate to revoke',
@@ -24,14 +24,14 @@ describe('who has a certificate’s private key', () => {
     expect(await revoke({ serial_number, private_key })).toMatchObject({ state: 'revoked' });
   });
 
-  test('may show the certificate, where it is not stored', async () => {
+  test('accepts an unstored certificate', async () => {
     await mount.request('write', 'roles/gone', webRole({ no_store: true, key_type: 'ec' }));
     const { certificate, private_key } = await issue(mount, { common_name: 'a.example.com' }, 'issue/gone');
     await expect(revoke({ certificate, private_key: leaf['private_key'] })).rejects.toThrow('does not match');
     expect(await revoke({ certificate, private_key })).toMatchObject({ state: 'revoked' });
   });
 
-  test('is told what is wrong with it, without a word of it', async () => {
+  test('reports an invalid key without echoing it', async () => {
     const { serial_number } = other;
     await expect(revoke({ serial_number })).rejects.toThrow('private_key is required');
     const private_key = textOf(other, 'private_key').replace('MHc', 'MHd');

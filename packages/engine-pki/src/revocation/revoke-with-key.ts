@@ -17,11 +17,14 @@ export const revokeWithKeyFields: { readonly [K in keyof RevokeWithKeyValues]: F
   private_key: textField({
     required: true,
     max: certificateTextMax,
-    description: "the certificate's private key in PEM, which proves that it is the caller's",
+    description: 'the certificate\'s PEM-encoded private key, as proof of possession',
   }),
 };
 
-/** Who has the private key may revoke its certificate: to be allowed to many, where `revoke` is for few. */
+/**
+ * Revokes a certificate if the caller presents its private key. Access can therefore be granted more widely than for
+ * `revoke`.
+ */
 export async function revokeWithKey(call: Call, values: RevokeWithKeyValues): Promise<Decision<PkiFact>> {
   const revoked = await revokedBy(call, values);
   const stored = call.state.get(certificateKey(revoked.serial));

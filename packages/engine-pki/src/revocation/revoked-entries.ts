@@ -1,4 +1,3 @@
-// The entries of one issuer's CRLs, kept encoded between reads.
 import { readCounter } from '@lockstep/contract/counter';
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import type { ReadableState } from '@lockstep/contract/state';
@@ -7,8 +6,8 @@ import { type Revocation, revocationOf, revocationsKey, revokedFrom, revokedOfIs
 import { crlEntriesMax, crlPage, scanPage } from '../limits.ts';
 
 /**
- * Grows with the issuer's revocations, so that a read after a revoke scans the new keys only. Revocations are numbered in the log's
- * order: what was folded in is known by a number, and two readers at once can't fold one in twice. A tidy leaves gaps.
+ * Caches an issuer's encoded CRL entries, so that a read scans only new revocations. Ordinals follow log order and
+ * track progress, which stops concurrent readers from adding an entry twice. Tidy leaves gaps in the ordinals.
  */
 export class RevokedEntries {
   #bytes: Buffer = Buffer.alloc(4096);
@@ -16,7 +15,7 @@ export class RevokedEntries {
   #entries: Entry[] = [];
   #firstNotAfter = Number.POSITIVE_INFINITY;
   readonly #entriesMax: number;
-  /** The last revocation that was looked for. */
+  /** Highest revocation ordinal scanned so far. */
   #through = 0;
 
   constructor(entriesMax: number = crlEntriesMax) {
@@ -27,7 +26,7 @@ export class RevokedEntries {
     return this.#through;
   }
 
-  /** Folds in all that the state holds up to number `count`. Refuses where that is more than a list can have. */
+  /** Loads revocations up to ordinal `count`. Throws if they exceed the CRL entry limit. */
   async catchUp(state: ReadableState, issuerId: string, count: number): Promise<void> {
     while (this.#through < count) {
       const found = await revocationsFrom(state, issuerId, this.#through + 1);
@@ -41,12 +40,12 @@ export class RevokedEntries {
     }
   }
 
-  /** Nothing up to number `count` is missing. */
+  /** Marks all revocations up to ordinal `count` as loaded. */
   reach(count: number): void {
     this.#through = Math.max(this.#through, count);
   }
 
-  /** Adds one, unless it is in already or beyond number `count`. To be called in the order of their numbers. */
+  /** Adds a revocation unless it is already cached or beyond ordinal `count`. Calls must be in ordinal order. */
   fold(revocation: Revocation, count: number): void {
     const { ordinal, revokedAtSeconds, notAfterSeconds } = revocation;
     if (ordinal <= this.#through || ordinal > count) return;
@@ -69,13 +68,16 @@ export class RevokedEntries {
     this.#length += entry.length;
   }
 
-  /** The number of the last revocation at `seconds` or before; 0 where there is none. */
+  /** Returns the ordinal of the last revocation at or before `seconds`, or 0 if there is none. */
   throughTime(seconds: number): number {
     const count = this.#countWhile((entry) => entry.revokedAtSeconds <= seconds);
     return this.#entries[count - 1]?.ordinal ?? 0;
   }
 
-  /** How many entries from the first on are so. They are in the order of both number and time. */
+  /**
+   * Counts the leading entries that satisfy the predicate, by binary search. Entries are sorted by both ordinal and
+   * time.
+   */
   #countWhile(isSo: (entry: Entry) => boolean): number {
     let [low, high] = [0, this.#entries.length];
     while (low < high) {
@@ -87,7 +89,10 @@ export class RevokedEntries {
     return low;
   }
 
-  /** The entries after one number up to another, of certificates that end at `endingFrom` or later: one after the other. */
+  /**
+   * Returns the concatenated DER of entries with ordinals in (`after`, `lastOrdinal`], omitting certificates that
+   * expire before `notAfterSecondsMin`.
+   */
   slice({ after, through, endingFrom }: EntryRange): { readonly der: Buffer; readonly lastRevokedAtSeconds: number } {
     const first = this.#countWhile(({ ordinal }) => ordinal <= after);
     const end = this.#countWhile(({ ordinal }) => ordinal <= through);
@@ -95,7 +100,7 @@ export class RevokedEntries {
     let start = this.#entries[first - 1]?.end ?? 0;
     const stop = this.#entries[end - 1]?.end ?? 0;
     if (end <= first) return { der: Buffer.alloc(0), lastRevokedAtSeconds };
-    // The usual case is one piece, however many there are.
+    // Fast path: no entry has expired, so the range is one contiguous slice.
     if (this.#firstNotAfter >= endingFrom) return { der: this.#bytes.subarray(start, stop), lastRevokedAtSeconds };
     const kept: Buffer[] = [];
     for (const entry of this.#entries.slice(first, end)) {
@@ -105,7 +110,7 @@ export class RevokedEntries {
     return { der: Buffer.concat(kept), lastRevokedAtSeconds };
   }
 
-  /** Gives the space of those back that end before `seconds`, once they are the half of all. */
+  /** Drops entries that expire before `seconds`, once they make up at least half of the cache. */
   forgetEnded(seconds: number): void {
     if (this.#firstNotAfter >= seconds || this.#entries.length < scanPage) return;
     const isKept = ({ notAfterSeconds }: Entry): boolean => notAfterSeconds >= seconds;
@@ -129,7 +134,7 @@ export class RevokedEntries {
 }
 
 interface Entry {
-  /** Where it ends in the bytes. */
+  /** End offset of the entry in the buffer. */
   readonly end: number;
   readonly ordinal: number;
   readonly revokedAtSeconds: number;
@@ -142,7 +147,7 @@ export interface EntryRange {
   readonly endingFrom: number;
 }
 
-/** The next of an issuer's revocations from a number on, a page of them. */
+/** Reads one page of an issuer's revocations, starting at `ordinal`. */
 export async function revocationsFrom(
   state: ReadableState,
   issuerId: string,
@@ -152,7 +157,7 @@ export async function revocationsFrom(
   return (await state.keys(range)).map(revocationOf);
 }
 
-/** How many certificates of an issuer were ever revoked. */
+/** Returns the total number of revocations ever recorded for an issuer. */
 export function revocationCount(state: ReadableState, issuerId: string): number {
   return readCounter(state.get(revocationsKey(issuerId)));
 }

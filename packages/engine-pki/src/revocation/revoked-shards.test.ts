@@ -27,7 +27,7 @@ async function listOf(shard: number): Promise<string> {
 
 const entriesOf = (crl: string): readonly string[] => new x509.X509Crl(crl).entries.map((entry) => entry.serialNumber);
 
-test('a certificate names its list, and is in that one alone once it is revoked', async () => {
+test('a revoked certificate appears only in the shard that its distribution point names', async () => {
   const { pem, serial, shard } = await leaf();
   const points = new x509.X509Certificate(pem).getExtension(x509.CRLDistributionPointsExtension);
   const id = String(mount.root['issuer_id']);
@@ -41,8 +41,8 @@ test('a certificate names its list, and is in that one alone once it is revoked'
   expect(entriesOf(lists[shard] ?? '')).toEqual([serial.replaceAll(':', '')]);
 });
 
-test('openssl goes by the list that a certificate names, and by no other', async ({ skip }) => {
-  if (!hasOpenssl) skip('there is no openssl command');
+test('OpenSSL accepts only the certificate’s own shard', async ({ skip }) => {
+  if (!hasOpenssl) skip('openssl is not installed');
   const [good, bad] = [await leaf(), await leaf()];
   await mount.request('write', 'revoke', { serial_number: bad.serial });
   const root = textOf(mount.root, 'certificate');
@@ -55,7 +55,7 @@ test('openssl goes by the list that a certificate names, and by no other', async
   expect(await verify(bad, (bad.shard + 1) % crlShards)).toContain('different CRL scope');
 });
 
-test('a list of its own is refused where certificates name none, and where there is no such one', async () => {
+test('rejects a shard that is out of range or not configured', async () => {
   await expect(listOf(crlShards)).rejects.toThrow(`shard must be from 0 to ${crlShards - 1}`);
   await mount.request('write', 'config/urls', { crl_distribution_points: 'http://crl.example.com/all' });
   await expect(listOf(1)).rejects.toThrow('no crl_distribution_points with {{crl_shard}} are set');

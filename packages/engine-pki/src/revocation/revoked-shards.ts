@@ -1,14 +1,14 @@
-// An issuer's revocations, spread over lists of their own: what a reader has to fetch, and a node to sign, stays small with many revoked.
+// Splits an issuer's revocations into shards, which keeps each CRL cheap to sign and download.
 import type { ReadableState } from '@lockstep/contract/state';
 import { crlPage, crlShards } from '../limits.ts';
 import { RevokedEntries, revocationsFrom } from './revoked-entries.ts';
 
-/** The list that a certificate is in once it is revoked: serials are random, so all grow alike. `serial` is lower-case hex. */
+/** Returns the CRL shard for a lower-case hex serial number. Serial numbers are random, so the shards grow evenly. */
 export function shardOf(serial: string): number {
   return Number.parseInt(serial.slice(-2), 16) % crlShards;
 }
 
-/** All of one issuer's lists, filled in one pass over the revocations. */
+/** Caches the entries of all of an issuer's CRL shards, filled in one scan of its revocations. */
 export class RevokedShards {
   readonly #shards: readonly RevokedEntries[] = Array.from({ length: crlShards }, () => new RevokedEntries());
   #through = 0;
@@ -17,7 +17,7 @@ export class RevokedShards {
     return this.#through;
   }
 
-  /** As `RevokedEntries` has it. */
+  /** Loads revocations up to ordinal `count` into their shards. */
   async catchUp(state: ReadableState, issuerId: string, count: number): Promise<void> {
     while (this.#through < count) {
       const found = await revocationsFrom(state, issuerId, this.#through + 1);

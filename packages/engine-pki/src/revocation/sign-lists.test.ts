@@ -13,8 +13,8 @@ const sign = async (path: string, fields: Raw, by = mount): Promise<Raw> =>
 const serialsOf = (made: Raw): readonly string[] =>
   readCrl(Buffer.from(textOf(made, 'crl'), 'base64'), 'crl').entries.map(({ serial }) => serial);
 
-describe('a list', () => {
-  test('is joined from others of its issuer, each entry once', async () => {
+describe('CRL signing', () => {
+  test('merges CRLs of the same issuer without duplicates', async () => {
     const { serial_number } = await issue(mount, { common_name: 'a.example.com' });
     await mount.request('write', 'revoke', { serial_number });
     const own = textOf(valuesOf(await mount.request('read', 'cert/crl')), 'certificate');
@@ -26,8 +26,8 @@ describe('a list', () => {
     await expect(sign('resign-crls', { crls: [own] }, stranger)).rejects.toThrow('that this issuer has not signed');
   });
 
-  test('of a caller’s own entries is what openssl takes', async ({ skip }) => {
-    if (!hasOpenssl) skip('there is no openssl command');
+  test('produces a custom CRL that OpenSSL accepts', async ({ skip }) => {
+    if (!hasOpenssl) skip('openssl is not installed');
     const made = await sign('sign-revocation-list', { format: 'pem', crl_number: 5, delta_crl_base_number: 4 });
     const files = { 'c.pem': textOf(made, 'crl'), 'r.pem': textOf(mount.root, 'certificate') };
     const { output } = openssl(['crl', '-in', 'c.pem', '-CAfile', 'r.pem', '-noout', '-text'], files);
@@ -42,7 +42,7 @@ describe('a list', () => {
       'serial_number from entry 0 must be hexadecimal',
     ],
     [{ revoked_certs: 'a' }, 'must be a list of at most'],
-  ])('is refused for %o', async (fields, message) => {
+  ])('rejects %o', async (fields, message) => {
     await expect(sign('sign-revocation-list', fields)).rejects.toThrow(message);
   });
 });

@@ -1,4 +1,4 @@
-// Lists that somebody else has the entries of: clusters that share an issuer, or an authority that moved here.
+// Signs CRLs from externally supplied entries, for clusters that share an issuer or for a migrated CA.
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { parseDuration } from '@lockstep/contract/duration';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
@@ -26,13 +26,13 @@ interface ListValues {
   readonly format: string;
 }
 const listFields: { readonly [K in keyof ListValues]: FieldSpec<ListValues[K]> } = {
-  crl_number: integerField({ default: 0, description: 'the number of the list, above all earlier ones' }),
+  crl_number: integerField({ default: 0, description: 'CRL number, which should exceed all earlier ones' }),
   delta_crl_base_number: integerField({
     default: -1,
     min: -1,
-    description: 'makes a delta CRL to the list of this number; -1 makes a complete one',
+    description: 'base CRL number for a delta CRL; -1 creates a complete CRL',
   }),
-  next_update: durationField({ default: crlExpirySecondsDefault, description: 'how long the list is good for' }),
+  next_update: durationField({ default: crlExpirySecondsDefault, description: 'validity period of the CRL' }),
   format: textField({ default: 'pem', oneOf: ['pem', 'der'], description: 'pem, or der (in base64)' }),
 };
 
@@ -43,10 +43,10 @@ const texts = (description: string, max: number): FieldSpec<readonly string[]> =
   isRequired: true,
   initial: [],
   parse: (name, raw) => {
-    // Not by commas: a PEM block may come with text that has some.
+    // Do not split on commas, because text around a PEM block may contain them.
     const found: unknown = typeof raw === 'string' ? [raw] : raw;
     if (!Array.isArray(found) || found.length > max || !found.every((each) => typeof each === 'string'))
-      throw fieldError(name, `must be a list of at most ${max} texts`);
+      throw fieldError(name, `must be a list of at most ${max} strings`);
     return found;
   },
 });
@@ -56,10 +56,10 @@ export interface ResignValues extends ListValues {
 }
 export const resignFields: { readonly [K in keyof ResignValues]: FieldSpec<ResignValues[K]> } = {
   ...listFields,
-  crls: texts('lists of this issuer in PEM, whoever made them', joinedCrlsMax),
+  crls: texts('PEM-encoded CRLs signed by this issuer', joinedCrlsMax),
 };
 
-/** One list of all that several have, each entry once, as it was revoked first. */
+/** Merges CRLs and signs the result. A duplicate entry keeps its earliest revocation time. */
 export async function resignCrls(
   call: Call,
   values: ResignValues & Required<IssuerInPath>,
@@ -75,7 +75,7 @@ export async function resignCrls(
   return await signedList(call, found, values, Buffer.concat([...entries.values()].map(({ der }) => der)));
 }
 
-/** Refuses a list that this issuer's key has not signed. */
+/** Returns the entries of a PEM CRL. Throws unless this issuer signed it. */
 function entriesOf(text: string, { issuer }: FoundIssuer): readonly CrlEntry[] {
   const der = derFromPem(text, { field: 'crls', labels: ['X509 CRL'], bytesMax: joinedCrlBytesMax });
   const crl = readCrl(der, 'crls');
@@ -85,7 +85,7 @@ function entriesOf(text: string, { issuer }: FoundIssuer): readonly CrlEntry[] {
     Buffer.compare(crl.issuer, issuer.certificate.subject) === 0 &&
     algorithm?.type === issuer.certificate.publicKey.type &&
     isSignature(crl.signature, { over: crl.tbs, key, algorithm });
-  if (!isOurs) throw new LockstepError('invalid-input', 'crls holds a list that this issuer has not signed');
+  if (!isOurs) throw new LockstepError('invalid-input', 'crls contains a CRL that this issuer has not signed');
   return crl.entries;
 }
 
@@ -118,7 +118,10 @@ export const signListFields: { readonly [K in keyof SignListValues]: FieldSpec<S
   },
 };
 
-/** A list of just what the caller says: who may do this may revoke anything of the issuer, and unrevoke it. */
+/**
+ * Signs a CRL with exactly the given entries. A caller with access can effectively revoke or reinstate any certificate
+ * of the issuer.
+ */
 export async function signRevocationList(
   call: Call,
   values: SignListValues & Required<IssuerInPath>,
@@ -146,7 +149,7 @@ async function signedList(
   entries: Uint8Array,
 ): Promise<Decision<PkiFact>> {
   if (issuer.record.keyId === '' || issuer.record.mayNotSignCrls)
-    throw new LockstepError('failed-precondition', 'the issuer has no key here, or its usage lacks crl-signing');
+    throw new LockstepError('failed-precondition', 'the issuer has no key in this mount, or its usage lacks crl-signing');
   const key = signingKeyOf(call.state, issuer);
   const nowMs = Math.floor(call.now / 1000) * 1000;
   const base = values.delta_crl_base_number;

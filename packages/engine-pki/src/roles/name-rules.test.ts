@@ -3,7 +3,7 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import { uriLengthMax } from '../limits.ts';
 import { issue, type TrialPki, trialPki, webRole } from '../trial-pki.fixture.ts';
 
-/** A node answers nobody else while it matches names: what it may take at most, with room for a busy machine. */
+/** Maximum time that name matching may block the event loop, with a margin for busy machines. */
 const heldMsMax = 1_000;
 
 let mount: TrialPki;
@@ -11,7 +11,7 @@ beforeAll(async () => {
   mount = await trialPki();
 });
 
-describe('matching holds a node for a moment at most', () => {
+describe('name matching takes bounded time', () => {
   const run = 'a'.repeat(uriLengthMax - 2);
 
   test('with 40 patterns and 30 long URIs that almost match', async () => {
@@ -25,7 +25,7 @@ describe('matching holds a node for a moment at most', () => {
     expect(performance.now() - start).toBeLessThan(heldMsMax);
   });
 
-  test('and more than that is refused before it begins', async () => {
+  test('by rejecting larger inputs before matching', async () => {
     const allowed_uri_sans = Array.from({ length: listLengthMax }, (_, i) => `*${'a'.repeat(300)}${i}`);
     await mount.request('write', 'roles/slow', webRole({ allowed_uri_sans }));
     const uri_sans = Array.from({ length: 30 }, (_, i) => `u:${run.slice(i)}`);

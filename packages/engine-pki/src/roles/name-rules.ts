@@ -1,4 +1,4 @@
-// Which names a role allows: Vault's rules in Vault's order, on names in their final form.
+// Validates canonicalized names against a role, applying Vault's rules in Vault's order.
 import { LockstepError } from '@lockstep/contract/errors';
 import { matchesGlob, requireMatchable } from '@lockstep/contract/glob';
 import { oidOf } from '@lockstep/x509/der';
@@ -18,18 +18,18 @@ import { hasControlCharacter } from '@lockstep/x509/subject';
 import { commonNameLengthMax, otherNameLengthMax, uriLengthMax } from '../limits.ts';
 import type { Role } from '../facts.generated.ts';
 
-/** A role's rules about names, parsed once. */
+/** A role's parsed name restrictions. */
 export interface NameRules {
   readonly role: Role;
-  /** In their final form; those with a `*` are for globs and bare names only. */
+  /** Canonical allowed domains. Entries with a `*` match only as globs or bare domains. */
   readonly domains: readonly string[];
   readonly networks: readonly Network[];
 }
 
-/** As asked for, by the fields of a request or by a certificate request. */
+/** Unvalidated names from request fields or a CSR. */
 export interface AskedNames {
   readonly commonName: string | undefined;
-  /** Hosts, wildcards and mailboxes in any order, as text. */
+  /** Hostnames, wildcards and email addresses, in any order. */
   readonly names: readonly string[];
   readonly ips: readonly Uint8Array[];
   readonly uris: readonly string[];
@@ -37,7 +37,7 @@ export interface AskedNames {
   readonly excludesCommonName: boolean;
 }
 
-/** Checked by a role: what the certificate gets. */
+/** Names that passed the role's checks and go into the certificate. */
 export interface CheckedNames {
   readonly commonName: string | undefined;
   readonly alternatives: AlternativeNames;
@@ -52,19 +52,19 @@ export function nameRules(role: Role): NameRules {
       if (network === undefined)
         throw new LockstepError(
           'invalid-input',
-          `allowed_ip_sans_cidr holds "${cidr}", which is not a network such as 10.0.0.0/8`,
+          `allowed_ip_sans_cidr contains "${cidr}", which is not a network such as 10.0.0.0/8`,
         );
       return network;
     }),
   };
 }
 
-/** Patterns and mailboxes keep their form; a host's name takes its final one. */
+/** Canonicalizes a hostname. Patterns and email addresses are only lower-cased. */
 function finalDomain(domain: string): string {
   return hostnameOf(domain) ?? domain.toLowerCase();
 }
 
-/** The names of one certificate. Refuses what the role doesn't allow, naming the name and the rule. */
+/** Validates a certificate's names against a role. Throws `invalid-input` with the name and the violated rule. */
 export function checkNames(asked: AskedNames, rules: NameRules): CheckedNames {
   const commonName = checkCommonName(asked.commonName, rules);
   const dns: string[] = [];
@@ -74,7 +74,7 @@ export function checkNames(asked: AskedNames, rules: NameRules): CheckedNames {
     if (!list.includes(parsed.name)) list.push(parsed.name);
   };
   if (commonName?.parsed !== undefined && !asked.excludesCommonName) {
-    // With validation of common names off, the name still has to be allowed as an alternative one.
+    // Even if common name validation is disabled, the name becomes a SAN only if the role allows it.
     if (commonName.isChecked || rule(commonName.parsed, rules) === undefined) add(commonName.parsed);
   }
   if (asked.names.length + asked.ips.length + asked.uris.length + asked.others.length > namesMax) refuseCount();
@@ -128,7 +128,9 @@ function checkCommonName(name: string | undefined, rules: NameRules): CommonName
   return { name, parsed, isChecked: true };
 }
 
-/** A common name that is no host's name is for roles that allow any name and don't enforce hostnames. */
+/**
+ * Returns the reason that a common name is forbidden, if any. A non-hostname requires `enforce_hostnames` to be off.
+ */
 function ruleForText(name: string, parsed: ParsedName | undefined, rules: NameRules): string | undefined {
   if (parsed !== undefined) return rule(parsed, rules);
   const { role } = rules;
@@ -156,12 +158,12 @@ function checkAlternative(name: string, rules: NameRules): ParsedName {
 }
 
 function whyNoName(name: string): string {
-  if (ipBytes(name) !== undefined) return 'it is an address, which belongs in ip_sans';
+  if (ipBytes(name) !== undefined) return 'it is an IP address, which belongs in ip_sans';
   if (name.includes('@')) return 'it is not a mailbox at a hostname';
   return name.includes('*') ? 'a wildcard must be the whole leftmost label of a hostname' : 'it is not a hostname';
 }
 
-/** The rule that forbids this name, or undefined where the role allows it. */
+/** Returns the reason that the role forbids a name, or undefined if it is allowed. */
 function rule({ name, kind, host }: ParsedName, rules: NameRules): string | undefined {
   const { role } = rules;
   if (kind === 'wildcard' && !role.allow_wildcard_certificates) return 'wildcards are not allowed';
@@ -232,7 +234,7 @@ function splitOther(text: string): readonly [string, string] {
   return [found?.[1] ?? '', found?.[2] ?? ''];
 }
 
-/** `<oid>;UTF8:<text>`, as `other_sans` and `allowed_other_sans` hold them. */
+/** Parses an `<oid>;UTF8:<text>` entry of `other_sans` or `allowed_other_sans`. */
 export function parseOtherName(field: string, text: string): OtherName {
   const [oid, value] = splitOther(text);
   const oidDer = oidOf(oid);

@@ -1,7 +1,10 @@
 import { fieldError } from '@lockstep/contract/errors';
 import { nameLengthMax } from '../limits.ts';
 
-/** The names of roles, issuers and keys: letters, digits, `_`, and `-` or `.` within (Vault's rule). */
+/**
+ * Validates a role, issuer or key name by Vault's rule: letters, digits and `_`, with `-` and `.` allowed except at
+ * either end.
+ */
 export function checkName(field: string, name: string): string {
   if (name.length > nameLengthMax || !/^\w(?:[\w.-]*\w)?$/.test(name))
     throw fieldError(

@@ -11,7 +11,7 @@ export function readRole(call: Call, { name }: { readonly name: string }): Decis
   return { reply: { data: roleReply(roleCodec.decode(bytes)) } };
 }
 
-/** Deleting a role that isn't there is no error. Its certificates stay. */
+/** Deletes a role and keeps its certificates. Succeeds if the role does not exist. */
 export function deleteRole(call: Call, { name }: { readonly name: string }): Decision<PkiFact> {
   return { facts: call.state.get(roleKey(name)) === undefined ? [] : [{ type: 'roleDeleted', name }], reply: {} };
 }

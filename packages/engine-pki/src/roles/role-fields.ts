@@ -1,4 +1,4 @@
-// The fields of a role, as requests write them: Vault's names. Defaults are Vault's, but for `not_after_bound`.
+// Role fields, with Vault's names and defaults. Only the default of `not_after_bound` differs.
 import { LockstepError } from '@lockstep/contract/errors';
 import {
   booleanField,
@@ -20,26 +20,26 @@ const no = (description: string): FieldSpec<boolean> => booleanField({ default: 
 const yes = (description: string): FieldSpec<boolean> => booleanField({ default: true, description });
 const seconds = (description: string): FieldSpec<number> => durationField({ default: 0, description });
 
-/** Every field of a role that works; `Role` has just these. */
+/** Specifications of all supported role fields. */
 export const roleFields: { readonly [K in keyof Role]: FieldSpec<Role[K]> } = {
   issuer_ref: textField({
     default: 'default',
     max: nameLengthMax,
     description: 'the issuer that signs: a name, an id, or "default"',
   }),
-  ttl: seconds("a certificate's validity where the request names none; 0 is the mount's default"),
-  max_ttl: seconds("the longest validity; 0 is the mount's longest, which always holds"),
-  allow_localhost: yes('allows localhost and localdomain'),
-  allowed_domains: withCanonicalForm(list('domains that the other flags refer to'), canonicalName),
-  allow_bare_domains: no('allows the domains themselves'),
-  allow_subdomains: no('allows names below the domains, and wildcards there'),
-  allow_glob_domains: no('a * in a domain stands for any text'),
-  allow_wildcard_certificates: yes('allows names such as *.example.com, where the other rules do'),
-  allow_any_name: no('allows every hostname'),
-  enforce_hostnames: yes('a common name must be a hostname, a wildcard or a mailbox'),
-  allow_ip_sans: yes('allows addresses'),
-  allowed_ip_sans_cidr: list('networks that addresses must be in; empty allows all'),
-  allowed_uri_sans: list('patterns of URIs, where * stands for any text; empty allows none'),
+  ttl: seconds('default certificate TTL; 0 uses the mount\'s default'),
+  max_ttl: seconds('maximum certificate TTL; 0 uses the mount\'s maximum, which always applies'),
+  allow_localhost: yes('allow localhost and localdomain'),
+  allowed_domains: withCanonicalForm(list('domains used by allow_bare_domains, allow_subdomains and allow_glob_domains'), canonicalName),
+  allow_bare_domains: no('allow exact matches of allowed_domains'),
+  allow_subdomains: no('allow subdomains of allowed_domains, including wildcards'),
+  allow_glob_domains: no('treat * in allowed_domains as a glob'),
+  allow_wildcard_certificates: yes('allow names such as *.example.com, subject to the other rules'),
+  allow_any_name: no('allow any hostname'),
+  enforce_hostnames: yes('require the common name to be a hostname, wildcard or email address'),
+  allow_ip_sans: yes('allow IP SANs'),
+  allowed_ip_sans_cidr: list('allowed networks for IP SANs; empty allows all'),
+  allowed_uri_sans: list('glob patterns of allowed URI SANs; empty allows none'),
   allowed_other_sans: list('<oid>;UTF8:<pattern>, or * for all; empty allows none'),
   allowed_serial_numbers: list("patterns of the subject's serialNumber; empty allows none"),
   allowed_user_ids: list("patterns of the subject's userId; empty allows none"),
@@ -51,30 +51,30 @@ export const roleFields: { readonly [K in keyof Role]: FieldSpec<Role[K]> } = {
     default: 'rsa',
     oneOf: ['rsa', 'ec', 'ed25519', 'any'],
     description:
-      'type of the key; "any" takes every sound key of a CSR, and makes P-256 keys unless the request names a type',
+      'key type; "any" accepts any valid CSR key, and generates P-256 keys unless the request specifies a type',
   }),
   key_bits: integerField({
     default: 0,
     max: 8192,
     description:
-      'size of the key (rsa: 2048, 3072, 4096; ec: 256, 384, 521); for CSRs with RSA keys the least; 0 is the smallest of the type',
+      'key size (rsa: 2048, 3072, 4096; ec: 256, 384, 521), or the minimum size for CSRs; 0 selects the smallest for the type',
   }),
   signature_bits: integerField({
     default: 0,
     max: 512,
-    description: 'SHA-2 variant for RSA issuers: 256, 384 or 512; curves have their own',
+    description: 'SHA-2 variant for RSA issuers: 256, 384 or 512; for EC issuers the curve determines it',
   }),
   key_usage: withCanonicalForm(
     listField({
       default: ['DigitalSignature', 'KeyAgreement', 'KeyEncipherment'],
-      description: 'key usages; those that the type of key cannot have are left out (RFC 8813 §3, RFC 8410 §5)',
+      description: 'key usages; those invalid for the key type are omitted (RFC 8813 §3, RFC 8410 §5)',
     }),
     canonicalKeyUsage,
   ),
   ext_key_usage: withCanonicalForm(list('extended key usages by name, such as ServerAuth'), canonicalKeyUsage),
   ext_key_usage_oids: list('extended key usages by object identifier'),
-  use_csr_common_name: yes("takes a CSR's common name, not the request's"),
-  use_csr_sans: yes("takes a CSR's alternative names, not the request's"),
+  use_csr_common_name: yes('use the CSR\'s common name instead of the request\'s'),
+  use_csr_sans: yes('use the CSR\'s SANs instead of the request\'s'),
   ou: list('organizational units of the subject'),
   organization: list('organizations of the subject'),
   country: list('countries of the subject, two letters each'),
@@ -82,47 +82,47 @@ export const roleFields: { readonly [K in keyof Role]: FieldSpec<Role[K]> } = {
   province: list('provinces of the subject'),
   street_address: list('street addresses of the subject'),
   postal_code: list('postal codes of the subject'),
-  no_store: no('certificates are not stored: such a one can be revoked only by presenting it'),
-  require_cn: yes('a certificate must have a common name'),
+  no_store: no('do not store certificates; revocation then requires the certificate itself'),
+  require_cn: yes('require a common name'),
   cn_validations: listField({
     default: ['email', 'hostname'],
-    description: 'forms of common names: email, hostname; or disabled',
+    description: 'allowed common name formats: email, hostname; or disabled to skip validation',
   }),
   policy_identifiers: list('object identifiers of certificate policies'),
-  basic_constraints_valid_for_non_ca: no('says in the certificate that it is no authority'),
+  basic_constraints_valid_for_non_ca: no('add a basic constraints extension with CA:FALSE'),
   not_before_duration: durationField({
     default: notBeforeSecondsDefault,
-    description: 'backdating, against clocks that differ',
+    description: 'duration by which to backdate notBefore, to allow for clock skew',
   }),
-  not_after: textField({ default: '', max: 64, description: 'a fixed end (RFC 3339) where the request names none' }),
+  not_after: textField({ default: '', max: 64, description: 'fixed expiry time (RFC 3339), used if the request specifies none' }),
   not_after_bound: textField({
     default: 'ttl-limited',
     max: 64,
     description:
-      "a request's not_after: permit, ttl-limited (within the longest TTL), forbid, or the latest time (RFC 3339). Vault's is permit, by which max_ttl can be evaded",
+      'limit on a request\'s not_after: permit, ttl-limited (within the maximum TTL), forbid, or a latest time (RFC 3339). Vault defaults to permit, which lets requests bypass max_ttl',
   }),
-  use_pss: no('signs by RSASSA-PSS, where the issuer has an RSA key'),
+  use_pss: no('sign with RSASSA-PSS if the issuer has an RSA key'),
   not_before: textField({
     default: '',
     max: 64,
-    description: 'a fixed beginning (RFC 3339) where the request names none',
+    description: 'fixed start of validity (RFC 3339), used if the request specifies none',
   }),
   not_before_bound: textField({
     default: 'permit',
     oneOf: ['permit', 'duration', 'forbid'],
-    description: "a request's not_before: permit, duration (no earlier than not_before_duration ago), or forbid",
+    description: 'limit on a request\'s not_before: permit, duration (no earlier than not_before_duration ago), or forbid',
   }),
-  generate_lease: no('each certificate has a lease, and is revoked with it'),
+  generate_lease: no('attach a lease to each certificate; revoking the lease revokes the certificate'),
   allowed_domains_template: no(
-    'allowed_domains may hold templates such as {{identity.entity.name}}: what the caller has there',
+    'expand identity templates such as {{identity.entity.name}} in allowed_domains',
   ),
-  allowed_uri_sans_template: no('the same for allowed_uri_sans'),
+  allowed_uri_sans_template: no('expand identity templates in allowed_uri_sans'),
   allow_globs_in_identity_templates: no(
-    'a * in what the caller has stands for any text too; without it such a template allows nothing',
+    'treat * in an identity value as a glob; otherwise a template with such a value matches nothing',
   ),
 };
 
-/** Fields of Vault's that are not supported: each is taken at the one value that changes nothing, and refused at any other. */
+/** Unsupported Vault role flags. They are accepted only if false. */
 const unsupportedFlags = {
   allow_token_displayname: 'names from token display names',
 } as const;
@@ -134,7 +134,7 @@ export const unsupportedRoleFields: Fields = Object.fromEntries(
   ]),
 );
 
-/** Refuses every unsupported field that asks for something. */
+/** Throws `invalid-input` if an unsupported flag is enabled. */
 export function refuseUnsupported(values: FieldValues<Fields>): void {
   for (const [name, what] of Object.entries(unsupportedFlags)) {
     if (values[name] === true)
@@ -146,7 +146,7 @@ type Optional<S extends Fields> = {
   readonly [K in keyof S]: S[K] extends FieldSpec<infer T> ? FieldSpec<T | undefined> : never;
 };
 
-/** The same fields without defaults: what a caller leaves out stays as it is. */
+/** Removes the defaults from field specifications, so that a patch leaves omitted fields unchanged. */
 export function optional<S extends Fields>(fields: S): Optional<S> {
   return Object.fromEntries(
     Object.entries(fields).map(([name, spec]) => [name, { ...spec, isRequired: false, initial: undefined }]),

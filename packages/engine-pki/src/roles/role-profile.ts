@@ -1,4 +1,4 @@
-// A role as issuing needs it: parsed once, with all in a certificate that depends on the role alone already encoded.
+// A role prepared for issuance: parsed once, with the certificate parts that depend only on the role pre-encoded.
 import { type Expect, unchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { memoise, type ReadableState } from '@lockstep/contract/state';
@@ -19,13 +19,16 @@ import { type Role, roleCodec } from '../facts.generated.ts';
 export interface RoleProfile {
   readonly role: Role;
   readonly names: NameRules;
-  /** The subject's attributes that the role sets, each encoded. */
+  /** DER-encoded subject attributes set by the role. */
   readonly organisation: readonly Buffer[];
-  /** Key usage, purposes, constraints and policies, one after the other. */
+  /** Concatenated key usage, extended key usage, basic constraints and policy extensions, by key type. */
   readonly extensions: { readonly [type in KeyType]: Buffer };
 }
 
-/** Refuses a role that says what no certificate can hold: so a role that was written can always be read. */
+/**
+ * Builds a role's profile, and throws if a setting cannot be encoded. It also runs on write, so a stored role is always
+ * valid.
+ */
 export function roleProfile(role: Role): RoleProfile {
   const usage = leafUsageBits(role.key_usage);
   const rest: Der[] = [];
@@ -53,7 +56,7 @@ export interface FoundRole {
   readonly expect: Expect;
 }
 
-/** Refuses an unknown role, in Vault's words. */
+/** Loads a role. Throws Vault's `unknown role` error if it does not exist. */
 export function requireRole(state: ReadableState, name: string): FoundRole {
   const bytes = state.get(roleKey(name));
   if (bytes === undefined) throw new LockstepError('invalid-input', `unknown role: ${name}`);

@@ -25,7 +25,7 @@ async function mountFor(identity: TemplateIdentity, role: Raw): Promise<TrialPki
   });
 }
 
-test('a template allows what its caller has, and nobody else that', async () => {
+test('a domain template allows only the caller’s own value', async () => {
   const role = { allowed_domains: ['{{identity.entity.metadata.host}}.example.com', 'all.example.com'] };
   const own = await mountFor(anna, role);
   expect(parsed(await issue(own, { common_name: 'web-7.example.com' })).subject).toBe('CN=web-7.example.com');
@@ -35,7 +35,7 @@ test('a template allows what its caller has, and nobody else that', async () => 
   expect(parsed(await issue(stranger, { common_name: 'all.example.com' })).subject).toBe('CN=all.example.com');
 });
 
-test('a URI is allowed by the same templates', async () => {
+test('URI SANs support identity templates', async () => {
   const role = {
     allowed_domains: 'a.example.com',
     allowed_uri_sans_template: true,
@@ -48,17 +48,17 @@ test('a URI is allowed by the same templates', async () => {
   await expect(issue(mount, { ...asked, uri_sans: 'spiffe://example.com/bob/x' })).rejects.toThrow('not valid');
 });
 
-describe('a value that would allow more than was written allows nothing:', () => {
+describe('a template matches nothing', () => {
   test.each([
-    ['an empty one', '{{identity.entity.metadata.empty}}example.com', 'example.com'],
-    ['one that is missing', '{{identity.entity.metadata.none}}example.com', 'example.com'],
-    ['one with a glob', '{{identity.entity.metadata.wide}}.example.com', 'b.example.com'],
+    ['if the identity value is empty', '{{identity.entity.metadata.empty}}example.com', 'example.com'],
+    ['if the identity value is missing', '{{identity.entity.metadata.none}}example.com', 'example.com'],
+    ['if the identity value contains a glob', '{{identity.entity.metadata.wide}}.example.com', 'b.example.com'],
   ])('%s', async (_, allowed_domains, common_name) => {
     const mount = await mountFor(anna, { allowed_domains, allow_glob_domains: true, allow_subdomains: true });
     await expect(issue(mount, { common_name })).rejects.toThrow('not allowed by this role');
   });
 
-  test('but a glob where the role wants it', async () => {
+  test('except for a glob with allow_globs_in_identity_templates', async () => {
     const role = { allowed_domains: '{{identity.entity.metadata.wide}}.example.com', allow_glob_domains: true };
     const mount = await mountFor(anna, { ...role, allow_globs_in_identity_templates: true });
     expect(parsed(await issue(mount, { common_name: 'b.example.com' })).subject).toBe('CN=b.example.com');

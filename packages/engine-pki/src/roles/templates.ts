@@ -1,4 +1,4 @@
-// Roles whose domains and URIs depend on who asks: `{{identity.entity.name}}.example.com`.
+// Identity templates in a role's allowed domains and URIs, such as `{{identity.entity.name}}.example.com`.
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { nobody, parseTemplate, type TemplateIdentity } from '@lockstep/contract/identity-template';
@@ -6,13 +6,13 @@ import type { Role } from '../facts.generated.ts';
 import { type NameRules, nameRules } from './name-rules.ts';
 import type { RoleProfile } from './role-profile.ts';
 
-/** Refuses templates that would never be anybody's. */
+/** Throws `invalid-input` if a template is malformed or refers to an unknown identity field. */
 export function checkTemplates(role: Role): void {
   if (role.allowed_domains_template) for (const domain of role.allowed_domains) parse('allowed_domains', domain);
   if (role.allowed_uri_sans_template) for (const uri of role.allowed_uri_sans) parse('allowed_uri_sans', uri);
 }
 
-/** A role's rules about names for one caller. What he has no value for is not there, and allows nothing. */
+/** Expands a role's name rules for the caller. Drops templates for which the caller's identity has no value. */
 export function rulesFor({ caller }: Call, { role, names }: RoleProfile): NameRules {
   if (!role.allowed_domains_template && !role.allowed_uri_sans_template) return names;
   const identity = caller?.identity ?? nobody;
@@ -41,7 +41,10 @@ function fillIn(
   return result;
 }
 
-/** What somebody has may not allow more than the role's author wrote: an empty value would leave the domain above, a `*` all of them. */
+/**
+ * Reports whether an identity value is safe to substitute. An empty value could allow the parent domain, and a `*`
+ * could allow every name.
+ */
 function isPlain(value: string | undefined, role: Role): boolean {
   if (value === undefined || value === '') return false;
   return !value.includes('*') || role.allow_globs_in_identity_templates;

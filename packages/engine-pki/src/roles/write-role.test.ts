@@ -6,23 +6,23 @@ beforeAll(async () => {
   mount = await trialPki();
 });
 
-describe('a role is refused', () => {
+describe('rejects a role', () => {
   const refused: readonly (readonly [string, Raw, string])[] = [
-    ['with a TTL above its longest', { ttl: '2h', max_ttl: '1h' }, '"ttl" value must be less than "max_ttl" value'],
+    ['with ttl above max_ttl', { ttl: '2h', max_ttl: '1h' }, '"ttl" value must be less than "max_ttl" value'],
     ['with names from token display names', { allow_token_displayname: true }, 'allow_token_displayname must be false'],
     [
-      'with a template that fits nobody',
+      'with an unknown identity field in a template',
       { allowed_domains_template: true, allowed_domains: '{{identity.entity.nme}}.example.com' },
-      'allowed_domains: "{{identity.entity.nme}}.example.com" asks for "identity.entity.nme", which no identity has',
+      'allowed_domains: "{{identity.entity.nme}}.example.com" uses "identity.entity.nme", which is not an identity attribute',
     ],
     [
-      'with half a template in a URI',
+      'with an unterminated URI template',
       { allowed_uri_sans_template: true, allowed_uri_sans: 'spiffe://a/{{identity.entity.name' },
-      'has "{{" and "}}" that do not belong together',
+      'has unbalanced "{{" and "}}"',
     ],
-    ['with a beginning that is no time', { not_before: 'yesterday' }, 'not_before must be a time such as'],
+    ['with an invalid not_before', { not_before: 'yesterday' }, 'not_before must be a time such as'],
     [
-      'with an unknown bound on the beginning',
+      'with an unknown not_before_bound',
       { not_before_bound: 'maybe' },
       'not_before_bound must be one of permit, duration, forbid',
     ],
@@ -32,25 +32,25 @@ describe('a role is refused', () => {
       { key_type: 'rsa', key_bits: 1024 },
       'key_bits must be one of 2048, 3072, 4096 for keys of type rsa',
     ],
-    ['with RSA that takes minutes', { key_type: 'rsa', key_bits: 8192 }, 'key_bits must be one of 2048, 3072, 4096'],
+    ['with an oversized RSA key', { key_type: 'rsa', key_bits: 8192 }, 'key_bits must be one of 2048, 3072, 4096'],
     ['with P-224', { key_type: 'ec', key_bits: 224 }, 'key_bits must be one of 256, 384, 521 for keys of type ec'],
     ['with a size for Ed25519', { key_type: 'ed25519', key_bits: 512 }, 'key_bits must be 0 for keys of type ed25519'],
-    ['with a size and no type', { key_type: 'any', key_bits: 2048 }, 'key_bits must be 0 where key_type is "any"'],
-    ['with another hash', { signature_bits: 224 }, 'signature_bits must be 0, 256, 384 or 512'],
+    ['with a size and no type', { key_type: 'any', key_bits: 2048 }, 'key_bits must be 0 if key_type is "any"'],
+    ['with unsupported signature_bits', { signature_bits: 224 }, 'signature_bits must be 0, 256, 384 or 512'],
     ['with an unknown usage', { key_usage: 'DigitalSignature,Sign' }, 'key_usage "Sign" is not known'],
     [
-      'with an authority’s usage',
+      'with a CA key usage',
       { key_usage: 'CertSign' },
       'key_usage "CertSign" is for certificate authorities only',
     ],
-    ['with an unknown purpose', { ext_key_usage: 'Servers' }, 'ext_key_usage "Servers" is not known'],
-    ['with a purpose that is no OID', { ext_key_usage_oids: '1.2.x' }, 'ext_key_usage_oids holds "1.2.x"'],
-    ['with a policy that is no OID', { policy_identifiers: '{"oid":"1.2.3"}' }, 'policy_identifiers holds'],
-    ['with an unknown check of names', { cn_validations: 'dns' }, 'cn_validations "dns" is not one of'],
-    ['with no check of names', { cn_validations: [] }, 'cn_validations must name a form'],
-    ['with checks both on and off', { cn_validations: 'disabled,email' }, 'cn_validations must be "disabled" alone'],
-    ['with a network that is none', { allowed_ip_sans_cidr: '10.0.0.1/8' }, 'allowed_ip_sans_cidr holds "10.0.0.1/8"'],
-    ['with another name of another form', { allowed_other_sans: 'x' }, 'allowed_other_sans must hold'],
+    ['with an unknown extended key usage', { ext_key_usage: 'Servers' }, 'ext_key_usage "Servers" is not known'],
+    ['with an invalid extended key usage OID', { ext_key_usage_oids: '1.2.x' }, 'ext_key_usage_oids holds "1.2.x"'],
+    ['with an invalid policy OID', { policy_identifiers: '{"oid":"1.2.3"}' }, 'policy_identifiers holds'],
+    ['with an unknown cn_validations value', { cn_validations: 'dns' }, 'cn_validations "dns" is not one of'],
+    ['with empty cn_validations', { cn_validations: [] }, 'cn_validations must name a form'],
+    ['with cn_validations both enabled and disabled', { cn_validations: 'disabled,email' }, 'cn_validations must be "disabled" alone'],
+    ['with an invalid CIDR', { allowed_ip_sans_cidr: '10.0.0.1/8' }, 'allowed_ip_sans_cidr contains "10.0.0.1/8"'],
+    ['with malformed allowed_other_sans', { allowed_other_sans: 'x' }, 'allowed_other_sans must hold'],
     ['with a country of three letters', { country: 'DEU' }, 'country must be at most 2 characters long'],
     ['with a country of one letter', { country: 'D' }, 'country must be a code of two letters'],
     [
@@ -59,26 +59,26 @@ describe('a role is refused', () => {
       'organization must be at most 64 characters long',
     ],
     ['with a control character in its subject', { ou: 'a\u0007' }, 'ou must not contain control characters'],
-    ['with a fixed end that is no time', { not_after: 'tomorrow' }, 'not_after must be a time such as'],
-    ['with an unknown bound', { not_after_bound: 'maybe' }, 'not_after_bound must be a time such as'],
-    ['with a reference that is no name', { issuer_ref: 'a/b' }, 'issuer_ref must be letters, digits and _'],
+    ['with an invalid not_after', { not_after: 'tomorrow' }, 'not_after must be a time such as'],
+    ['with an unknown not_after_bound', { not_after_bound: 'maybe' }, 'not_after_bound must be a time such as'],
+    ['with an invalid issuer_ref', { issuer_ref: 'a/b' }, 'issuer_ref must be letters, digits and _'],
   ];
   test.each(refused)('%s', async (_, fields, message) => {
     await expect(mount.request('write', 'roles/bad', fields)).rejects.toThrow(message);
     await expect(mount.request('read', 'roles/bad')).rejects.toMatchObject({ code: 'not-found' });
   });
 
-  test.each(['-a', 'a-', '.a', 'ä', 'a b', `${'a'.repeat(129)}`])('by the name "%s"', async (name) => {
+  test.each(['-a', 'a-', '.a', 'ä', 'a b', `${'a'.repeat(129)}`])('named "%s"', async (name) => {
     await expect(mount.request('write', `roles/${name}`, {})).rejects.toMatchObject({ code: 'invalid-input' });
   });
-  test('by a name of 129 characters, not of 128', async () => {
+  test('only if its name exceeds 128 characters', async () => {
     await expect(mount.request('write', `roles/${'a'.repeat(128)}`, {})).resolves.toBeDefined();
     await mount.request('delete', `roles/${'a'.repeat(128)}`);
   });
 });
 
 describe('a role', () => {
-  test('has Vault’s defaults, but for its bound on not_after', async () => {
+  test('has Vault’s defaults, except for not_after_bound', async () => {
     const { data } = await mount.request('write', 'roles/plain', {});
     expect(data).toMatchObject({
       issuer_ref: 'default',
@@ -140,7 +140,7 @@ describe('a role', () => {
     });
   });
 
-  test('cannot be patched where there is none, nor by what a write refuses', async () => {
+  test('cannot be patched if it is missing or the result is invalid', async () => {
     await expect(mount.request('patch', 'roles/none', { ttl: '1h' })).rejects.toMatchObject({ code: 'not-found' });
     await mount.request('write', 'roles/held', { max_ttl: '1h' });
     await expect(mount.request('patch', 'roles/held', { ttl: '2h' })).rejects.toThrow('"ttl" value must be less');
@@ -149,20 +149,20 @@ describe('a role', () => {
     );
   });
 
-  test('is patched only as it was read', async () => {
+  test('cannot be patched over a concurrent write', async () => {
     await mount.request('write', 'roles/raced', { ttl: '1h' });
     const decision = await mount.decide('patch', 'roles/raced', { ttl: '2h' });
     await mount.request('write', 'roles/raced', { ttl: '3h' });
     expect(mount.record(decision).kind).toBe('conflict');
   });
 
-  test('is listed until it is deleted, page by page', async () => {
+  test('appears in the paginated list until it is deleted', async () => {
     const own = await trialPki();
     for (const name of ['c', 'a', 'b']) await own.request('write', `roles/${name}`, {});
     expect((await own.request('list', 'roles')).data?.['keys']).toEqual(['a', 'b', 'c', 'web']);
     const page = await own.request('list', 'roles', { after: 'a', limit: 2 });
     expect(page.data?.['keys']).toEqual(['b', 'c']);
-    expect(page.warnings).toEqual(['the list is cut after 2 keys; go on with after=c']);
+    expect(page.warnings).toEqual(['the list was truncated after 2 keys; continue with after=c']);
     for (const name of ['a', 'b', 'c', 'web', 'web']) expect(await own.request('delete', `roles/${name}`)).toEqual({});
     await expect(own.request('list', 'roles')).rejects.toMatchObject({ code: 'not-found' });
   });
@@ -170,11 +170,11 @@ describe('a role', () => {
 
 describe('a role is written with a warning', () => {
   test.each([
-    ['where its issuer is not there yet', { issuer_ref: 'later' }, 'no issuer is called later yet'],
+    ['if its issuer does not exist yet', { issuer_ref: 'later' }, 'issuer later does not exist yet'],
     [
-      'where leases are for certificates that are not stored',
+      'if it combines generate_lease with no_store',
       { generate_lease: true, no_store: true },
-      'no_store=true counts',
+      'no_store=true takes priority',
     ],
   ])('%s', async (_, fields, warning) => {
     const { data, warnings } = await mount.request('write', 'roles/warned', fields);

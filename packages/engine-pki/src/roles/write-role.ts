@@ -15,10 +15,10 @@ import { roleProfile } from './role-profile.ts';
 import { checkTemplates } from './templates.ts';
 import { parseTime } from '../certificates/validity.ts';
 
-/** A role's fields with the unsupported ones, as the row's specs give them. */
+/** Parsed fields of a role write, including the name and unsupported flags. */
 export type RoleValues = Role & { readonly name: string; readonly [unsupported: string]: unknown };
 
-/** Replaces the whole role: what the request leaves out goes back to its default, as in Vault. */
+/** Creates or replaces a role. Omitted fields are reset to their defaults, as in Vault. */
 export function writeRole(call: Call, values: RoleValues): Decision<PkiFact> {
   refuseUnsupported(values);
   return writtenRole(call, checkName('name', values.name), roleOf(values));
@@ -29,7 +29,7 @@ export type RolePatch = { readonly [K in keyof Role]: Role[K] | undefined } & {
   readonly [unsupported: string]: unknown;
 };
 
-/** Changes the fields that the request names. */
+/** Updates only the fields present in the request. */
 export function patchRole(call: Call, values: RolePatch): Decision<PkiFact> {
   refuseUnsupported(values);
   const before = call.state.get(roleKey(values.name));
@@ -40,7 +40,7 @@ export function patchRole(call: Call, values: RolePatch): Decision<PkiFact> {
 
 const roleNames = Object.keys(roleFields);
 
-/** The role alone, without the path's name and the unsupported fields. */
+/** Extracts the role's settings, dropping the name and unsupported flags. */
 function roleOf(values: RoleValues): Role {
   return { ...roleCodec.initial, ...given(values) };
 }
@@ -50,19 +50,19 @@ function given(values: { readonly [name: string]: unknown }): Partial<Role> {
 }
 
 function writtenRole({ state }: Call, name: string, asked: Role): Decision<PkiFact> {
-  // What isn't stored can't be revoked with a lease.
+  // A lease cannot revoke a certificate that is not stored.
   const role = { ...checkRole(asked), generate_lease: asked.generate_lease && !asked.no_store };
   const warnings = [
     ...(role.generate_lease
       ? [
-          'it is encouraged to disable generate_lease: a certificate ends by itself, and each lease costs what a certificate does',
+          'it is encouraged to disable generate_lease: certificates expire on their own, and a lease costs as much as a certificate',
         ]
       : []),
     ...(asked.generate_lease && asked.no_store
-      ? ['mutually exclusive values no_store=true and generate_lease=true were both specified; no_store=true counts']
+      ? ['mutually exclusive values no_store=true and generate_lease=true were both specified; no_store=true takes priority']
       : []),
     ...(role.issuer_ref !== 'default' && findIssuer(state, role.issuer_ref) === undefined
-      ? [`no issuer is called ${role.issuer_ref} yet: until one is, this role issues nothing`]
+      ? [`issuer ${role.issuer_ref} does not exist yet: create it before using this role`]
       : []),
   ];
   const reply = { data: roleReply(role) };
@@ -72,7 +72,7 @@ function writtenRole({ state }: Call, name: string, asked: Role): Decision<PkiFa
   };
 }
 
-/** Refuses what no certificate could follow, when the role is written and not when it is first used. */
+/** Validates a role on write, so that errors surface before the first issuance. */
 function checkRole(role: Role): Role {
   const refuse = (rule: string): never => {
     throw new LockstepError('invalid-input', rule);
@@ -97,20 +97,23 @@ function checkRole(role: Role): Role {
   return { ...role, key_bits: keyBits(role) };
 }
 
-/** The size that 0 stands for; with `any` there is none to choose. */
+/** Resolves a `key_bits` of 0 to the key type's default size. It must remain 0 for key type `any`. */
 function keyBits(role: Role): number {
   if (role.key_type !== 'any') return keySpec(typeOf(role.key_type), role.key_bits).bits;
   if (role.key_bits > rsaBitsMax || role.key_bits !== 0)
-    throw new LockstepError('invalid-input', 'key_bits must be 0 where key_type is "any"');
+    throw new LockstepError('invalid-input', 'key_bits must be 0 if key_type is "any"');
   return 0;
 }
 
-/** Durations as seconds; the field that has one value only is told too, since clients compare what they wrote. */
+/**
+ * Formats a role with durations in seconds. Includes the unsupported flag, because clients compare the response with
+ * the values they wrote.
+ */
 export function roleReply(role: Role): JsonObject {
   return {
     ...role,
     allow_token_displayname: false,
-    // Roles from before it was known have none.
+    // Roles that predate this field have an empty value.
     not_before_bound: role.not_before_bound === '' ? 'permit' : role.not_before_bound,
   };
 }

@@ -8,7 +8,7 @@ beforeEach(async () => {
   mount = await trialPki({ root: { issuer_name: 'first' } });
 });
 
-describe('a setting is refused', () => {
+describe('configuration rejects', () => {
   const refused: readonly (readonly [string, string, Raw, string])[] = [
     [
       'an unknown default issuer',
@@ -16,15 +16,15 @@ describe('a setting is refused', () => {
       { default: 'nobody' },
       'unable to find PKI issuer for reference: nobody',
     ],
-    ['no default issuer', 'config/issuers', {}, 'Invalid issuer specification'],
+    ['a missing default issuer', 'config/issuers', {}, 'Invalid issuer specification'],
     [
-      'a URL that is none',
+      'an invalid URL',
       'config/urls',
       { ocsp_servers: 'ocsp.example.com' },
       'ocsp_servers must hold http, https or ldap URLs',
     ],
     [
-      'a URL of another kind',
+      'an unsupported URL scheme',
       'config/urls',
       { issuing_certificates: 'file:///etc/passwd' },
       'issuing_certificates must hold http',
@@ -36,7 +36,7 @@ describe('a setting is refused', () => {
       'crl_distribution_points must hold http',
     ],
     [
-      'one URL too many',
+      'too many URLs',
       'config/urls',
       { ocsp_servers: Array.from({ length: urlsMax + 1 }, () => 'http://a/') },
       `ocsp_servers must have at most ${urlsMax} elements`,
@@ -47,44 +47,44 @@ describe('a setting is refused', () => {
       { enable_templating: true, ocsp_servers: 'http://{{host}}/' },
       'a URL has {{host}}, which is not known',
     ],
-    ['deltas to lists that are always complete', 'config/crl', { enable_delta: true }, 'Delta CRLs cannot be enabled'],
+    ['delta CRLs without auto_rebuild', 'config/crl', { enable_delta: true }, 'Delta CRLs cannot be enabled'],
     [
-      'a grace period that leaves nothing',
+      'a grace period as long as the CRL expiry',
       'config/crl',
       { auto_rebuild: true, expiry: '12h' },
       'grace period (12h) must be strictly shorter than CRL expiry (12h)',
     ],
-    ['an address that is none', 'config/cluster', { path: 'here' }, 'invalid, non-URL path given to cluster: here'],
-    ['a default key that is not there', 'config/keys', { default: 'x' }, 'unable to find PKI key for reference: x'],
-    ['a CRL that is stale when made', 'config/crl', { expiry: '299s' }, 'expiry must be at least 300s'],
+    ['an invalid cluster path', 'config/cluster', { path: 'here' }, 'invalid, non-URL path given to cluster: here'],
+    ['an unknown default key', 'config/keys', { default: 'x' }, 'unable to find PKI key for reference: x'],
+    ['a CRL expiry below the minimum', 'config/crl', { expiry: '299s' }, 'expiry must be at least 300s'],
     [
-      'an unknown behaviour',
+      'an unknown leaf_not_after_behavior',
       'issuer/first',
       { leaf_not_after_behavior: 'ignore' },
       'leaf_not_after_behavior must be one of err, truncate, permit',
     ],
     ['an unknown usage', 'issuer/first', { usage: 'everything' }, 'usage "everything" is not one of'],
-    ['a chain of strangers', 'issuer/first', { manual_chain: 'x' }, 'unable to find PKI issuer for reference: x'],
+    ['an unknown issuer in manual_chain', 'issuer/first', { manual_chain: 'x' }, 'unable to find PKI issuer for reference: x'],
     [
-      'an algorithm that the key is not for',
+      'a signature algorithm that does not match the key',
       'issuer/first',
       { revocation_signature_algorithm: 'SHA256WithRSA' },
-      'revocation_signature_algorithm "SHA256WithRSA" is not one of the issuer',
+      'revocation_signature_algorithm "SHA256WithRSA" is not supported by the issuer',
     ],
-    ['the name of the reference', 'issuer/first', { issuer_name: 'default' }, 'issuer_name must not be "default"'],
+    ['the reserved issuer name "default"', 'issuer/first', { issuer_name: 'default' }, 'issuer_name must not be "default"'],
   ];
   test.each(refused)('%s', async (_, path, fields, message) => {
     await expect(mount.request('write', path, fields)).rejects.toThrow(message);
   });
 
-  test('of an issuer that is not there', async () => {
+  test('an unknown issuer', async () => {
     await expect(mount.request('write', 'issuer/nobody', {})).rejects.toMatchObject({ code: 'not-found' });
     await expect(mount.request('read', 'issuer/nobody')).rejects.toMatchObject({ code: 'not-found' });
   });
 });
 
 describe('settings', () => {
-  test('of URLs change one list at a time', async () => {
+  test('for URLs keep omitted lists unchanged', async () => {
     expect((await mount.request('read', 'config/urls')).data?.['ocsp_servers']).toEqual([]);
     await mount.request('write', 'config/urls', {
       ocsp_servers: 'http://a/ocsp',
@@ -97,7 +97,7 @@ describe('settings', () => {
     });
   });
 
-  test('of CRLs are read as they were written', async () => {
+  test('for CRLs round-trip', async () => {
     expect((await mount.request('read', 'config/crl')).data?.['expiry']).toBe('72h');
     await mount.request('write', 'config/crl', {
       expiry: '5400s',
@@ -156,12 +156,12 @@ describe('settings', () => {
 describe('URLs with templates', () => {
   const cdp = { crl_distribution_points: '{{cluster_aia_path}}/issuer/{{issuer_id}}/crl/der', enable_templating: true };
 
-  test('need to know where the mount is', async () => {
+  test('require config/cluster', async () => {
     await mount.request('write', 'config/urls', cdp);
     await expect(issue(mount, { common_name: 'a.example.com' })).rejects.toThrow('config/cluster has no aia_path');
   });
 
-  test('name it, and the issuer', async () => {
+  test('expand to the mount’s URL and the issuer ID', async () => {
     await mount.request('write', 'config/urls', cdp);
     await mount.request('write', 'config/cluster', { aia_path: 'http://pki.example.com/v1/pki/' });
     const { raw } = parsed(await issue(mount, { common_name: 'a.example.com' }));
@@ -174,12 +174,12 @@ describe('URLs with templates', () => {
 describe('without a token', () => {
   const isAcme = (path: string): boolean => /(^|\/)acme\//.test(path);
 
-  test('all of ACME is done, which has its own signatures, but for the making of keys for new accounts', () => {
+  test('all ACME routes except new-eab are accessible', () => {
     const closed = pki.routes.filter(({ path, isPublic }) => isAcme(path) && !isPublic).map(({ path }) => path);
     expect(closed.every((path) => path.endsWith('acme/new-eab'))).toBe(true);
   });
 
-  test('certificates, chains and CRLs are read, and nothing else is done', () => {
+  test('only certificate, chain, CRL and OCSP routes are accessible outside ACME', () => {
     const open = pki.routes
       .filter(({ isPublic, path }) => isPublic && !isAcme(path))
       .map(({ operation, path }) => `${operation} ${path}`);

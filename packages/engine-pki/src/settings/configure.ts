@@ -1,4 +1,4 @@
-// The mount's settings: default issuer and key, URLs, where it is reached.
+// Mount configuration: default issuer and key, certificate URLs, and the mount's external address.
 import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldSpec, textField } from '@lockstep/contract/fields';
@@ -18,7 +18,7 @@ export interface IssuersConfig {
 export const issuersConfigFields: { readonly [K in keyof IssuersConfig]: FieldSpec<IssuersConfig[K]> } = {
   default: textField({ max: nameLengthMax, description: 'the default issuer: a name or an id' }),
   default_follows_latest_issuer: booleanField({
-    description: 'each new issuer that has its key here becomes the default one',
+    description: 'make each new issuer that has a key the default',
   }),
 };
 
@@ -42,10 +42,10 @@ export interface ReplaceRootValues {
   readonly default: string;
 }
 export const replaceRootFields: { readonly [K in keyof ReplaceRootValues]: FieldSpec<ReplaceRootValues[K]> } = {
-  default: textField({ default: 'next', max: nameLengthMax, description: 'the issuer that takes over' }),
+  default: textField({ default: 'next', max: nameLengthMax, description: 'the issuer to make the default' }),
 };
 
-/** The second half of a root's rotation. */
+/** Completes a root rotation by making the new root the default issuer. */
 export function replaceRoot(call: Call, values: ReplaceRootValues): Decision<PkiFact> {
   return chooseIssuer(call, values.default, undefined);
 }
@@ -99,7 +99,7 @@ export function readUrlsConfig(call: Call): Decision<PkiFact> {
   return { reply: { data: urlsReply(mountUrls(call.state)) } };
 }
 
-/** Changes the lists that the request names, for certificates from now on. */
+/** Updates the URL lists present in the request. The change affects only new certificates. */
 export function writeUrlsConfig(call: Call, values: UrlsConfig): Decision<PkiFact> {
   const urls = changedUrls(mountUrls(call.state), values, values.enable_templating);
   return {
@@ -128,7 +128,7 @@ export const clusterConfigFields: { readonly [K in keyof ClusterConfig]: FieldSp
     max: uriLengthMax,
     description: 'the URL of this mount, such as https://vault.example.com/v1/pki',
   }),
-  aia_path: textField({ max: uriLengthMax, description: 'the same for clients without TLS: CRLs, OCSP, certificates' }),
+  aia_path: textField({ max: uriLengthMax, description: 'the non-TLS URL of this mount, for CRLs, OCSP and issuer certificates' }),
 };
 
 export function addressOf(call: Pick<Call, 'state'>): ClusterAddress {

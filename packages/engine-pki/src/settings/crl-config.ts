@@ -1,4 +1,4 @@
-// How CRLs are made, and OCSP answers.
+// Handlers for `config/crl`, which configures CRLs and OCSP.
 import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, durationField, type FieldSpec } from '@lockstep/contract/fields';
@@ -26,17 +26,17 @@ export interface CrlConfigValues {
   readonly allow_expired_cert_revocation: boolean | undefined;
 }
 export const crlConfigFields: { readonly [K in keyof CrlConfigValues]: FieldSpec<CrlConfigValues[K]> } = {
-  expiry: durationField({ description: 'how long a CRL is good for' }),
-  disable: booleanField({ description: 'CRLs are empty' }),
-  ocsp_disable: booleanField({ description: 'OCSP requests are answered by "unauthorized"' }),
-  ocsp_expiry: durationField({ description: 'how long an OCSP answer is good for; 0 names no end' }),
+  expiry: durationField({ description: 'validity period of a CRL' }),
+  disable: booleanField({ description: 'serve empty CRLs' }),
+  ocsp_disable: booleanField({ description: 'respond to all OCSP requests with "unauthorized"' }),
+  ocsp_expiry: durationField({ description: 'validity period of an OCSP response; 0 omits nextUpdate' }),
   auto_rebuild: booleanField({
-    description: 'a complete CRL stays as it is until it nearly ends, however much is revoked meanwhile',
+    description: 'rebuild the complete CRL only shortly before it expires, instead of after each revocation',
   }),
-  auto_rebuild_grace_period: durationField({ description: 'how long before its end it is made anew' }),
-  enable_delta: booleanField({ description: 'delta CRLs tell what was revoked since; needs auto_rebuild' }),
-  delta_rebuild_interval: durationField({ description: 'how often a delta CRL is made anew' }),
-  allow_expired_cert_revocation: booleanField({ description: 'expired certificates can be revoked' }),
+  auto_rebuild_grace_period: durationField({ description: 'time before expiry at which the CRL is rebuilt' }),
+  enable_delta: booleanField({ description: 'publish newer revocations in delta CRLs; requires auto_rebuild' }),
+  delta_rebuild_interval: durationField({ description: 'interval between delta CRL rebuilds' }),
+  allow_expired_cert_revocation: booleanField({ description: 'allow revocation of expired certificates' }),
 };
 
 export function readCrlConfig(call: Call): Decision<PkiFact> {
@@ -85,7 +85,7 @@ function checkSettings(expirySeconds: number, settings: CrlSettings): void {
     throw fieldError('delta_rebuild_interval', `must be at least ${crlEpochSeconds}s`);
 }
 
-/** What was set, or else Vault's defaults. */
+/** Returns the stored CRL settings, or Vault's defaults. */
 export function settingsOf({ settings }: Pick<CrlConfig, 'settings'>): CrlSettings {
   return (
     settings ?? {
@@ -101,7 +101,7 @@ export function settingsOf({ settings }: Pick<CrlConfig, 'settings'>): CrlSettin
   );
 }
 
-/** Vault writes its durations as text. */
+/** Formats the configuration with durations as strings, as Vault does. */
 function crlReply(config: CrlConfig): JsonObject {
   const settings = settingsOf(config);
   return {
@@ -117,7 +117,7 @@ function crlReply(config: CrlConfig): JsonObject {
   };
 }
 
-/** In the largest unit that divides it: `72h`, `90m`, `10s`. */
+/** Formats a duration in the largest unit that divides it: `72h`, `90m` or `10s`. */
 function shortDuration(seconds: number): string {
   if (seconds % 3600 === 0) return `${seconds / 3600}h`;
   return seconds % 60 === 0 ? `${seconds / 60}m` : `${seconds}s`;

@@ -1,4 +1,4 @@
-// The URLs that certificates name: where the issuer, its CRL and an OCSP responder are.
+// Issuer, CRL and OCSP URLs embedded in certificates.
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldSpec, listField } from '@lockstep/contract/fields';
 import { uriLengthMax, urlsMax } from '../limits.ts';
@@ -12,16 +12,16 @@ export interface UrlValues {
 }
 export const urlFields: { readonly [K in keyof UrlValues]: FieldSpec<UrlValues[K]> } = {
   issuing_certificates: listField({ description: "URLs of the issuer's certificate" }),
-  crl_distribution_points: listField({ description: 'URLs of its CRL' }),
-  ocsp_servers: listField({ description: 'URLs of an OCSP responder for it' }),
-  delta_crl_distribution_points: listField({ description: 'URLs of its delta CRL' }),
+  crl_distribution_points: listField({ description: 'URLs of the issuer\'s CRL' }),
+  ocsp_servers: listField({ description: 'URLs of the issuer\'s OCSP responders' }),
+  delta_crl_distribution_points: listField({ description: 'URLs of the issuer\'s delta CRL' }),
 };
 export const templatingField: FieldSpec<boolean | undefined> = booleanField({
   description:
-    'fills in {{issuer_id}}, {{cluster_path}} and {{cluster_aia_path}} (see config/cluster) in the URLs, and {{crl_shard}} in those of CRLs',
+    'expand {{issuer_id}}, {{cluster_path}} and {{cluster_aia_path}} (see config/cluster) in URLs, and {{crl_shard}} in CRL URLs',
 });
 
-/** What the request names, over what was there. */
+/** Merges the request's URL lists into the existing settings and validates the result. */
 export function changedUrls(before: StoredUrls, values: UrlValues, isTemplated: boolean | undefined): StoredUrls {
   const after = {
     issuingCertificates: values.issuing_certificates ?? before.issuingCertificates,
@@ -30,7 +30,7 @@ export function changedUrls(before: StoredUrls, values: UrlValues, isTemplated: 
     deltaCrlDistributionPoints: values.delta_crl_distribution_points ?? before.deltaCrlDistributionPoints,
     isTemplated: isTemplated ?? before.isTemplated,
   };
-  // A template is checked with parts that any cluster could have.
+  // Validate templates by expanding them with placeholder values.
   const whole = filledUrls(after, { issuerId: 'id', cluster: { path: 'http://h', aiaPath: 'http://h' }, shard: 0 });
   checkUrls('issuing_certificates', whole.issuingCertificates);
   checkUrls('crl_distribution_points', whole.crlDistributionPoints);
@@ -50,11 +50,11 @@ function checkUrls(field: string, urls: readonly string[]): void {
 export interface UrlParts {
   readonly issuerId: string;
   readonly cluster: ClusterAddress;
-  /** The one of its issuer's lists that the certificate would be in. */
+  /** CRL shard of the certificate. */
   readonly shard: number;
 }
 
-/** The same URLs with what their templates stand for. Refuses where the mount doesn't know it. */
+/** Expands URL templates. Throws if a variable is unknown or not configured. */
 export function filledUrls(urls: StoredUrls, { issuerId, cluster, shard }: UrlParts): StoredUrls {
   if (!urls.isTemplated) return urls;
   const values: { readonly [name: string]: string } = {

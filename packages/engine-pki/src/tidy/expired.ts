@@ -1,4 +1,4 @@
-// What has expired long enough, found by the indexes that are in order of the end.
+// Finds records that expired longer ago than their safety buffer, using the expiry-ordered indexes.
 import type { Call, Expect } from '@lockstep/contract/engine';
 import { crlConfigOf } from '../apply.ts';
 import { allAuthorities, issuerFacts } from '../issuers/all-authorities.ts';
@@ -10,16 +10,19 @@ import { certificateCodec, type PkiFact, type TidyOptions } from '../facts.gener
 import { unusedAccounts } from './unused-accounts.ts';
 
 export interface ExpiredPage {
-  /** Serials. */
+  /** Serial numbers of expired certificates that were not revoked. */
   readonly expired: readonly string[];
   readonly revoked: readonly string[];
-  /** Ids of ACME's accounts. */
+  /** IDs of unused ACME accounts. */
   readonly accounts: readonly string[];
-  /** Where the next page begins; undefined at the end. */
+  /** State key at which the next page starts; undefined after the last page. */
   readonly next: string | undefined;
 }
 
-/** Looks at one page of certificates, or after them of accounts, at most, from `from` on. Skips to the next issuer and role where the rest of one is still good. */
+/**
+ * Scans one page starting at `from`: certificates first, then ACME accounts. Skips to the next issuer and role at the
+ * first certificate that must be retained.
+ */
 export async function nextPage(call: Call, from: string, work: TidyOptions): Promise<ExpiredPage> {
   if (from.startsWith(accountPrefix)) return { expired: [], revoked: [], ...(await unusedAccounts(call, from, work)) };
   const expired: string[] = [];
@@ -52,13 +55,16 @@ export async function nextPage(call: Call, from: string, work: TidyOptions): Pro
   return { expired, revoked, accounts: [], next: at ?? afterAll };
 }
 
-/** An issuer and role, or all certificates from before the inventory: what comes before the time in a key. */
+/** Returns the part of an index key before the expiry time: the issuer and role, or the legacy index prefix. */
 const groupOf = (key: string): string => key.split('/').slice(0, -2).join('/');
 
-/** The first key after all those of a group: `0` follows `/`. */
+/** Returns the first key after a group. `0` follows `/` in ASCII. */
 const after = (group: string): string => `${group}0`;
 
-/** A revoked certificate must have been in a list of a later time than its end (RFC 5280 §3.3): longer than any list's life. */
+/**
+ * Computes the expiry cutoffs for deletion, in Unix seconds. A revoked certificate is retained for more than one CRL
+ * lifetime, so that it appears in a CRL issued after its expiry (RFC 5280 §3.3).
+ */
 function endsBefore(call: Call, work: TidyOptions): { readonly expired: number; readonly revoked: number } {
   const now = Math.floor(call.now / 1000);
   const { expirySeconds } = crlConfigOf(call.state.get(crlConfigKey));
@@ -66,7 +72,7 @@ function endsBefore(call: Call, work: TidyOptions): { readonly expired: number; 
   return { expired: now - work.safetySeconds, revoked: now - Math.max(work.revokedSafetySeconds, listed) };
 }
 
-/** The default issuer stays: without it the mount would answer nothing. */
+/** Returns the changes that delete expired issuers. Keeps the default issuer, on which most endpoints depend. */
 export async function expiredIssuers(
   call: Call,
   work: TidyOptions,

@@ -1,4 +1,4 @@
-// What a tidy is told to do, as Vault names it.
+// Request fields for tidy, with Vault's names.
 import { fieldError } from '@lockstep/contract/errors';
 import { booleanField, durationField, type FieldSpec, integerField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
@@ -23,24 +23,24 @@ export interface TidyValues {
   readonly pause_duration: number | undefined;
 }
 export const tidyFields: { readonly [K in keyof TidyValues]: FieldSpec<TidyValues[K]> } = {
-  tidy_cert_store: booleanField({ description: 'takes expired certificates away' }),
-  tidy_revoked_certs: booleanField({ description: 'takes expired certificates away that were revoked' }),
-  tidy_revocation_list: aliasField('tidy_revoked_certs', booleanField({ description: 'the same, by its old name' })),
-  tidy_invalid_certs: booleanField({ description: 'has nothing to do here: what is stored can be read' }),
+  tidy_cert_store: booleanField({ description: 'delete expired certificates' }),
+  tidy_revoked_certs: booleanField({ description: 'delete revoked certificates that have expired' }),
+  tidy_revocation_list: aliasField('tidy_revoked_certs', booleanField({ description: 'deprecated alias of tidy_revoked_certs' })),
+  tidy_invalid_certs: booleanField({ description: 'ignored: stored certificates are always well-formed' }),
   tidy_revoked_cert_issuer_associations: booleanField({
-    description: 'has nothing to do here: a revocation knows its issuer',
+    description: 'ignored: revocations always record their issuer',
   }),
-  tidy_expired_issuers: booleanField({ description: 'deletes expired issuers, but not the default one; keys stay' }),
-  tidy_move_legacy_ca_bundle: booleanField({ description: 'has nothing to do here: there never was such a bundle' }),
+  tidy_expired_issuers: booleanField({ description: 'delete expired issuers except the default; their keys are retained' }),
+  tidy_move_legacy_ca_bundle: booleanField({ description: 'ignored: there is no legacy CA bundle' }),
   tidy_acme: booleanField({
-    description: 'takes accounts of ACME away that have no good certificate; orders go by themselves',
+    description: 'delete ACME accounts without a valid certificate; orders are deleted automatically',
   }),
-  safety_buffer: durationField({ description: 'how long a certificate stays after its end' }),
-  revoked_safety_buffer: durationField({ description: 'the same, of a revoked one' }),
-  issuer_safety_buffer: durationField({ description: 'the same, of an issuer' }),
-  acme_account_safety_buffer: durationField({ description: 'how long an account of ACME stays that has none' }),
-  page_size: integerField({ min: 1, max: tidyPageMax, description: 'certificates that are looked at in one step' }),
-  pause_duration: durationField({ description: 'how long it rests between two steps' }),
+  safety_buffer: durationField({ description: 'time to retain a certificate after it expires' }),
+  revoked_safety_buffer: durationField({ description: 'time to retain a revoked certificate after it expires' }),
+  issuer_safety_buffer: durationField({ description: 'time to retain an issuer after it expires' }),
+  acme_account_safety_buffer: durationField({ description: 'time to retain an ACME account without a valid certificate' }),
+  page_size: integerField({ min: 1, max: tidyPageMax, description: 'number of certificates to examine per step' }),
+  pause_duration: durationField({ description: 'pause between steps' }),
 };
 
 /** Vault's defaults. */
@@ -77,7 +77,7 @@ export function workOf(before: TidyOptions, values: TidyValues): TidyOptions {
 export const hasWork = (work: TidyOptions): boolean =>
   work.certificates || work.revokedCertificates || work.expiredIssuers || work.acme;
 
-/** Named where nothing was chosen, in Vault's words. */
+/** Vault's hint for a request that enables no tidy operation. */
 export const operations =
   'Enable at least one tidy operation to be run (tidy_cert_store / tidy_revoked_certs / tidy_invalid_certs / tidy_revoked_cert_issuer_associations / tidy_expired_issuers / tidy_move_legacy_ca_bundle / tidy_acme).';
 

@@ -24,7 +24,7 @@ async function serials(path: string): Promise<unknown> {
   }
 }
 
-/** Runs a tidy to its end, as the leader does. */
+/** Runs a tidy operation to completion, as the leader would. */
 async function tidied(fields: Raw): Promise<Raw> {
   await mount.request('write', 'tidy', fields);
   return await finished();
@@ -35,11 +35,11 @@ async function finished(): Promise<Raw> {
     if (status['state'] !== 'Running') return status;
     await mount.runDue();
   }
-  throw new Error('the tidy has no end');
+  throw new Error('tidy did not finish');
 }
 
-describe('a tidy', () => {
-  test('takes away what expired long enough ago, with all that found it, and nothing else', async () => {
+describe('tidy', () => {
+  test('deletes only certificates past the safety buffer, with their index entries', async () => {
     const size = mount.state.size;
     for (const path of ['issue/web', 'issue/web.2'])
       for (let at = 0; at < 3; at++) await issue(mount, { common_name: `a${at}.example.com`, ttl: '1h' }, path);
@@ -54,22 +54,22 @@ describe('a tidy', () => {
     expect(second).toMatchObject({ cert_store_deleted_count: 0, revoked_cert_deleted_count: 1 });
     expect(await serials('certs')).toEqual([good, textOf(mount.root, 'serial_number')].toSorted());
     expect(await serials('certs/revoked')).toEqual([]);
-    // The good one's four keys, the state of the tidy, and the count of revocations.
+    // Four keys for the valid certificate, plus the tidy state and the revocation counter.
     expect(mount.state.size).toBe(size + 4 + 2);
   });
 
-  test('leaves a revoked certificate until every CRL that could miss it has ended', async () => {
+  test('retains a revoked certificate for one CRL lifetime after its expiry', async () => {
     await revoked({ common_name: 'r.example.com', ttl: '1h' });
     hours(72);
     const fields = { tidy_revoked_certs: true, revoked_safety_buffer: '1s' };
     expect(await tidied(fields)).toMatchObject({ revoked_cert_deleted_count: 0 });
     hours(2);
     expect(await tidied(fields)).toMatchObject({ revoked_cert_deleted_count: 1 });
-    // A reader that knew it, and one that doesn't, see the same list.
+    // The CRL must remain readable after the entry is deleted.
     expect((await mount.request('read', 'crl')).raw?.body.length).toBeGreaterThan(0);
   });
 
-  test('comes back by itself', async () => {
+  test('runs periodically with auto-tidy', async () => {
     await issue(mount, { common_name: 'a.example.com', ttl: '1h' });
     await mount.request('write', 'config/auto-tidy', {
       enabled: true,
@@ -90,7 +90,7 @@ describe('a tidy', () => {
     expect(await mount.runDue()).toEqual([]);
   });
 
-  test('ends where it is told to, and begins once at a time', async () => {
+  test('can be cancelled, and never runs twice at once', async () => {
     const warning = async (path: string, fields: Raw = {}): Promise<Reply> =>
       await mount.request('write', path, fields);
     expect((await warning('tidy')).warnings?.[0]).toContain('no tidy operations were set');
@@ -116,7 +116,7 @@ describe('a tidy', () => {
     ['tidy', { page_size: 0 }, 'page_size must be from 1'],
     ['config/auto-tidy', { enabled: true }, 'Auto-tidy enabled but no tidy operations were requested'],
     ['config/auto-tidy', { interval_duration: 1 }, 'interval_duration must be at least'],
-  ])('is refused: %s %o', async (path, fields, message) => {
+  ])('rejects %s %o', async (path, fields, message) => {
     await expect(mount.request('write', path, fields)).rejects.toThrow(message);
   });
 });

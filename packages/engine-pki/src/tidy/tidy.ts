@@ -1,4 +1,5 @@
-// Taking away what has expired, a page at a time, on the leader. Where a tidy stands is in the state: the next leader goes on from there.
+// Tidy deletes expired records on the leader, one page at a time. Its progress is replicated, so a new leader resumes
+// it.
 import { type Call, type Decision, unchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, durationField, type FieldSpec } from '@lockstep/contract/fields';
@@ -29,7 +30,7 @@ export function startTidy(call: Call, values: TidyValues): Decision<PkiFact> {
   return {
     facts: [{ type: 'tidyAdvanced', run: begun(work, call.now), serials: [] }],
     expects: [unchanged(call.state, tidyKey)],
-    reply: answer('Tidy operation successfully started. tidy-status tells what it does.'),
+    reply: answer('Tidy operation successfully started. Read tidy-status for its progress.'),
   };
 }
 
@@ -52,7 +53,7 @@ function settingsOf(state: ReadableState): AutoTidy {
     : autoTidyCodec.decode(stored);
 }
 
-/** One step of the tidy that runs, or the beginning of one that is due by itself. */
+/** Runs one step of the current tidy operation, or starts a scheduled one. */
 export async function advanceTidy(call: Call): Promise<Decision<PkiFact>> {
   const expects = [unchanged(call.state, tidyKey)];
   const run = lastRun(call.state);
@@ -118,7 +119,7 @@ function statusReply(run: TidyRun | undefined): JsonObject {
     missing_issuer_cert_count: run === undefined ? null : 0,
     issuers_deleted_count: run?.issuersDeleted ?? null,
     acme_account_deleted_count: run?.acmeDeleted ?? null,
-    // They go by themselves.
+    // Orders are deleted by their own scheduled jobs, not by tidy.
     acme_orders_deleted_count: run === undefined ? null : 0,
     current_cert_store_count: null,
     current_revoked_cert_count: null,
@@ -133,10 +134,10 @@ export interface AutoTidyValues extends TidyValues {
 }
 export const autoTidyFields: { readonly [K in keyof AutoTidyValues]: FieldSpec<AutoTidyValues[K]> } = {
   ...tidyFields,
-  enabled: booleanField({ description: 'tidies by itself' }),
-  interval_duration: durationField({ description: 'from the end of one tidy to the beginning of the next' }),
-  maintain_stored_certificate_counts: booleanField({ description: 'changes nothing: counts are always kept' }),
-  publish_stored_certificate_count_metrics: booleanField({ description: 'changes nothing: metrics always tell them' }),
+  enabled: booleanField({ description: 'enable automatic tidy' }),
+  interval_duration: durationField({ description: 'interval between the end of one tidy and the start of the next' }),
+  maintain_stored_certificate_counts: booleanField({ description: 'ignored: counts are always maintained' }),
+  publish_stored_certificate_count_metrics: booleanField({ description: 'ignored: count metrics are always published' }),
 };
 
 export function readAutoTidy(call: Call): Decision<PkiFact> {

@@ -4,7 +4,10 @@ import { accountPrefix, accountUsedKey, ordersOfAccount } from '../acme/keys.ts'
 import { acmeTtlSecondsMax } from '../acme/limits.ts';
 import { acmeAccountCodec, type TidyOptions } from '../facts.generated.ts';
 
-/** One page of accounts: those without orders whose last certificate, if they had any, has ended for as long as the tidy says. */
+/**
+ * Scans one page of ACME accounts. Returns those that have no orders and have had no valid certificate for the safety
+ * buffer.
+ */
 export async function unusedAccounts(
   { state, now }: Pick<Call, 'state' | 'now'>,
   from: string,

@@ -41,7 +41,7 @@ export function apply(state: WritableState, fact: AuditFact): undefined {
   }
 }
 
-/** One that was on its way for longer than the next changes nothing. */
+/** Adds or advances an audit chain's head. Ignores a delayed report with an older sequence number. */
 function withHead(heads: readonly ChainHead[], head: ChainHead): readonly ChainHead[] {
   const at = heads.findIndex(({ run }) => run === head.run);
   const known = heads[at];

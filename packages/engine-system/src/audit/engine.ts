@@ -1,4 +1,4 @@
-// START HERE: one row for each route that needs only the state. What concerns a node's own devices is the server's.
+// Audit routes that need only replicated state. The server implements the routes that use a node's devices.
 import { type Call, defineEngine, type Engine, type Route, routesOf, unchanged } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, textField } from '@lockstep/contract/fields';
@@ -11,19 +11,19 @@ import { headersKey, headsPrefix, readHeaders, readHeads } from './records.ts';
 
 const route = routesOf<AuditFact>();
 const header = caseInsensitiveField(
-  textField({ description: 'Name of the header; case does not matter', required: true, max: 128 }),
+  textField({ description: 'Header name (case-insensitive)', required: true, max: 128 }),
 );
 
 export const auditEngine: Engine = defineEngine<AuditFact>({
   kind: 'audit',
-  description: 'where requests are audited, and what proves it',
+  description: 'audit devices and hash chain heads',
   facts: auditFacts,
   routes: [
     ...headerRoutes(),
     route({
       operation: 'read',
       path: 'audit-heads',
-      summary: 'The newest audit line of each node and device, by which lockstep audit verify finds what was cut off',
+      summary: 'Read the audit chain heads of each node and device, which lockstep audit verify uses to detect truncation',
       needsSudo: true,
       fields: {},
       handle: async ({ state }) => {
@@ -47,7 +47,7 @@ function headerRoutes(): readonly Route<AuditFact>[] {
     route({
       operation: 'read',
       path,
-      summary: 'Which headers of requests the audit shows',
+      summary: 'List the audited request headers',
       needsSudo: true,
       fields: {},
       handle: (call) => ({ reply: { data: { headers: headersReply(call) } } }),
@@ -55,7 +55,7 @@ function headerRoutes(): readonly Route<AuditFact>[] {
     route({
       operation: 'read',
       path: `${path}/:header`,
-      summary: 'Whether the audit shows a header',
+      summary: 'Read the audit settings of a request header',
       needsSudo: true,
       fields: { header },
       handle: (call, fields) => {
@@ -68,14 +68,14 @@ function headerRoutes(): readonly Route<AuditFact>[] {
     route({
       operation: 'write',
       path: `${path}/:header`,
-      summary: 'Have the audit show a header',
+      summary: 'Enable auditing of a request header',
       needsSudo: true,
-      fields: { header, hmac: booleanField({ description: 'Show its values as fingerprints', default: false }) },
+      fields: { header, hmac: booleanField({ description: 'Log an HMAC of the value instead of the value', default: false }) },
       handle: (call, fields) => {
         const name = fields.header.toLowerCase();
-        if (!/^[\w!#$%&'*+.^`|~-]+$/.test(name)) throw fieldError('header', 'must be the name of a header');
+        if (!/^[\w!#$%&'*+.^`|~-]+$/.test(name)) throw fieldError('header', 'must be a valid header name');
         if (readHeaders(call.state).filter((other) => other.name !== name).length >= shownHeadersMax)
-          throw new LockstepError('invalid-input', `at most ${shownHeadersMax} headers are shown`);
+          throw new LockstepError('invalid-input', `at most ${shownHeadersMax} headers can be audited`);
         return {
           facts: [{ type: 'auditedHeaderSet', name, isHashed: fields.hmac || isCredential(name) }],
           expects: [unchanged(call.state, headersKey)],
@@ -86,7 +86,7 @@ function headerRoutes(): readonly Route<AuditFact>[] {
     route({
       operation: 'delete',
       path: `${path}/:header`,
-      summary: 'Have the audit show a header no longer',
+      summary: 'Disable auditing of a request header',
       needsSudo: true,
       fields: { header },
       handle: (call, fields) => {
@@ -98,7 +98,7 @@ function headerRoutes(): readonly Route<AuditFact>[] {
   ];
 }
 
-/** What lets its bearer in is never shown, whatever is asked for. */
+/** Reports whether a header carries credentials. Such headers are always hashed, regardless of `hmac`. */
 function isCredential(name: string): boolean {
   return ['authorization', 'cookie', 'proxy-authorization', 'x-vault-token'].includes(name);
 }

@@ -14,7 +14,7 @@ export const deviceOptionCodec: wire.MessageCodec<DeviceOption> = wire.message({
 export interface DeviceRecord {
   /** Has no trailing slash. */
   readonly name: string;
-  /** file, socket and so on. */
+  /** Device type, such as "file" or "socket". */
   readonly kind: string;
   readonly description: string;
   readonly options: readonly DeviceOption[];
@@ -38,10 +38,10 @@ export const deviceDisabledCodec: wire.MessageCodec<DeviceDisabled> = wire.messa
 /** The latest line written by one device on one node. The device's files must contain the chain up to this line. */
 export interface ChainHead {
   readonly device: string;
-  /** Names the chain, as the lines do. */
+  /** ID of the hash chain, as written in its audit lines. */
   readonly run: string;
   readonly sequence: number;
-  /** SHA-256 of the line, base64url. */
+  /** SHA-256 of the audit line, in base64url. */
   readonly hash: string;
   readonly timeMs: number;
 }
@@ -53,7 +53,7 @@ export const chainHeadCodec: wire.MessageCodec<ChainHead> = wire.message({
   timeMs: wire.uint(5),
 });
 
-/** The newest lines that a node's devices held. */
+/** Records the head of the hash chain of each of a node's audit devices. */
 export interface ChainHeadsReported {
   readonly node: number;
   readonly heads: readonly ChainHead[];
@@ -63,11 +63,11 @@ export const chainHeadsReportedCodec: wire.MessageCodec<ChainHeadsReported> = wi
   heads: wire.repeatedEmbed(2, chainHeadCodec),
 });
 
-/** A header of requests that the audit shows. */
+/** A request header that is included in audit lines. */
 export interface AuditHeaderConfig {
-  /** In lower case. */
+  /** Header name in lower case. */
   readonly name: string;
-  /** Its values are shown as fingerprints. */
+  /** Whether the header's values are logged as HMACs. */
   readonly isHashed: boolean;
 }
 export const auditHeaderConfigCodec: wire.MessageCodec<AuditHeaderConfig> = wire.message({
@@ -110,7 +110,7 @@ export const storedHeadersCodec: wire.MessageCodec<StoredHeaders> = wire.message
   headers: wire.repeatedEmbed(1, auditHeaderConfigCodec),
 });
 
-/** The heads of one node's chains, the oldest first. */
+/** Heads of one node's audit hash chains, oldest first. */
 export interface StoredHeads {
   readonly heads: readonly ChainHead[];
 }

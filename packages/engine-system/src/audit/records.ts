@@ -8,13 +8,13 @@ import {
   storedHeadsCodec,
 } from './facts.generated.ts';
 
-/** All devices are one value, which is looked at with every request and parsed once for each change. */
+/** Key of the audit device list. It is one value, read on every request and parsed once per change. */
 export const devicesKey = 'devices';
-/** All headers that are shown, likewise. */
+/** Key of the list of audited headers. */
 export const headersKey = 'headers';
 export const headsPrefix = 'heads/';
 
-/** The heads of one node's chains, the oldest first. */
+/** Returns the key of a node's audit chain heads, which are stored oldest first. */
 export function headsKey(node: number): string {
   return `${headsPrefix}${node}`;
 }
@@ -25,7 +25,7 @@ const none: readonly never[] = [];
 const parseDevices = memoise((bytes) => storedDevicesCodec.decode(bytes).devices);
 const parseHeaders = memoise((bytes) => storedHeadersCodec.decode(bytes).headers);
 
-/** The same array as long as nothing changed. */
+/** Returns the enabled audit devices. The same array is returned until they change. */
 export function readDevices(state: Readable): readonly DeviceRecord[] {
   const stored = state.get(devicesKey);
   return stored === undefined ? none : parseDevices(stored);

@@ -1,4 +1,4 @@
-// START HERE: one row for each route. Mounted at cubbyhole/.
+// Routes of the per-token private storage at cubbyhole/.
 import { type Call, defineEngine, type Engine, routesOf } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { bodyField, textField } from '@lockstep/contract/fields';
@@ -11,7 +11,7 @@ import { cubbyholePrefix } from './keys.ts';
 const route = routesOf<CubbyholeFact>();
 const path = textField({ description: 'Path in the cubbyhole', default: '', max: cubbyholePathLengthMax });
 
-/** Whose cubbyhole it is. */
+/** Returns the id of the calling token, which owns the cubbyhole. Batch tokens are rejected. */
 function ownerOf(call: Call): string {
   if (call.caller === undefined) throw new LockstepError('denied', 'permission denied');
   if (!call.caller.hasRecord)
@@ -24,7 +24,7 @@ function readValue(call: Call, at: string): JsonObject | undefined {
   return stored === undefined ? undefined : JSON.parse(Buffer.from(stored).toString());
 }
 
-/** What lies directly below a folder; a folder itself ends in a slash. */
+/** Lists the direct children of a folder. Subfolder names end in a slash. */
 async function listValues(call: Call, folder: string): Promise<readonly string[]> {
   const below = folder === '' || folder.endsWith('/') ? folder : `${folder}/`;
   const prefix = cubbyholePrefix(ownerOf(call)) + below;
@@ -45,7 +45,7 @@ export const cubbyhole: Engine = defineEngine<CubbyholeFact>({
     route({
       operation: 'read',
       path: ':path*',
-      summary: 'Read what the calling token keeps',
+      summary: 'Read a secret from the calling token\'s cubbyhole',
       fields: { path },
       handle: (call, fields) => {
         const data = readValue(call, fields.path);
@@ -55,15 +55,15 @@ export const cubbyhole: Engine = defineEngine<CubbyholeFact>({
     route({
       operation: 'list',
       path: ':path*',
-      summary: 'List what the calling token keeps',
+      summary: 'List the secrets in the calling token\'s cubbyhole',
       fields: { path },
       handle: async (call, fields) => ({ reply: { data: { keys: await listValues(call, fields.path) } } }),
     }),
     route({
       operation: 'write',
       path: ':path*',
-      summary: 'Keep a value for as long as the calling token lives',
-      fields: { path, value: bodyField({ description: 'What to keep' }) },
+      summary: 'Store a secret for the lifetime of the calling token',
+      fields: { path, value: bodyField({ description: 'Secret data' }) },
       exists: (call, fields) => readValue(call, fields.path) !== undefined,
       handle: (call, fields) => {
         if (fields.path === '') throw new LockstepError('invalid-input', 'path must not be empty');
@@ -75,7 +75,7 @@ export const cubbyhole: Engine = defineEngine<CubbyholeFact>({
     route({
       operation: 'delete',
       path: ':path*',
-      summary: 'Drop a value',
+      summary: 'Delete a secret from the calling token\'s cubbyhole',
       fields: { path },
       handle: (call, fields) => ({
         facts: [{ type: 'valueDeleted', tokenId: ownerOf(call), path: fields.path }],

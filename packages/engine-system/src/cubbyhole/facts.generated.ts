@@ -2,10 +2,10 @@
 import * as wire from '@lockstep/contract/wire';
 
 export interface ValueStored {
-  /** A keyed hash. */
+  /** Keyed hash of the owning token. */
   readonly tokenId: string;
   readonly path: string;
-  /** JSON. */
+  /** JSON-encoded value. */
   readonly value: Uint8Array;
 }
 export const valueStoredCodec: wire.MessageCodec<ValueStored> = wire.message({
@@ -23,7 +23,7 @@ export const valueDeletedCodec: wire.MessageCodec<ValueDeleted> = wire.message({
   path: wire.text(2),
 });
 
-/** Of tokens that have ended. */
+/** Deletes the cubbyhole entries of expired or revoked tokens. */
 export interface CubbyholesCleared {
   readonly keys: readonly string[];
 }

@@ -1,7 +1,7 @@
-/** What a token keeps. */
+/** Returns the key prefix of a token's cubbyhole. */
 export function cubbyholePrefix(tokenId: string): string {
   return `${tokenId}/`;
 }
 
-/** Where the answer lies that a wrapping token stands for. */
+/** Path of the wrapped response in a wrapping token's cubbyhole. */
 export const wrappedPath = 'response';

@@ -5,12 +5,12 @@ import * as wire from '@lockstep/contract/wire';
 export interface OldVault {
   /** `https://host:port`. */
   readonly address: string;
-  /** PEM; empty for the system's authorities. */
+  /** PEM CA certificates. Empty to use the system trust store. */
   readonly ca: string;
   /** Sent on behalf of clients that logged in to this cluster. If empty, they have no access to the old server. */
   readonly token: string;
   readonly timeoutSeconds: number;
-  /** Tokens that it issued are honoured here. */
+  /** Whether this cluster accepts tokens issued by the source Vault. */
   readonly isTrusted: boolean;
 }
 export const oldVaultCodec: wire.MessageCodec<OldVault> = wire.message({
@@ -27,11 +27,11 @@ export const oldVaultRemovedCodec: wire.MessageCodec<OldVaultRemoved> = wire.mes
 });
 
 export interface ForwardedMount {
-  /** With a slash at the end. */
+  /** Mount path with a trailing slash. */
   readonly path: string;
-  /** Writes wait, since the mount is on its way. */
+  /** Whether writes are paused while the mount is migrated. */
   readonly isHeld: boolean;
-  /** The old Vault goes on by itself then; 0 where nothing ends it. */
+  /** Time at which forwarding of writes resumes automatically, or 0 for no deadline. */
   readonly heldUntilMs: number;
 }
 export const forwardedMountCodec: wire.MessageCodec<ForwardedMount> = wire.message({
@@ -60,7 +60,7 @@ export const journalStartedCodec: wire.MessageCodec<JournalStarted> = wire.messa
 /** The old Vault has responded to a forwarded write to `path`, which is relative to the mount. */
 export interface WriteJournaled {
   readonly mount: string;
-  /** Relative to the mount. */
+  /** Path relative to the mount. */
   readonly path: string;
 }
 export const writeJournaledCodec: wire.MessageCodec<WriteJournaled> = wire.message({
@@ -102,7 +102,7 @@ export const storedMountsCodec: wire.MessageCodec<StoredMounts> = wire.message({
 
 export interface StoredJournal {
   readonly id: string;
-  /** Writes that were noted since it started. */
+  /** Number of writes in the journal. */
   readonly count: number;
 }
 export const storedJournalCodec: wire.MessageCodec<StoredJournal> = wire.message({

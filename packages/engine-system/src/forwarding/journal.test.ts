@@ -2,7 +2,7 @@ import type { WritableState } from '@lockstep/contract/state';
 import { expect, test } from 'vitest';
 import { appendToJournal, endJournal, journalSlots, startJournal, writtenAfter } from './journal.ts';
 
-test('a reader that falls behind the ring gets no partial list, and an ended journal leaves nothing', () => {
+test('returns no partial list after an overflow, and deletes all keys when the journal ends', () => {
   const values = new Map<string, Uint8Array>();
   const state: WritableState = {
     get: (key) => values.get(key),

@@ -1,14 +1,16 @@
 import type { ReadableState, WritableState } from '@lockstep/contract/state';
 import { type StoredJournal, storedJournalCodec } from './facts.generated.ts';
 
-// While a mount is switched, its journal lists the paths that clients wrote at the old Vault through this cluster.
+// During a mount's cutover from Vault, its journal lists the paths of the writes that this cluster forwarded.
 
-/** The journal is a ring of this many paths. Its reader polls several times a second. Apply depends on the number: never change it. */
+/**
+ * Capacity of the journal's ring buffer, which is polled several times a second. Never change it: apply depends on it.
+ */
 export const journalSlots = 4_096;
 
 type Readable = Pick<ReadableState, 'get'>;
 
-/** Changes with every write that is noted. */
+/** Returns the key of a mount's journal header, whose value changes with every recorded write. */
 export function journalKey(mount: string): string {
   return `journal/${mount}`;
 }
@@ -17,13 +19,16 @@ function slotKey(mount: string, position: number): string {
   return `written/${position % journalSlots}/${mount}`;
 }
 
-/** Undefined if the mount has no journal. */
+/** Returns a mount's journal header, or undefined if it has no journal. */
 export function readJournal(state: Readable, mount: string): StoredJournal | undefined {
   const stored = state.get(journalKey(mount));
   return stored === undefined ? undefined : storedJournalCodec.decode(stored);
 }
 
-/** The distinct paths after the first `count` writes. Undefined if the ring no longer has all of them. */
+/**
+ * Returns the distinct paths written after the first `count` writes, or undefined if the ring buffer no longer has all
+ * of them.
+ */
 export function writtenAfter(state: Readable, mount: string, count: number): readonly string[] | undefined {
   const length = (readJournal(state, mount)?.count ?? -1) - count;
   if (length < 0 || length > journalSlots) return undefined;

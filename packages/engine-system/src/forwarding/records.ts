@@ -1,16 +1,19 @@
 import { memoise, type ReadableState } from '@lockstep/contract/state';
 import { type ForwardedMount, type OldVault, oldVaultCodec, storedMountsCodec } from './facts.generated.ts';
 
-/** Both are looked at with every request, and parsed once for each change. */
+/**
+ * Key of the old Vault's connection settings. Like the mount list, they are read on every request and parsed once per
+ * change.
+ */
 export const oldVaultKey = 'old-vault';
 export const forwardedKey = 'mounts';
 
-/** Falls due when the writes to a mount have waited long enough. Nothing stands there. */
+/** Returns the timer key that ends the pause of a mount's writes. No value is stored at this key. */
 export function holdEndsKey(path: string): string {
   return `hold/${path}`;
 }
 
-/** Undefined for a key of something else. */
+/** Returns the mount path in a key from `writeHoldExpiryKey`, or undefined for any other key. */
 export function heldPathOf(dueKey: string): string | undefined {
   return dueKey.startsWith('hold/') ? dueKey.slice('hold/'.length) : undefined;
 }
@@ -21,7 +24,7 @@ const none: readonly never[] = [];
 const parseVault = memoise((bytes) => oldVaultCodec.decode(bytes));
 const parseMounts = memoise((bytes) => storedMountsCodec.decode(bytes).mounts);
 
-/** Undefined where nothing is moved in. */
+/** Returns the old Vault's connection settings, or undefined if no migration is configured. */
 export function readOldVault(state: Readable): OldVault | undefined {
   const stored = state.get(oldVaultKey);
   return stored === undefined ? undefined : parseVault(stored);
@@ -32,7 +35,7 @@ export function readForwarded(state: Readable): readonly ForwardedMount[] {
   return stored === undefined ? none : parseMounts(stored);
 }
 
-/** `mount` ends with a slash. */
+/** Reports whether a mount is forwarded to the old Vault. `mount` must end with a slash. */
 export function isForwarded(state: Readable, mount: string): boolean {
   return readForwarded(state).some(({ path }) => path === mount);
 }

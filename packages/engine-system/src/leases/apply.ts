@@ -5,7 +5,7 @@ import { emptyValue, type WritableState } from '@lockstep/contract/state';
 import { type Lease, leaseCodec, type LeaseFact } from './facts.generated.ts';
 import { countKey, heldPrefix, leaseKey, totalKey } from './keys.ts';
 
-/** Returns, for a lease that is made, what a repeat of the request needs to take it back. */
+/** Applies a lease fact. For a new lease it returns the id, so that an idempotent retry can revoke that lease. */
 export function apply(state: WritableState, fact: LeaseFact, at: AppliedAt): JsonObject | undefined {
   switch (fact.type) {
     case 'leaseCreated':

@@ -1,21 +1,21 @@
-/** Layout of the leases' mount. */
+/** Key prefix of lease records. */
 
 export const leasePrefix = 'lease/';
 
-/** The lease's record, which falls due when the lease ends. */
+/** Returns the key of a lease's record, which is also the timer key for its expiry. */
 export function leaseKey(id: string): string {
   return `${leasePrefix}${id}`;
 }
 
-/** Leases of a token; empty value. */
+/** Returns the prefix of the index of a token's leases. Index entries have empty values. */
 export function heldPrefix(tokenId: string): string {
   return `token/${tokenId}/`;
 }
 
-/** A counter of the leases that a mount gave out and that are not taken back yet. */
+/** Returns the key of the counter of a mount's unrevoked leases. */
 export function countKey(mount: string): string {
   return `count/${mount}`;
 }
 
-/** A counter of all of them. */
+/** Key of the counter of unrevoked leases across all mounts. */
 export const totalKey = 'total';

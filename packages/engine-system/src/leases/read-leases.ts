@@ -3,13 +3,13 @@ import type { ReadableState } from '@lockstep/contract/state';
 import { type Lease, leaseCodec } from './facts.generated.ts';
 import { countKey, heldPrefix, leaseKey, leasePrefix, totalKey } from './keys.ts';
 
-/** The lease, also one that is over or being taken back; undefined once it was. */
+/** Returns a lease, even if it has expired or is being revoked. Returns undefined once revocation is complete. */
 export function readLease(state: Pick<ReadableState, 'get'>, id: string): Lease | undefined {
   const stored = state.get(leaseKey(id));
   return stored === undefined ? undefined : leaseCodec.decode(stored);
 }
 
-/** Ids that begin with `prefix`, in byte order, after `after`. */
+/** Lists up to `limit` lease ids with `prefix` in byte order, starting after the id `after`. */
 export async function leaseIds(
   state: Pick<ReadableState, 'keys'>,
   { prefix, after = '', limit }: { readonly prefix: string; readonly after?: string; readonly limit: number },
@@ -19,7 +19,7 @@ export async function leaseIds(
   return keys.map((key) => key.slice(leasePrefix.length));
 }
 
-/** Ids of the leases that end with a token. */
+/** Lists the ids of up to `limit` leases that a token owns. */
 export async function leasesOfToken(
   state: Pick<ReadableState, 'keys'>,
   tokenId: string,
@@ -29,7 +29,7 @@ export async function leasesOfToken(
   return (await state.keys({ prefix, limit })).map((key) => key.slice(prefix.length));
 }
 
-/** How many leases there are, of one mount or of all. */
+/** Returns the number of leases of a mount, or of all mounts if `mount` is omitted. */
 export function countLeases(state: Pick<ReadableState, 'get'>, mount?: string): number {
   return readCounter(state.get(mount === undefined ? totalKey : countKey(mount)));
 }

@@ -11,12 +11,12 @@ export const quotaConfigRoutes: readonly Route<SystemFact>[] = [
   route({
     operation: 'read',
     path: 'quotas/config',
-    summary: 'Which paths no rate limit counts',
+    summary: 'Read the quota configuration',
     fields: {},
     handle: ({ state }) => ({
       reply: {
         data: {
-          // Each refusal has its line in the audit, whatever is asked for.
+          // Rate-limited requests are always audited, regardless of this setting.
           enable_rate_limit_audit_logging: true,
           enable_rate_limit_response_headers: false,
           rate_limit_exempt_paths: readExemptPaths(state),
@@ -27,15 +27,15 @@ export const quotaConfigRoutes: readonly Route<SystemFact>[] = [
   route({
     operation: 'write',
     path: 'quotas/config',
-    summary: 'Say which paths no rate limit counts',
+    summary: 'Set the paths that are exempt from rate limits',
     fields: {
-      rate_limit_exempt_paths: listField({ description: 'Each with all that begins so', max: exemptPathsMax }),
-      enable_rate_limit_audit_logging: booleanField({ description: 'It always is', default: true }),
-      enable_rate_limit_response_headers: booleanField({ description: 'Not offered', default: false }),
+      rate_limit_exempt_paths: listField({ description: 'Path prefixes that are exempt from rate limits', max: exemptPathsMax }),
+      enable_rate_limit_audit_logging: booleanField({ description: 'Ignored: rate-limited requests are always audited', default: true }),
+      enable_rate_limit_response_headers: booleanField({ description: 'Not supported', default: false }),
     },
     handle: ({ state }, fields) => {
       if (fields.enable_rate_limit_response_headers)
-        throw fieldError('enable_rate_limit_response_headers', 'is not offered');
+        throw fieldError('enable_rate_limit_response_headers', 'is not supported');
       const exemptPaths = fields.rate_limit_exempt_paths ?? readExemptPaths(state);
       return { facts: [{ type: 'quotasConfigured', exemptPaths }], reply: {} };
     },

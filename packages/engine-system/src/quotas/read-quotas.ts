@@ -10,7 +10,7 @@ export function readQuotas(state: Pick<ReadableState, 'get'>): readonly Quota[] 
   return stored === undefined ? [] : parse(stored).quotas;
 }
 
-/** OpenBao's: what opens and repairs a cluster is never refused for being asked often. */
+/** OpenBao's default exemptions, so that rate limits never block unsealing, recovery or health checks. */
 export const usuallyExempt: readonly string[] = [
   'sys/generate-recovery-token/attempt',
   'sys/generate-recovery-token/update',
@@ -29,8 +29,8 @@ export function readExemptPaths(state: Pick<ReadableState, 'get'>): readonly str
 }
 
 /**
- * The quota of a kind that says the most of a request: one for its role, then the one with the longest path. Undefined where none is
- * about it. `role` is asked only where a quota is for one.
+ * Returns the most specific quota of a kind that matches a request, if any. A role-based quota takes precedence, then
+ * the longest path. `role` is called only if a role-based quota matches the path.
  */
 export function quotaFor(
   state: Pick<ReadableState, 'get'>,
@@ -39,7 +39,7 @@ export function quotaFor(
   const fits = (one: Quota): boolean =>
     one.kind === kind &&
     (one.path.endsWith('*') ? path.startsWith(one.path.slice(0, -1)) : one.path === path || isBelow(path, one.path)) &&
-    // Logins find their role whatever the case of its name.
+    // Logins look up roles case-insensitively.
     (one.role === '' || one.role.toLowerCase() === role().toLowerCase());
   const says = (one: Quota): number => one.path.length + (one.role === '' ? 0 : mountPathLengthMax);
   return readQuotas(state)
@@ -47,7 +47,7 @@ export function quotaFor(
     .reduce<Quota | undefined>((most, one) => (most === undefined || says(one) > says(most) ? one : most), undefined);
 }
 
-/** `''` is everything, `secret/` the mount. */
+/** Reports whether `path` is under a prefix such as `secret/`. The empty prefix matches every path. */
 function isBelow(path: string, above: string): boolean {
   return above === '' || (above.endsWith('/') && `${path}/`.startsWith(above));
 }

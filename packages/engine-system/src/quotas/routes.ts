@@ -12,14 +12,14 @@ import { readQuotas } from './read-quotas.ts';
 const route = routesOf<SystemFact>();
 const name = textField({ description: 'Name of the quota', required: true, max: 128 });
 const path = textField({
-  description: 'What it is about: nothing for all, a mount (secret/), or paths that begin so (secret/app/*)',
+  description: 'Scope of the quota: empty for global, a mount (secret/), or a path prefix (secret/app/*)',
   default: '',
   max: mountPathLengthMax,
 });
 
-/** Requests for each interval: a number that may have a fraction. */
+/** The `rate` field: requests per interval, which may be fractional. */
 const rate: FieldSpec<number> = {
-  ...textField({ description: 'Requests of one address in each interval', default: '' }),
+  ...textField({ description: 'Maximum requests per client address and interval', default: '' }),
   initial: 0,
   parse: (field, raw) => {
     const value = Number(raw);
@@ -36,20 +36,20 @@ export const quotaRoutes: readonly Route<SystemFact>[] = [
   route({
     operation: 'write',
     path: 'quotas/rate-limit/:name',
-    summary: 'Bound the requests that one address may make to each node',
+    summary: 'Create or update a rate limit, which applies per client address and node',
     fields: {
       name,
       path,
       rate,
-      interval: durationField({ description: 'How long an interval is', default: 1 }),
-      block_interval: durationField({ description: 'How long to refuse who went past it', default: 0 }),
+      interval: durationField({ description: 'Length of the rate limit interval', default: 1 }),
+      block_interval: durationField({ description: 'Time to block a client that exceeds the limit', default: 0 }),
       role: textField({
-        description: 'Only logins by this role of a mount for logins, which path names',
+        description: 'Apply the quota only to logins with this role; path must be an auth mount',
         default: '',
         max: 256,
       }),
-      type: textField({ description: 'As the path says', default: 'rate-limit', oneOf: ['rate-limit'] }),
-      inheritable: booleanField({ description: 'As OpenBao has it: there is one namespace', default: true }),
+      type: textField({ description: 'Quota type; must be rate-limit', default: 'rate-limit', oneOf: ['rate-limit'] }),
+      inheritable: booleanField({ description: 'Accepted for OpenBao compatibility; there is only one namespace', default: true }),
     },
     handle: (call, fields) => {
       if (fields.rate === 0) throw new LockstepError('invalid-input', "'rate' is invalid: it must be above 0");
@@ -71,15 +71,15 @@ export const quotaRoutes: readonly Route<SystemFact>[] = [
   route({
     operation: 'write',
     path: 'quotas/lease-count/:name',
-    summary: 'Bound the leases that there may be, in all or of one mount',
+    summary: 'Create or update a global or per-mount lease count quota',
     fields: {
       name,
       path,
-      max_leases: integerField({ description: 'At most so many', required: true, min: 1 }),
+      max_leases: integerField({ description: 'Maximum number of leases', required: true, min: 1 }),
     },
     handle: (call, fields) => {
       if (fields.path !== '' && !readMountTable(call.state).byPath.has(fields.path))
-        throw fieldError('path', 'must be a mount, such as database/, or nothing for all');
+        throw fieldError('path', 'must be a mount, such as database/, or empty for a global quota');
       return store(call, {
         kind: 'lease-count',
         name: fields.name,
@@ -94,7 +94,7 @@ export const quotaRoutes: readonly Route<SystemFact>[] = [
   }),
 ];
 
-/** What every cluster has, whatever is mounted. */
+/** Paths of the built-in mounts, which are not in the mount table. */
 const fixedPaths = ['sys/', 'identity/', 'cubbyhole/', 'auth/token/'];
 
 function requireMount({ state }: Call, given: string): void {
@@ -103,7 +103,7 @@ function requireMount({ state }: Call, given: string): void {
     throw new LockstepError('invalid-input', `invalid mount path "${given}"`);
 }
 
-/** Kinds of logins that name a role. */
+/** Auth methods whose logins use a role. */
 const kindsWithRoles = ['approle', 'cert', 'jwt', 'kubernetes', 'oidc'];
 
 function requireRoles({ state }: Call, given: string): void {
@@ -122,7 +122,7 @@ function store(
   quota: Quota,
 ): { facts: readonly SystemFact[]; expects: ReturnType<typeof unchanged>[]; reply: object } {
   const others = readQuotas(call.state).filter((one) => one.kind !== quota.kind || one.name !== quota.name);
-  if (others.length >= quotasMax) throw new LockstepError('invalid-input', `there are at most ${quotasMax} quotas`);
+  if (others.length >= quotasMax) throw new LockstepError('invalid-input', `a cluster can have at most ${quotasMax} quotas`);
   const same = others.find(({ kind, path, role }) => kind === quota.kind && path === quota.path && role === quota.role);
   if (same !== undefined)
     throw new LockstepError('invalid-input', `quota rule with similar properties exists under the name "${same.name}"`);
@@ -148,7 +148,7 @@ function routesFor(kind: 'rate-limit' | 'lease-count'): readonly Route<SystemFac
     route({
       operation: 'read',
       path: `quotas/${kind}/:name`,
-      summary: 'Show a quota',
+      summary: 'Read a quota',
       fields: { name },
       handle: (call, fields) => {
         const found = find(call, fields.name);
@@ -159,7 +159,7 @@ function routesFor(kind: 'rate-limit' | 'lease-count'): readonly Route<SystemFac
     route({
       operation: 'delete',
       path: `quotas/${kind}/:name`,
-      summary: 'Remove a quota',
+      summary: 'Delete a quota',
       fields: { name },
       handle: (call, fields) => ({
         facts: find(call, fields.name) === undefined ? [] : [{ type: 'quotaRemoved', kind, name: fields.name }],

@@ -1,5 +1,6 @@
-/** Characters of a password, as in Vault: shorter can be guessed, and some databases take no longer ones. */
+/** Minimum password length, as in Vault. Shorter passwords are trivial to guess. */
 export const passwordLengthMin = 4;
+/** Maximum password length, as in Vault. Some databases reject longer passwords. */
 export const passwordLengthMax = 100;
-/** Characters of one charset. */
+/** Maximum number of characters in a charset. */
 export const charsetLengthMax = 1_000;

@@ -15,21 +15,21 @@ test.each([
   ['length = 20\nrule "charset" { charset = "a\\u0007" }', /printable/],
   ['length = 5\nrule "charset" { charset = "abc" min-chars = 6 }', /at least 6 characters but 5 is specified/],
   ['length = 5\nrule "nope" { charset = "abc" }', /unrecognized rule type "nope"/],
-  [`length = 5\nwidth = 3\n${letters}`, /"width" is no part/],
+  [`length = 5\nwidth = 3\n${letters}`, /unknown key "width"/],
   ['length = 5\nrule "charset" { charset = "abc" max-chars = 3 }', /not "max-chars"/],
   [`length = -1\n${letters}`, /length must be a whole number/],
-  ['length = ', /ends where a value must stand/],
-])('%s is refused', (text, why) => {
+  ['length = ', /expected a value, found end of input/],
+])('rejects %s', (text, why) => {
   expect(() => readPasswordPolicy(text)).toThrow(why);
 });
 
-test('the bounds themselves are allowed, in HCL and in JSON', () => {
+test('accepts the minimum and maximum length, in HCL and JSON', () => {
   expect(readPasswordPolicy(`length = 4\n${letters}`).length).toBe(4);
   const json = '{"length": 100, "rule": [{"charset": {"charset": "abc", "min-chars": 2}}]}';
   expect(readPasswordPolicy(json)).toEqual({ length: 100, charsets: [{ characters: 'abc', minCount: 2 }] });
 });
 
-test('a policy is written, read, listed, drawn by and deleted', async () => {
+test('writes, reads, lists, generates from and deletes a policy', async () => {
   const engine = tryEngine(policyEngine, { random: randomBytes });
   const path = 'policies/password/short';
   await expect(engine.request('list', 'policies/password')).rejects.toMatchObject({ code: 'not-found' });

@@ -3,7 +3,10 @@ import type { PasswordPolicy } from '@lockstep/contract/draw-password';
 import { type Block, type Entry, parseHcl, quoted, refusalAt } from '../hcl.ts';
 import { charsetLengthMax, passwordLengthMax, passwordLengthMin } from './limits.ts';
 
-/** Reads Vault's words for passwords: `length = 24` and blocks `rule "charset" { charset = "abc" min-chars = 1 }`. */
+/**
+ * Parses a password policy in Vault's syntax: `length = 24` and blocks such as `rule "charset" { charset = "abc"
+ * min-chars = 1 }`. Throws `invalid-input` if it is malformed or unsatisfiable.
+ */
 export function readPasswordPolicy(text: string): PasswordPolicy {
   const document = parseHcl(text);
   const refuse = (entry: Entry, rule: string): never => {
@@ -15,7 +18,7 @@ export function readPasswordPolicy(text: string): PasswordPolicy {
     if (entry.key === 'length') length = wholeNumber(entry) ?? refuse(entry, 'length must be a whole number');
     else if (entry.key === 'rule')
       charsets.push(...ruleBlocks(entry).map(([name, block]) => charsetOf(name, block, refuse, entry)));
-    else refuse(entry, `${quoted(entry.key)} is no part of a password policy: it has length and rules`);
+    else refuse(entry, `unknown key ${quoted(entry.key)} in a password policy; expected length or rule`);
   }
   return checked({ length, charsets });
 }
@@ -33,7 +36,9 @@ function checked(policy: PasswordPolicy): PasswordPolicy {
   return policy;
 }
 
-/** `rule "charset" { … }`; in JSON `"rule": [{ "charset": { … } }]`. */
+/**
+ * Returns the rules in an entry, written as `rule "charset" { … }` in HCL or `"rule": [{ "charset": { … } }]` in JSON.
+ */
 function ruleBlocks({ labels, value }: Entry): readonly (readonly [string, Block])[] {
   const [name] = labels;
   if (value.kind === 'block' && name !== undefined) return [[name, value]];
@@ -51,7 +56,7 @@ function charsetOf(
   refuse: (entry: Entry, rule: string) => never,
   at: Entry,
 ): PasswordPolicy['charsets'][number] {
-  if (name !== 'charset') refuse(at, `unrecognized rule type ${quoted(name)}: there is "charset"`);
+  if (name !== 'charset') refuse(at, `unrecognized rule type ${quoted(name)}: only "charset" is supported`);
   let characters = '';
   let minCount = 0;
   for (const entry of block.entries) {
@@ -62,7 +67,7 @@ function charsetOf(
   }
   if (characters === '') refuse(at, 'no charset specified');
   if (characters.length > charsetLengthMax) refuse(at, `a charset has at most ${charsetLengthMax} characters`);
-  if (/\p{C}/u.test(characters)) refuse(at, 'a charset must hold printable characters only');
+  if (/\p{C}/u.test(characters)) refuse(at, 'a charset must contain only printable characters');
   return { characters, minCount };
 }
 

@@ -20,10 +20,10 @@ export const passwordRoutes: readonly Route<PolicyFact>[] = [
   route({ operation: 'read', path: 'policies/password/:name', summary: 'Read a password policy', fields: { name }, handle: (call, fields) => ({ reply: { data: { policy: requireText(call.state, fields.name) } } }) }),
   route({ operation: 'write', path: 'policies/password/:name', summary: 'Create or replace a password policy', fields: { name, policy: textField({ description: 'The policy, in HCL or JSON', default: '', max: policyBytesMax }) }, handle: writePasswordPolicy }),
   route({ operation: 'delete', path: 'policies/password/:name', summary: 'Delete a password policy', fields: { name }, handle: deletePasswordPolicy }),
-  route({ operation: 'read', path: 'policies/password/:name/generate', summary: 'Draw a password by a policy', fields: { name }, handle: (call, fields) => ({ isSecret: true, reply: { data: { password: drawPassword(call.random, passwordPolicy(call.state, fields.name)) } } }) }),
+  route({ operation: 'read', path: 'policies/password/:name/generate', summary: 'Generate a password from a policy', fields: { name }, handle: (call, fields) => ({ isSecret: true, reply: { data: { password: drawPassword(call.random, passwordPolicy(call.state, fields.name)) } } }) }),
 ];
 
-/** What others draw passwords by. Throws `not-found` where there is none. */
+/** Reads and parses a stored password policy. Throws `not-found` if it does not exist. */
 export function passwordPolicy(state: Pick<ReadableState, 'get'>, given: string): PasswordPolicy {
   return readPasswordPolicy(requireText(state, given));
 }

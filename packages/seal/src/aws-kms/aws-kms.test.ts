@@ -24,7 +24,7 @@ const settings: AwsKmsSettings = {
 const sealBy = async (change: Partial<AwsKmsSettings>): Promise<AutoSeal> =>
   envelopeSeal(await awsKms({ ...settings, ...change }), randomBytes);
 
-describe('by AWS as moto has it', () => {
+describe('AWS KMS seal against moto', () => {
   let moto: Moto | undefined;
   beforeAll(async () => {
     const program = findMoto();
@@ -32,7 +32,7 @@ describe('by AWS as moto has it', () => {
   }, 60_000);
   afterAll(async () => await moto?.close());
 
-  test('what one key wraps it unwraps, for the same place only', async (context) => {
+  test('unwraps a wrapped key only if it is unmodified and the location matches', async (context) => {
     if (moto === undefined) return context.skip('moto_server is not installed');
     const seal = await sealBy({ endpoint: moto.endpoint, kmsKeyId: await moto.createKey() });
     const wrapped = await seal.wrap(rootKey, place, signal);
@@ -43,7 +43,7 @@ describe('by AWS as moto has it', () => {
     await expect(seal.unwrap(changed, place, signal)).rejects.toMatchObject({ fault: 'nonsense' });
   });
 
-  test('a node that is configured with a newer key unwraps what the older one wrapped', async (context) => {
+  test('unwraps with the original KMS key after kms_key_id changes', async (context) => {
     if (moto === undefined) return context.skip('moto_server is not installed');
     const { endpoint } = moto;
     const wrapped = await (await sealBy({ endpoint, kmsKeyId: await moto.createKey() })).wrap(rootKey, place, signal);
@@ -58,7 +58,7 @@ describe('by AWS as moto has it', () => {
   });
 });
 
-describe('what AWS answers when it does not do it', () => {
+describe('AWS error classification', () => {
   let server: Server | undefined;
   afterEach(async () => {
     server?.closeAllConnections();
@@ -86,16 +86,16 @@ describe('what AWS answers when it does not do it', () => {
     [200, '{"CiphertextBlob":12,"KeyId":"a"}', 'nonsense'],
     [200, '{"CiphertextBlob":"canary!","KeyId":"a"}', 'nonsense'],
     [200, 'Empty', 'nonsense'],
-  ])('%i %s is: %s', async (status, type, fault) => {
+  ])('classifies %i %s as %s', async (status, type, fault) => {
     const seal = await sealBy({ endpoint: await answering(status, type) });
     const error: unknown = await seal.wrap(rootKey, place, signal).catch((thrown: unknown) => thrown);
     expect(error).toMatchObject({ name: 'SealError', fault });
     expect(String(Object(error).stack)).not.toContain('canary');
   });
 
-  test('nobody answers is: down; and no error tells a secret', async () => {
+  test('reports an unreachable service as down without leaking secrets', async () => {
     const error: unknown = await (await sealBy({})).wrap(rootKey, place, signal).catch((thrown: unknown) => thrown);
-    expect(error).toMatchObject({ fault: 'down', message: expect.stringMatching(/^seal "aws" can not be reached/) });
+    expect(error).toMatchObject({ fault: 'down', message: expect.stringMatching(/^seal "aws" is unavailable/) });
     expect(String(Object(error).stack)).not.toContain('canary');
   });
 });

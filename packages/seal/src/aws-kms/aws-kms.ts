@@ -7,11 +7,14 @@ import { optionalPackage } from '../optional-package.ts';
 
 export const awsKmsKind = 'awskms';
 
-/** As Vault's `seal "awskms"` has them. Without keys of its own, AWS's usual chain is asked: environment, profile, role of the machine or pod. */
+/**
+ * Settings of Vault's `seal "awskms"` block. Without explicit credentials, the default AWS chain applies: environment,
+ * profile, instance or pod role.
+ */
 export interface AwsKmsSettings {
   readonly name: string;
   readonly region: string;
-  /** An id, an ARN, or an alias. */
+  /** KMS key ID, ARN or alias. */
   readonly kmsKeyId: string;
   readonly endpoint: string | undefined;
   readonly accessKey: string | undefined;
@@ -19,7 +22,9 @@ export interface AwsKmsSettings {
   readonly sessionToken: Secret | undefined;
 }
 
-/** Says at AWS, in its own records, what a call was for; and keeps another program's ciphertext from being taken for ours. */
+/**
+ * KMS encryption context. Labels calls in AWS audit logs and prevents decryption of another application's ciphertext.
+ */
 const encryptionContext = { purpose: 'lockstep root key' };
 
 export async function awsKms(settings: AwsKmsSettings): Promise<KeyService> {
@@ -49,9 +54,9 @@ export async function awsKms(settings: AwsKmsSettings): Promise<KeyService> {
         .catch((error) => {
           throw failed(error);
         });
-      // The SDK believes what it is told of types.
+      // The SDK does not validate the types of response fields.
       if (!(ciphertext instanceof Uint8Array) || typeof keyId !== 'string')
-        throw new SealError('nonsense', `seal "${name}" answered without a ciphertext`);
+        throw new SealError('nonsense', `seal "${name}" returned a response without a ciphertext`);
       return { keyId, ciphertext };
     },
     decrypt: async ({ keyId, ciphertext }, abortSignal) => {
@@ -64,7 +69,7 @@ export async function awsKms(settings: AwsKmsSettings): Promise<KeyService> {
         throw failed(error);
       });
       if (!(plain instanceof Uint8Array))
-        throw new SealError('nonsense', `seal "${name}" answered without a plaintext`);
+        throw new SealError('nonsense', `seal "${name}" returned a response without a plaintext`);
       const key = new Secret(Buffer.from(plain));
       plain.fill(0);
       return key;
@@ -77,7 +82,7 @@ function clientConfig(settings: AwsKmsSettings): KMSClientConfig {
   const session = sessionToken === undefined ? {} : { sessionToken: sessionToken.revealText() };
   return {
     region,
-    // Tries are counted and paused by whoever holds the seal.
+    // The caller handles retries and backoff.
     maxAttempts: 1,
     ...(endpoint === undefined ? {} : { endpoint }),
     ...(accessKey === undefined || secretKey === undefined
@@ -104,7 +109,7 @@ function faultOf({ name, $metadata }: KMSServiceException): SealFault {
   return faultOfStatus($metadata.httpStatusCode ?? 500);
 }
 
-/** The SDK's own: no connection, no credentials, or an answer that it can't read. */
+/** Classifies errors raised by the SDK itself: connection failures, missing credentials and unparsable responses. */
 function faultOfOther(error: unknown): SealFault {
   if (error instanceof SyntaxError || error instanceof TypeError) return 'nonsense';
   if (error instanceof Error && error.name === 'CredentialsProviderError') return 'forbidden';

@@ -2,20 +2,20 @@ import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 
-/** An AWS of its own on loopback. */
+/** A local instance of moto, the AWS emulator. */
 export interface Moto {
   readonly endpoint: string;
-  /** Makes a key, and returns its id. */
+  /** Creates a KMS key and returns its ID. */
   readonly createKey: () => Promise<string>;
   readonly ask: (operation: string, body: object) => Promise<{ readonly [name: string]: unknown }>;
   readonly close: () => Promise<void>;
 }
 
-/** `moto` starts in two seconds, on a busy machine in twenty. */
+/** Startup timeout. moto normally starts in 2 seconds but can take 20 on a busy machine. */
 const readyWithinMs = 60_000;
 const askEveryMs = 40;
 
-/** Where `moto_server` is: `.ci/run` installs one for itself. Undefined where there is none. */
+/** Returns the `moto_server` command, or undefined if it is not installed. `.ci/run` installs it. */
 export function findMoto(): string | undefined {
   const program = process.env['MOTO_SERVER'] ?? 'moto_server';
   return spawnSync(program, ['--help'], { stdio: 'ignore' }).status === 0 ? program : undefined;
@@ -68,7 +68,7 @@ async function answers(endpoint: string, server: ChildProcess): Promise<void> {
     }
   }
   server.kill('SIGKILL');
-  throw new Error('moto does not answer');
+  throw new Error('moto did not become ready');
 }
 
 async function freePort(): Promise<number> {

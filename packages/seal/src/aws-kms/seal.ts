@@ -15,7 +15,7 @@ export const awskms: SealKind = defineSeal<AwsKmsSettings>({
   read: (entry) => {
     const [accessKey, secretKey] = [entry.setting('access_key'), entry.setting('secret_key')];
     if ((accessKey === undefined) !== (secretKey === undefined))
-      entry.refuse('access_key', 'and secret_key must be given both, or neither');
+      entry.refuse('access_key', 'and secret_key must be set together');
     return {
       name: entry.name,
       region: entry.setting('region', 'AWS_REGION', 'AWS_DEFAULT_REGION') ?? 'us-east-1',

@@ -27,7 +27,7 @@ async function sealOf(change: { readonly clientSecret?: string; readonly keyName
   );
 }
 
-test('what a key vault wraps it unwraps, also once its key was rotated', async () => {
+test('unwraps keys that were wrapped before and after a key rotation', async () => {
   const seal = await sealOf();
   const wrapped = await seal.wrap(rootKey, context, signal);
   azure.rotateKey();
@@ -44,13 +44,13 @@ test.each([
   [403, 'forbidden'],
   [500, 'down'],
   [504, 'slow'],
-])('%i is: %s', async (status, fault) => {
+])('classifies status %i as %s', async (status, fault) => {
   const seal = await sealOf();
   azure.failWith = status;
   await expect(seal.wrap(rootKey, context, signal)).rejects.toMatchObject({ name: 'SealError', fault });
 });
 
-test('what is no JSON is nonsense, and no error quotes it: the key is in it', async () => {
+test('rejects invalid JSON without quoting it, because it may contain the key', async () => {
   const seal = await sealOf();
   const wrapped = await seal.wrap(rootKey, context, signal);
   azure.isGarbling = true;
@@ -60,12 +60,12 @@ test('what is no JSON is nonsense, and no error quotes it: the key is in it', as
   expect(String(Object(error).message)).not.toContain('value');
 });
 
-test('a wrong secret is refused, and no error tells one', async () => {
+test('reports a wrong client secret as forbidden without leaking it', async () => {
   const seal = await sealOf({ clientSecret: 'canary-of-mine' });
   const error: unknown = await seal.wrap(rootKey, context, signal).catch((thrown: unknown) => thrown);
   expect(error).toMatchObject({
     fault: 'forbidden',
-    message: expect.stringMatching(/^seal "azure" refuses this node/),
+    message: expect.stringMatching(/^seal "azure" denied access/),
   });
   expect(String(Object(error).stack)).not.toContain('canary');
 });

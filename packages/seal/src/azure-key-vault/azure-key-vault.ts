@@ -7,22 +7,27 @@ import { optionalPackage } from '../optional-package.ts';
 
 export const azureKeyVaultKind = 'azurekeyvault';
 
-/** As Vault's `seal "azurekeyvault"` has them. Without a client's secret, Azure's usual chain is asked, managed identities included. */
+/**
+ * Settings of Vault's `seal "azurekeyvault"` block. Without a client secret, the default Azure credential chain
+ * applies, including managed identities.
+ */
 export interface AzureKeyVaultSettings {
   readonly name: string;
-  /** `https://<vault_name>.vault.azure.net`, or where another cloud has it. */
+  /** Key Vault URL: `https://<vault_name>.vault.azure.net` in the public cloud. */
   readonly vaultUrl: string;
   readonly keyName: string;
   readonly tenantId: string | undefined;
   readonly clientId: string | undefined;
   readonly clientSecret: Secret | undefined;
-  /** Where tokens come from, in another cloud than the public one. */
+  /** Token authority, for clouds other than the public one. */
   readonly authorityHost: string | undefined;
-  /** Certificates in PEM that vouch for both, where the system's don't: Azure Stack has its own. */
+  /**
+   * PEM CA certificates for the vault and the token authority, if the system does not trust them (as with Azure Stack).
+   */
   readonly caPem: string | undefined;
 }
 
-/** The strongest that Key Vault wraps keys with. An RSA key is needed, as Vault needs one. */
+/** Key Vault's strongest key wrapping algorithm. Requires an RSA key, as Vault does. */
 const algorithm = 'RSA-OAEP-256';
 
 export async function azureKeyVault(settings: AzureKeyVaultSettings): Promise<KeyService> {
@@ -35,7 +40,7 @@ export async function azureKeyVault(settings: AzureKeyVaultSettings): Promise<Ke
   const options = {
     retryOptions: { maxRetries: 0 },
     ...(caPem === undefined ? {} : { tlsOptions: { ca: caPem } }),
-    // The name in the challenge is that of the cloud, which a vault of one's own need not end with.
+    // The challenge names the cloud's domain, which may not match the host name of a private vault.
     disableChallengeResourceVerification: settings.authorityHost !== undefined,
   };
   const keys = new KeyClient(vaultUrl, credential, options);
@@ -50,9 +55,9 @@ export async function azureKeyVault(settings: AzureKeyVaultSettings): Promise<Ke
     name,
     kind: azureKeyVaultKind,
     encrypt: async (key, abortSignal) => {
-      // With its version, so that what is wrapped now is unwrapped after the key was rotated.
+      // Record the versioned key ID, so that unwrapping still works after the key is rotated.
       const newest = await asked(keys.getKey(keyName, { abortSignal }));
-      if (newest.id === undefined) throw new SealError('nonsense', `seal "${name}" answered without a key's id`);
+      if (newest.id === undefined) throw new SealError('nonsense', `seal "${name}" returned a response without a key ID`);
       const client = new CryptographyClient(newest, credential, options);
       const { result } = await asked(client.wrapKey(algorithm, key.reveal(), { abortSignal }));
       return { keyId: newest.id, ciphertext: result };
@@ -76,7 +81,7 @@ async function credentialOf(settings: AzureKeyVaultSettings): Promise<TokenCrede
   const options = {
     retryOptions: { maxRetries: 0 },
     ...(caPem === undefined ? {} : { tlsOptions: { ca: caPem } }),
-    // Only the public cloud knows the others; an authority of one's own is in nobody's list.
+    // Instance discovery queries the public cloud, which does not know private authorities.
     ...(authorityHost === undefined ? {} : { authorityHost, disableInstanceDiscovery: true }),
   };
   if (tenantId !== undefined && clientId !== undefined && clientSecret !== undefined)
@@ -89,7 +94,7 @@ async function credentialOf(settings: AzureKeyVaultSettings): Promise<TokenCrede
 }
 
 function faultOf(error: unknown): SealFault {
-  // The SDK's error for an answer that it can't read has the status of that answer.
+  // Check for parse errors first, because they also carry the response's status code.
   const isUnread = error instanceof Error && 'code' in error && error.code === 'PARSE_ERROR';
   if (isUnread || error instanceof SyntaxError || error instanceof TypeError) return 'nonsense';
   const status = statusOf(error);
@@ -98,14 +103,14 @@ function faultOf(error: unknown): SealFault {
   return refusals.has(name) ? 'forbidden' : 'down';
 }
 
-/** Of the directory that gives tokens, or of having nothing to ask it with. */
+/** Names of the errors for rejected or missing credentials. */
 const refusals: ReadonlySet<string> = new Set([
   'AuthenticationError',
   'AuthenticationRequiredError',
   'CredentialUnavailableError',
 ]);
 
-/** Of a RestError, or of an AuthenticationError. */
+/** Returns the HTTP status of a RestError or AuthenticationError. */
 function statusOf(error: unknown): number | undefined {
   return error instanceof Error && 'statusCode' in error && typeof error.statusCode === 'number'
     ? error.statusCode

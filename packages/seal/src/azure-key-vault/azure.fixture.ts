@@ -12,7 +12,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { createServer } from 'node:https';
 import { text } from 'node:stream/consumers';
 
-/** For 127.0.0.1, and for tests only: its key is public. */
+/** TLS certificate for 127.0.0.1. For tests only: the private key is published. */
 const certificate = {
   key: `-----BEGIN PRIVATE KEY-----
 MIGHAgEAMBMGByqGSM49AgEGCCqGSM49AwEHBG0wawIBAQQgz/2hwlX1qfaZtNhI
@@ -35,7 +35,7 @@ ic7sL3i5
 `,
 };
 
-/** A key vault, and the directory that gives tokens for it. Both do what Azure's do, with a real key; what is not as it must be is refused. */
+/** A fake Azure Key Vault and token endpoint. Validates requests and wraps with a real RSA key. */
 export interface AzureOfTests {
   readonly settings: {
     readonly vaultUrl: string;
@@ -46,15 +46,15 @@ export interface AzureOfTests {
     readonly authorityHost: string;
     readonly caPem: string;
   };
-  /** What was asked, in order: `POST /keys/unseal/<version>/wrapkey`. */
+  /** Key Vault requests received, in order, such as `POST /keys/unseal/<version>/wrapkey`. */
   readonly asked: readonly string[];
-  /** Answers every call for a key with this status from now on; undefined: as it should. */
+  /** If set, every key request fails with this HTTP status. */
   failWith: number | undefined;
-  /** What it says of a key is no whole JSON from now on. */
+  /** If true, wrap and unwrap responses contain truncated JSON. */
   isGarbling: boolean;
-  /** Each call for a key waits for it before it is answered. */
+  /** Key requests wait for this promise before they get a response. */
   answersAfter: Promise<unknown>;
-  /** The key gets a new version; the older one still unwraps. */
+  /** Adds a key version. Older versions can still unwrap. */
   readonly rotateKey: () => void;
   readonly close: () => Promise<void>;
 }
@@ -108,7 +108,7 @@ export async function startAzure(): Promise<AzureOfTests> {
     asked.push(`${request.method} ${pathname}`);
     if (request.headers.authorization !== `Bearer ${token}`) return challenge(origin);
     await azure.answersAfter;
-    if (azure.failWith !== undefined) return refusal(azure.failWith, 'Failed', 'as it was told');
+    if (azure.failWith !== undefined) return refusal(azure.failWith, 'Failed', 'injected failure');
     const said = vault({ pathname, body, origin, versions });
     return azure.isGarbling && pathname.endsWith('wrapkey') ? { ...said, isCut: true } : said;
   };
@@ -119,7 +119,7 @@ function refusal(status: number, code: string, message: string): Answer {
   return { status, body: { error: { code, message } } };
 }
 
-/** The first request comes without a token, to learn where to get one. */
+/** Builds the 401 challenge that directs an unauthenticated client to the token endpoint. */
 function challenge(origin: string): Answer {
   const header = `Bearer authorization="${origin}/${tenantId}", resource="https://vault.azure.net"`;
   return { ...refusal(401, 'Unauthorized', 'a token is needed'), headers: { 'WWW-Authenticate': header } };
@@ -131,7 +131,7 @@ interface Asked {
   readonly origin: string;
 }
 
-/** Gives the token for the right client's secret. */
+/** Serves OpenID discovery and issues a token for valid client credentials. */
 function directory({ pathname, body, origin, token }: Asked & { readonly token: string }): Answer {
   const tenant = `${origin}/${tenantId}`;
   if (pathname.endsWith('/.well-known/openid-configuration')) {
@@ -154,7 +154,7 @@ function directory({ pathname, body, origin, token }: Asked & { readonly token: 
     : { status: 401, body: { error: 'invalid_client', error_description: 'AADSTS7000215: Invalid client secret' } };
 }
 
-/** `/keys/<name>/<version>`, and `/wrapkey` or `/unwrapkey` after it. */
+/** Serves `/keys/<name>/<version>` and its `/wrapkey` and `/unwrapkey` operations. */
 function vault(of: Asked & { readonly versions: ReadonlyMap<string, KeyObject> }): Answer {
   const [, , name, asked = '', operation] = of.pathname.split('/');
   const version = asked === '' ? ([...of.versions.keys()].at(-1) ?? '') : asked;
@@ -173,7 +173,7 @@ function vault(of: Asked & { readonly versions: ReadonlyMap<string, KeyObject> }
     const result = operation === 'wrapkey' ? publicEncrypt(padding, given) : privateDecrypt(padding, given);
     return { status: 200, body: { kid, value: result.toString('base64url') } };
   } catch {
-    return refusal(400, 'BadParameter', 'it does not unwrap');
+    return refusal(400, 'BadParameter', 'unwrap failed');
   }
 }
 

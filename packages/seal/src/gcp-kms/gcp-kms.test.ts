@@ -8,7 +8,7 @@ import { envelopeSeal } from '../envelope-seal.ts';
 import { gcpKms } from './gcp-kms.ts';
 import { type GcpAccount, readGcpCredentials } from './gcp-tokens.ts';
 
-// A server that does what Google's do: it checks who asks by the signature, and encrypts by a key that it keeps.
+// A fake Google Cloud KMS that verifies the caller's JWT signature and encrypts with a local key.
 const { privateKey, publicKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
 const own = 'projects/p/locations/europe/keyRings/ring/cryptoKeys/unseal';
 const kept = generateKeyPairSync('rsa', { modulusLength: 2048 });
@@ -75,7 +75,7 @@ function keyFile(email = 'seal@p.example'): string {
   });
 }
 
-test('a service account proves who it is, and wraps and unwraps', async () => {
+test('wraps and unwraps with service account and metadata server credentials', async () => {
   const seal = sealOf(readGcpCredentials(keyFile()));
   const wrapped = await seal.wrap(rootKey, place, signal);
   expect((await seal.unwrap(wrapped, place, signal)).equals(rootKey)).toBe(true);
@@ -83,8 +83,8 @@ test('a service account proves who it is, and wraps and unwraps', async () => {
   expect((await machine.unwrap(wrapped, place, signal)).equals(rootKey)).toBe(true);
 });
 
-test('another account, and a key that does not exist, are refused without a word of a secret', async () => {
-  const stranger = sealOf(readGcpCredentials(keyFile('stranger@p.example')));
+test('rejects an unknown account or key without leaking secrets', async () => {
+  const stranger = sealOf(readGcpCredentials(keyFile('unknown@p.example')));
   await expect(stranger.wrap(rootKey, place, signal)).rejects.toMatchObject({ fault: 'forbidden' });
   const error: unknown = await sealOf(readGcpCredentials(keyFile()), 'none')
     .wrap(rootKey, place, signal)
@@ -93,7 +93,7 @@ test('another account, and a key that does not exist, are refused without a word
   expect(String(Object(error).stack)).not.toContain('canary');
 });
 
-test('credentials of another kind are refused', () => {
+test('rejects credentials that are not a service account key', () => {
   for (const wrong of ['', '{}', JSON.stringify({ type: 'authorized_user' })])
     expect(() => readGcpCredentials(wrong)).toThrow(/JSON key of a service account/);
 });

@@ -4,7 +4,7 @@ import { askJson, textIn } from '../ask-json.ts';
 import type { KeyService } from '../envelope-seal.ts';
 import { type GcpAccount, GcpTokens } from './gcp-tokens.ts';
 
-/** As Vault's `seal "gcpckms"` has them. Without credentials the machine's own account is asked for. */
+/** Settings of Vault's `seal "gcpckms"` block. Without credentials, the instance's service account is used. */
 export interface GcpKmsSettings {
   readonly name: string;
   readonly project: string;
@@ -16,7 +16,7 @@ export interface GcpKmsSettings {
 }
 
 export interface GcpKmsClock {
-  /** Milliseconds since 1970. */
+  /** Returns the time in milliseconds since the Unix epoch. */
   readonly wallMs: () => number;
 }
 
@@ -38,12 +38,12 @@ export function gcpKms(settings: GcpKmsSettings, { wallMs }: GcpKmsClock): KeySe
     encrypt: async (key, signal) => {
       const body = { plaintext: key.reveal().toString('base64') };
       const answer = await ask({ key: own, operation: 'encrypt' }, body, signal);
-      // It decrypts by the key, and finds the version by itself.
+      // The key name is sufficient, because Cloud KMS determines the version during decryption.
       return { keyId: own, ciphertext: Buffer.from(textIn(answer, 'ciphertext', name), 'base64') };
     },
     decrypt: async ({ keyId, ciphertext }, signal) => {
       if (!keyId.startsWith('projects/'))
-        throw new SealError('nonsense', `seal "${name}" has a root key of another service`);
+        throw new SealError('nonsense', `seal "${name}" has a root key that another service wrapped`);
       const body = { ciphertext: Buffer.from(ciphertext).toString('base64') };
       const answer = await ask({ key: keyId, operation: 'decrypt' }, body, signal);
       return new Secret(Buffer.from(textIn(answer, 'plaintext', name), 'base64'));

@@ -7,12 +7,12 @@ import { askJson, textIn } from '../ask-json.ts';
 import { tokenReserveMs } from '../limits.ts';
 import { optionalPackage } from '../optional-package.ts';
 
-/** Who asks at Google: a service account with a key of its own, or the account that the machine or pod runs under. */
+/** Google Cloud credentials: a service account key, or the account attached to the instance or pod. */
 export type GcpAccount =
   | { readonly kind: 'key'; readonly email: string; readonly privateKeyPem: Secret; readonly tokenUri: string }
   | { readonly kind: 'machine'; readonly metadataHost: string };
 
-/** Reads a service account's key file. Refuses other kinds of credentials, by `invalid-input`. */
+/** Parses a service account key file. Throws `invalid-input` for other credential types. */
 export function readGcpCredentials(text: string): GcpAccount {
   const refuse = (): never => {
     throw new LockstepError('invalid-input', "Google's credentials must be the JSON key of a service account");
@@ -29,7 +29,7 @@ export function readGcpCredentials(text: string): GcpAccount {
   return { kind: 'key', email, privateKeyPem: Secret.fromText(key), tokenUri: uri };
 }
 
-/** Draws tokens for Google's services, and keeps one for as long as it holds. */
+/** Fetches Google Cloud access tokens and caches each until shortly before it expires. */
 export class GcpTokens {
   readonly #name: string;
   readonly #account: GcpAccount;

@@ -12,7 +12,7 @@ const setId = Buffer.alloc(16, 5);
 const byte = fc.integer({ min: 0, max: 255 });
 
 describe('GF(2^8)', () => {
-  // FIPS 197, 4.2 and 4.2.1; the S-box's example in 5.1.1.
+  // Test vectors from FIPS 197, sections 4.2, 4.2.1 and 5.1.1.
   it.each([
     [0x57, 0x83, 0xc1],
     [0x57, 0x02, 0xae],
@@ -26,7 +26,7 @@ describe('GF(2^8)', () => {
     expect(multiply(b, a)).toBe(product);
   });
 
-  it('is a field: each number but 0 has one inverse, and multiplying distributes over adding', () => {
+  it('has a unique inverse for each nonzero element and satisfies distributivity', () => {
     const inverses = Array.from({ length: 255 }, (_, at) => inverse(at + 1));
     expect(new Set(inverses).size).toBe(255);
     inverses.forEach((found, at) => expect(multiply(found, at + 1)).toBe(1));
@@ -35,12 +35,12 @@ describe('GF(2^8)', () => {
   });
 });
 
-describe('shares and those of the library that made them before', () => {
+describe('compatibility with the previously used Shamir library', () => {
   const sizes = fc
     .integer({ min: 2, max: 9 })
     .chain((shares) => fc.record({ shares: fc.constant(shares), threshold: fc.integer({ min: 2, max: shares }) }));
 
-  it('its shares rebuild the key here', async () => {
+  it('combines shares produced by the library', async () => {
     await fc.assert(
       fc.asyncProperty(sizes, async ({ shares, threshold }) => {
         const key = freshKey(random);
@@ -55,7 +55,7 @@ describe('shares and those of the library that made them before', () => {
     );
   });
 
-  it('ours rebuild the key there', async () => {
+  it('produces shares that the library can combine', async () => {
     await fc.assert(
       fc.asyncProperty(sizes, async ({ shares, threshold }) => {
         const key = freshKey(random);

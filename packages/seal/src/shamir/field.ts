@@ -1,6 +1,5 @@
-// Bytes as the numbers of GF(2^8) with the polynomial x^8+x^4+x^3+x+1, as Vault's shares have it. Every operation takes the same steps
-// whatever the numbers are: no branch and no table is chosen by a secret, so that neither time nor the cache tells of it (CVE-2023-25000).
-// Addition and subtraction are both `^`.
+// Arithmetic in GF(2^8) with the polynomial x^8+x^4+x^3+x+1, as used by Vault's shares. To prevent timing and cache
+// side channels (CVE-2023-25000), no branch or table lookup depends on a secret. Addition and subtraction are both XOR.
 
 const polynomial = 0x11b;
 
@@ -14,9 +13,9 @@ export function multiply(a: number, b: number): number {
   return product;
 }
 
-/** The number that gives 1 when multiplied by `a`; 0 for 0, which has none. */
+/** Returns the multiplicative inverse of `a`, or 0 if `a` is 0. */
 export function inverse(a: number): number {
-  // a^254, since a^255 is 1: the product of a^2, a^4, …, a^128.
+  // Since a^255 is 1, the inverse is a^254: the product of a^2, a^4, …, a^128.
   let power = a;
   let product = 1;
   for (let step = 0; step < 7; step++) {
@@ -26,7 +25,7 @@ export function inverse(a: number): number {
   return product;
 }
 
-/** The value at `x` of the polynomial with these coefficients, the constant one first. */
+/** Evaluates a polynomial at `x`. The coefficients start with the constant term. */
 export function valueAt(coefficients: Uint8Array, x: number): number {
   let value = 0;
   for (let at = coefficients.length - 1; at >= 0; at--) value = multiply(value, x) ^ (coefficients[at] ?? 0);
@@ -34,13 +33,13 @@ export function valueAt(coefficients: Uint8Array, x: number): number {
 }
 
 /**
- * What the values at the coordinates `xs` are multiplied by, so that their sum is the value at 0 of the polynomial through them
- * (Lagrange). The coordinates are different, and none is 0.
+ * Returns the Lagrange basis coefficients for interpolating at x = 0. The coordinates `xs` must be distinct and
+ * nonzero.
  */
 export function weightsAtZero(xs: readonly number[]): readonly number[] {
   return xs.map((x, at) =>
     xs.reduce((weight, other, against) => {
-      // Which share it is, is no secret.
+      // This branch is safe, because share indexes are not secret.
       return against === at ? weight : multiply(weight, multiply(other, inverse(x ^ other)));
     }, 1),
   );

@@ -49,7 +49,7 @@ describe('a share', () => {
 });
 
 describe('base64', () => {
-  it('with spare bits set is refused: a share has one spelling', () => {
+  it('rejects a non-canonical encoding with nonzero padding bits', () => {
     const [share] = splitKey({ key: freshKey(random), shares: 1, threshold: 1, setId, random });
     const { base64 } = shareTexts(share!);
     const last = base64.replaceAll('=', '').at(-1)!;
@@ -70,7 +70,7 @@ describe('splitting', () => {
     expect(key.reveal()).toEqual(Buffer.alloc(32, 0x53));
   });
 
-  it('a key of one share of one is that share', () => {
+  it('uses the key itself as the share in a 1-of-1 split', () => {
     const key = freshKey(random);
     const [share] = splitKey({ key, shares: 1, threshold: 1, setId, random });
     expect(share!.reveal().subarray(0, 32)).toEqual(key.reveal());
@@ -78,7 +78,7 @@ describe('splitting', () => {
     expect(rebuilt.equals(key)).toBe(true);
   });
 
-  it('any threshold of the shares rebuild the key, one fewer do not', () => {
+  it('reconstructs the key from any threshold of shares, but not from fewer', () => {
     fc.assert(
       fc.property(fc.integer({ min: 2, max: 12 }), fc.nat(), fc.nat(), (shares, t, shuffle) => {
         const threshold = 2 + (t % (shares - 1));
@@ -94,7 +94,7 @@ describe('splitting', () => {
     );
   });
 
-  it('leaves no copy of the point behind', () => {
+  it('zeroes the input point', () => {
     const point = new Uint8Array(33).fill(3);
     shareOf(point, setId);
     expect(point.every((byte) => byte === 0)).toBe(true);
@@ -102,7 +102,7 @@ describe('splitting', () => {
 });
 
 describe('collecting shares', () => {
-  it('counts them under one nonce, and gives the key at the threshold', () => {
+  it('tracks progress under one nonce and returns the key at the threshold', () => {
     const key = freshKey(random);
     const texts = textsOf({ key, shares: 5, threshold: 3 });
     const collection = new ShareCollection({ threshold: 3, setId }, random);
@@ -118,7 +118,7 @@ describe('collecting shares', () => {
     expect(collection.progress).toEqual({ given: 0, needed: 3, nonce: '' });
   });
 
-  it('refuses two different shares with one coordinate, and keeps what it had', () => {
+  it('rejects conflicting shares with the same coordinate without losing progress', () => {
     const [text] = textsOf({ key: freshKey(random), shares: 2, threshold: 2 });
     const forged = Buffer.from(text!, 'hex').subarray(0, 33);
     forged[0] = (forged[0] ?? 0) ^ 1;
@@ -128,7 +128,7 @@ describe('collecting shares', () => {
     expect(collection.progress.given).toBe(1);
   });
 
-  it('begins anew after a reset', () => {
+  it('starts a new attempt after a reset', () => {
     const texts = textsOf({ key: freshKey(random), shares: 3, threshold: 3 });
     const collection = new ShareCollection({ threshold: 3, setId }, random);
     collection.give(texts[0]!);

@@ -9,18 +9,18 @@ import { parseShare, type Share } from './share.ts';
 export interface ShareProgress {
   readonly given: number;
   readonly needed: number;
-  /** Names this attempt, as Vault's `nonce` does: it changes with every new one. Empty before the first share. */
+  /** Unique ID of this unseal attempt, like Vault's `nonce`. Empty until the first share is submitted. */
   readonly nonce: string;
 }
 
 export type ShareOutcome =
   | ({ readonly kind: 'collecting' } & ShareProgress)
-  /** This very share was given before in this attempt: nothing changed. */
+  /** The same share was already submitted in this attempt and is ignored. */
   | ({ readonly kind: 'repeated' } & ShareProgress)
-  /** Enough shares: the wrapping key, not yet proven to be the right one. The attempt is over and its shares are cleared. */
+  /** The threshold was reached and the shares were wiped. `key` is the reconstructed wrapping key, not yet verified. */
   | { readonly kind: 'complete'; readonly key: Secret };
 
-/** Collects the shares of one attempt to unseal. One attempt at a time; `reset` gives it up. */
+/** Collects key shares for one unseal attempt at a time. */
 export class ShareCollection {
   readonly #shareSet: Pick<WrappedRootKey, 'threshold' | 'setId'>;
   readonly #random: Random;
@@ -36,7 +36,10 @@ export class ShareCollection {
     return { given: this.#shares.size, needed: this.#shareSet.threshold, nonce: this.#nonce };
   }
 
-  /** Refuses with `invalid-input` text that is no share, a share of another set, and two different shares with one coordinate. */
+  /**
+   * Adds a share. Throws `invalid-input` if it is malformed, belongs to another set, or conflicts with a submitted
+   * share.
+   */
   give(text: string): ShareOutcome {
     const share = parseShare(text, this.#shareSet.setId);
     const known = this.#shares.get(share.coordinate);
@@ -60,7 +63,7 @@ export class ShareCollection {
     return { kind: 'complete', key };
   }
 
-  /** Gives the attempt up and clears its shares. */
+  /** Cancels the attempt and wipes its shares. */
   reset(): void {
     for (const share of this.#shares.values()) share.point.wipe();
     this.#shares.clear();

@@ -1,7 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { sharesMax } from '../limits.ts';
 
-/** Vault's rules, with Vault's field names. */
+/** Validates `secret_shares` and `secret_threshold` by Vault's rules. Throws `invalid-input` on a violation. */
 export function checkShareCounts({ shares, threshold }: { readonly shares: number; readonly threshold: number }): void {
   const rule = (holds: boolean, message: string): void => {
     if (!holds) throw new LockstepError('invalid-input', message);

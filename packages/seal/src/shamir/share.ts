@@ -4,24 +4,24 @@ import { Secret } from '@lockstep/contract/secret';
 import { keyBytes } from '../keyring.ts';
 import { shareTextCharsMax } from '../limits.ts';
 
-// share = y(32) | x(1) | check(4)
-// The first 33 bytes are laid out as Vault's shares are. The check is HMAC-SHA256 over them, keyed by the set's public id: it
-// tells a mistyped or foreign share at once, and tells nothing about the key to one who lacks the share.
+// A share consists of y (32 bytes), x (1 byte) and a checksum (4 bytes). The first 33 bytes match Vault's layout. The
+// checksum is their truncated HMAC-SHA256, keyed by the public set ID. It detects a mistyped or foreign share
+// immediately and reveals nothing about the key without the share.
 
 const checkBytes = 4;
 export const shareBytes: number = keyBytes + 1 + checkBytes;
 const hexShape: RegExp = new RegExp(`^[0-9a-fA-F]{${shareBytes * 2}}$`);
-/** 37 bytes leave one over after twelve groups of three: two more characters, and two of padding. */
+/** Base64 pattern for a 37-byte share: 50 characters and optional padding. */
 const base64Shape: RegExp = new RegExp(`^[A-Za-z0-9+/]{${Math.ceil((shareBytes * 4) / 3)}}(==)?$`);
 
 export interface Share {
-  /** 1 to 255, different for each share of a set. */
+  /** The x coordinate, from 1 to 255 and unique within a set. */
   readonly coordinate: number;
-  /** 33 bytes: y and x. */
+  /** The 32 y bytes followed by the x byte. */
   readonly point: Secret;
 }
 
-/** Adds the check. Takes the point's bytes over and clears them. */
+/** Builds a share from a point and its checksum. Zeroes `point`. */
 export function shareOf(point: Uint8Array, setId: Uint8Array): Secret {
   const share = Buffer.allocUnsafeSlow(shareBytes);
   share.set(point);
@@ -30,12 +30,12 @@ export function shareOf(point: Uint8Array, setId: Uint8Array): Secret {
   return new Secret(share);
 }
 
-/** What an operator is shown. Strings can't be wiped: reveal once, in the answer to `init`. */
+/** Formats a share as hex and base64. Strings cannot be wiped, so call this only to build the operator's response. */
 export function shareTexts(share: Secret): { readonly hex: string; readonly base64: string } {
   return { hex: share.reveal().toString('hex'), base64: share.reveal().toString('base64') };
 }
 
-/** Reads a share in hex or base64. Refuses with `invalid-input` what isn't one, or belongs to another set. */
+/** Parses a share in hex or base64. Throws `invalid-input` if it is malformed or belongs to another set. */
 export function parseShare(text: string, setId: Uint8Array): Share {
   const bytes = decodeText(text.length > shareTextCharsMax ? '' : text);
   const pointLength = shareBytes - checkBytes;
@@ -44,7 +44,7 @@ export function parseShare(text: string, setId: Uint8Array): Share {
   const isOurs = timingSafeEqual(bytes.subarray(pointLength), checkOf(point, setId));
   bytes.fill(0);
   const coordinate = point[pointLength - 1];
-  // Zero would be the key itself; no split ever makes it.
+  // Coordinate 0 would be the key itself, and splitting never produces it.
   if (!isOurs || coordinate === undefined || coordinate === 0) {
     point.fill(0);
     throw new LockstepError('invalid-input', 'unseal key is not part of the current share set');
@@ -55,7 +55,7 @@ export function parseShare(text: string, setId: Uint8Array): Share {
 function decodeText(text: string): Buffer {
   const encoding = hexShape.test(text) ? 'hex' : base64Shape.test(text) ? 'base64' : undefined;
   const bytes = encoding === undefined ? undefined : Buffer.from(text, encoding);
-  // Base64 whose spare bits are set is another spelling of the same bytes: one share has one spelling.
+  // Reject base64 with nonzero padding bits, which is a non-canonical encoding of the same share.
   const isCanonical = encoding === 'hex' || bytes?.toString('base64').startsWith(text);
   if (bytes === undefined || bytes.length !== shareBytes || !isCanonical)
     throw new LockstepError('invalid-input', `unseal key must be ${shareBytes} bytes in hex or base64`);

@@ -7,8 +7,8 @@ import { checkShareCounts } from './share-counts.ts';
 import { type Share, shareOf } from './share.ts';
 
 /**
- * Splits a wrapping key into shares of which any `threshold` rebuild it: each of its bytes is the value at 0 of a polynomial whose
- * other coefficients are random. Refuses counts outside Vault's rules with `invalid-input`.
+ * Splits a wrapping key with Shamir's secret sharing, so that any `threshold` shares reconstruct it. Each key byte is
+ * the constant term of a random polynomial. Throws `invalid-input` for invalid counts.
  */
 export function splitKey(options: {
   readonly key: Secret;
@@ -37,7 +37,10 @@ export function splitKey(options: {
   return points.map((point) => shareOf(point, setId));
 }
 
-/** Rebuilds the key from exactly `threshold` shares of one set. Whether it is the right one, only the root key's seal can tell. */
+/**
+ * Reconstructs the key from exactly `threshold` shares of one set. The result can be verified only by unwrapping the
+ * root key.
+ */
 export function combineShares(shares: readonly Share[]): Secret {
   assert(shares.length > 0, 'at least one share is combined');
   const weights = weightsAtZero(shares.map(({ coordinate }) => coordinate));

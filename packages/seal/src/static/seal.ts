@@ -7,9 +7,9 @@ export const staticKey: SealKind = defineSeal<{ readonly keyFile: string }>({
   keys: { key_file: 'File with a 32-byte key, outside the data directory.' },
   read: (entry) => {
     const keyFile = entry.path('key_file');
-    // Whoever takes the disk must not have the key with it.
+    // A stolen data disk must not include the key that decrypts it.
     if (!entry.isDev && isBelow(entry.dataDirectory, keyFile))
-      entry.refuse('key_file', `must not lie in the data directory, ${entry.dataDirectory}, which it guards`);
+      entry.refuse('key_file', `must not be inside the data directory ${entry.dataDirectory}, which it protects`);
     return { keyFile };
   },
   open: ({ keyFile }, { random }) => staticSeal({ key: readStaticKey(keyFile), random }),

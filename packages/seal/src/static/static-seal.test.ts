@@ -22,13 +22,13 @@ describe('a static key file', () => {
     );
   });
 
-  it('that others may read, that is missing, or that is a folder is refused', () => {
+  it('is rejected if it is group-readable, missing or a directory', () => {
     expect(() => readStaticKey(fileOf('open', 32, 0o640))).toThrow(/group or others/);
     expect(() => readStaticKey(join(folder, 'none'))).toThrow(expect.objectContaining({ code: 'unavailable' }));
     expect(() => readStaticKey(folder)).toThrow(/must be a file/);
   });
 
-  it('is made once, mode 0600, and read back', () => {
+  it('is created with mode 0600 and never overwritten', () => {
     const path = join(folder, 'made');
     const key = createStaticKey({ path, random });
     expect(statSync(path).mode & 0o777).toBe(0o600);

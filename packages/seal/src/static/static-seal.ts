@@ -10,7 +10,7 @@ import type { Random } from '../random.ts';
 
 export const staticKind = 'static';
 
-/** A seal that opens itself by a key in a file, which the machine has from elsewhere: a TPM's credential, a pod's secret. */
+/** Creates an auto seal from an externally provisioned key, such as a TPM-backed credential or a Kubernetes secret. */
 export function staticSeal({ key, random }: { readonly key: Secret; readonly random: Random }): AutoSeal {
   const useKey = { version: 0, key: keyObjectOf(key) };
   const context = { clusterId: staticKind, purpose: 'root-key' };
@@ -29,7 +29,10 @@ export function staticSeal({ key, random }: { readonly key: Secret; readonly ran
   };
 }
 
-/** Reads a key file: exactly 32 bytes, a regular file that neither group nor others may read; root's own may be read by our group. Refuses others with `invalid-input`. */
+/**
+ * Reads a static key. Throws `invalid-input` unless it is a regular 32-byte file that group and others cannot access. A
+ * root-owned file may be group-readable.
+ */
 export function readStaticKey(path: string): Secret {
   let descriptor: number;
   try {
@@ -44,7 +47,7 @@ export function readStaticKey(path: string): Secret {
         'invalid-input',
         `static seal key ${path} must be a file of exactly ${staticKeyBytes} bytes`,
       );
-    // A pod's secrets belong to root, and the group that it runs as may read them.
+    // Kubernetes mounts secrets as root and grants read access through the pod's group.
     const isRootsOwn = stat.uid === 0 && process.getuid?.() !== 0;
     if ((stat.mode & (isRootsOwn ? 0o037 : 0o077)) !== 0)
       throw new LockstepError(
@@ -53,20 +56,23 @@ export function readStaticKey(path: string): Secret {
       );
     const key = new Secret(Buffer.allocUnsafeSlow(staticKeyBytes));
     if (readSync(descriptor, key.reveal(), 0, staticKeyBytes, 0) !== staticKeyBytes)
-      throw new LockstepError('unavailable', `static seal key ${path} was cut short`);
+      throw new LockstepError('unavailable', `static seal key ${path} is truncated`);
     return key;
   } finally {
     closeSync(descriptor);
   }
 }
 
-/** Makes a key file (mode 0600). Refuses with `failed-precondition` where one is already: overwriting it would lose the cluster. */
+/**
+ * Creates a key file with mode 0600. Throws `failed-precondition` if it exists, because overwriting it would make the
+ * cluster unrecoverable.
+ */
 export function createStaticKey({ path, random }: { readonly path: string; readonly random: Random }): Secret {
   const key = freshKey(random);
   try {
     writeFileSync(path, key.reveal(), { flag: 'wx', mode: 0o600, flush: true });
   } catch (cause) {
-    throw new LockstepError('failed-precondition', `static seal key ${path} can't be made, or is there already`, {
+    throw new LockstepError('failed-precondition', `static seal key ${path} cannot be created or already exists`, {
       cause,
     });
   }

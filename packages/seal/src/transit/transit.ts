@@ -5,7 +5,9 @@ import { askJson, textIn } from '../ask-json.ts';
 import type { KeyService } from '../envelope-seal.ts';
 import { tokenRenewalMs } from '../limits.ts';
 
-/** As Vault's `seal "transit"` has them: a key in the transit engine of another cluster, of Lockstep, Vault or OpenBao. */
+/**
+ * Settings of Vault's `seal "transit"` block, which uses a transit key in another Lockstep, Vault or OpenBao cluster.
+ */
 export interface TransitSettings {
   readonly name: string;
   readonly address: string;
@@ -30,10 +32,11 @@ export function transit(settings: TransitSettings): KeyService {
   ): Promise<{ readonly [name: string]: unknown }> => {
     const url = `${origin}/v1/${path}`;
     const { data } = await askJson({ name, url, method: 'POST', headers, body, ca, signal });
-    if (!isObject(data)) throw new SealError('nonsense', `seal "${name}" answered without data`);
+    if (!isObject(data)) throw new SealError('nonsense', `seal "${name}" returned a response without data`);
     return data;
   };
-  // A periodic token lives for as long as it is renewed. One that can't be is good until it ends, and is found out then.
+  // Renewal keeps a periodic token alive. Failures are ignored, because a non-renewable token still works until it
+  // expires.
   const renewToken = async (signal: AbortSignal): Promise<void> => {
     const url = `${origin}/v1/auth/token/renew-self`;
     await askJson({ name, url, method: 'POST', headers, body: {}, ca, signal }).catch((error: unknown) => {

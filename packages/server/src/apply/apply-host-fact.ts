@@ -8,14 +8,17 @@ import { forgetOutcome } from './idempotency.ts';
 import { hostMount, rootMounts } from '@lockstep/storage/mounts';
 import type { EntryWriter } from '@lockstep/storage/state-db';
 
-/** Folds one of the host's own facts into the state. It alone reaches into other mounts, and only into those that are disabled. */
+/**
+ * Applies a host fact. Unlike engine facts, a host fact may modify other mounts, for example to delete a disabled
+ * mount's keys.
+ */
 export function applyHostFact(writer: EntryWriter, fact: HostFact): undefined {
   switch (fact.type) {
     case 'idempotencyRecordsExpired':
       for (const dueKey of fact.dueKeys) forgetOutcome(writer, dueKey);
       return undefined;
     case 'keysDropped': {
-      // Ids are never used again, so a mount that is there now was never disabled.
+      // Mount ids are never reused, so a mount that still exists was never disabled.
       if (mountOf(writer.mount(rootMounts.system), fact.mount) !== undefined) return undefined;
       const mount = writer.mount(MountId(fact.mount));
       for (const key of fact.keys) mount.delete(key);
@@ -26,21 +29,21 @@ export function applyHostFact(writer: EntryWriter, fact: HostFact): undefined {
       return undefined;
     case 'jobCompleted': {
       const host = writer.mount(hostMount);
-      // Woken for another time meanwhile: then that holds.
+      // Keep the new due time if the job was rescheduled in the meantime.
       if (wakesAt(host, fact) === fact.atMs) setWake(host, fact, undefined);
       host.delete(deferredKey(fact));
       return undefined;
     }
     case 'jobDeferred': {
       const host = writer.mount(hostMount);
-      // What isn't due any more was done, or taken back, by another.
+      // The job was completed or canceled in the meantime.
       if (wakesAt(host, fact) === undefined) return undefined;
       setWake(host, fact, fact.atMs);
       host.put(deferredKey(fact), jobDeferredCodec.encode(fact));
       return undefined;
     }
     case 'eventsPublished':
-      // Kept for subscribers with all others of the entry: see `Machine`.
+      // `NodeStateMachine` stores all events of an entry together.
       return undefined;
     case 'externalCallsAllowed':
       writer.mount(hostMount).put(outsideCallsKey, Buffer.from(`${fact.clusterId}/${fact.restoredIndex}`));

@@ -16,10 +16,10 @@ import type { HostExpect, Transaction } from './transaction.ts';
 
 export type FactResult = JsonObject | undefined;
 
-/** What became of one transaction, the same on every node. */
+/** The result of applying a transaction. It is identical on every node. */
 export type TransactionResult =
   | { readonly kind: 'applied'; readonly results: readonly FactResult[]; readonly events?: readonly EventRecord[] }
-  /** Nothing happened: this no longer held. */
+  /** The transaction had no effect because `expect` no longer held. */
   | {
       readonly kind: 'conflict';
       readonly expect:
@@ -30,18 +30,20 @@ export type TransactionResult =
   /** Apply threw and the transaction was rolled back. The mount stays in service. */
   | { readonly kind: 'failed'; readonly mount: MountId; readonly cause: unknown };
 
-/** Which engine a mount's facts belong to, by the state as it is at this point of the entry. */
+/** Returns the engine of a mount, taking the entry's earlier writes into account. */
 export type EngineOf = (writer: EntryWriter, mount: MountId) => Pick<Engine, 'apply'> | undefined;
 
-/** Where a transaction is applied, and how the state came there. */
+/** The log index and time at which a transaction is applied. */
 export interface TransactionPlace extends Omit<AppliedAt, 'factVersion'> {
-  /** Where in the log the state was last restored from a snapshot; 0 where it never was. */
+  /** Log index of the last snapshot restore, or 0 if there was none. */
   readonly restoredIndex: number;
 }
 
 /**
- * Folds one transaction into the state: as a whole, or not at all. Called in entry order on every node. Throws `OutdatedBuild`, with nothing
- * changed, for what this build does not know: then the node must stop, since newer ones apply it.
+ * Applies one transaction atomically. Every node calls this in log order.
+ *
+ * @throws {OutdatedBuild} If this build does not support a fact. The node must then stop, because newer nodes apply the
+ * fact.
  */
 export function applyTransaction(
   writer: EntryWriter,
@@ -50,7 +52,7 @@ export function applyTransaction(
   engineOf: EngineOf,
 ): TransactionResult {
   const { restoredIndex, ...at } = place;
-  // Decided by a state that is gone: what it expects may hold by accident.
+  // The transaction was decided before a restore, so its expectations could hold only by coincidence.
   if (transaction.restoredIndex !== restoredIndex) return { kind: 'conflict', expect: { kind: 'restored' } };
   const broken = transaction.expects.find(
     (expect) =>
@@ -73,7 +75,7 @@ export function applyTransaction(
     }
     try {
       results.push(engine.apply(writer.mount(record.mount), record.fact, { ...at, factVersion: record.factVersion }));
-      // From the next fact on the others go by it.
+      // A system fact may raise the fact version, which takes effect immediately.
       if (record.mount === rootMounts.system)
         requireKnownVersion(readFactVersion(writer.mount(rootMounts.system)), rootMounts.system);
     } catch (cause) {
@@ -95,12 +97,13 @@ export function applyTransaction(
   return { kind: 'applied', results, events };
 }
 
+/** Throws `OutdatedBuild` if this build does not support `factVersion`. */
 export function requireKnownVersion(factVersion: number, mount: MountId): void {
   if (factVersion > newestFactVersion)
     throw new OutdatedBuild(`mount ${mount} uses fact version ${factVersion}, not ${newestFactVersion}`);
 }
 
-/** The host's facts reach more than one mount's state. */
+/** Returns a pseudo-engine for host facts, which need access to several mounts. */
 function hostsOwn(
   writer: EntryWriter,
   so: { readonly results: readonly FactResult[]; readonly events: EventRecord[] },

@@ -8,19 +8,19 @@ import {
 } from '@lockstep/seal/seal-configuration';
 
 /**
- * A control entry: readable without any key, in force at commit on every node. `founding` is a sealed entry with the cluster's
- * first transactions (token salt, root token), so that a cluster is never initialized without a way in.
+ * An unencrypted log entry that takes effect at commit on every node. The initializing entry also embeds the encrypted
+ * bootstrap transactions (token salt, root token), so an initialized cluster always has a root token.
  */
 export interface ControlEntry {
-  /** Undefined where a restore leaves the one in force as it is. */
+  /** New seal configuration, or undefined to keep the current one. */
   readonly seal: SealConfiguration | undefined;
   readonly bootstrap: Uint8Array;
   readonly restore: Restore | undefined;
-  /** The cluster went on by force; says nothing about the seal. */
+  /** Set for a forced recovery, which does not change the seal. */
   readonly recovery?: Recovery | undefined;
 }
 
-/** The founding transactions are sealed before their place in the log is known; nothing else is sealed for place 0. */
+/** Log position reserved for the bootstrap transactions, which are encrypted before their real position is known. */
 export const foundingPlace: { readonly index: LogIndex; readonly term: Term } = { index: LogIndex(0), term: Term(0) };
 
 export function encodeControlEntry({ seal, bootstrap: founding, restore, recovery }: ControlEntry): Buffer {
@@ -32,7 +32,7 @@ export function encodeControlEntry({ seal, bootstrap: founding, restore, recover
   });
 }
 
-/** Refuses with `invalid-input` what is no control entry. */
+/** Decodes a control entry. Throws `invalid-input` if it is malformed. */
 export function decodeControlEntry(input: Uint8Array): ControlEntry {
   const { seal, bootstrap: founding, restore, recovery } = controlEntryCodec.decode(input);
   if (restore !== undefined && !/^[0-9a-f]{64}$/.test(restore.savedId))
@@ -41,17 +41,17 @@ export function decodeControlEntry(input: Uint8Array): ControlEntry {
   return { seal: isKept ? undefined : decodeSealConfiguration(seal), bootstrap: founding, restore, recovery };
 }
 
-/** How the cluster is sealed, by the control record that a state keeps: that one always says. */
+/** Returns the seal configuration from the state's control record, which always contains one. */
 export function sealInForce(record: Uint8Array): SealConfiguration {
   const { seal } = decodeControlEntry(record);
   if (seal === undefined) throw new LockstepError('failed-precondition', 'state: its control record names no seal');
   return seal;
 }
 
-/** A restore that is committed and not yet in place here. */
+/** A restore that is committed but not yet installed on this node. */
 export interface PendingRestore {
   readonly index: LogIndex;
   readonly restore: Restore;
-  /** In force from its index on; undefined where the one before stays. */
+  /** Seal configuration that takes effect with the restore, or undefined to keep the current one. */
   readonly seal: SealConfiguration | undefined;
 }

@@ -1,15 +1,15 @@
-/** Wakes those who wait for events of this node. It says that there are some, and holds none. */
+/** Wakes this node's subscribers when new events are stored. It does not carry the events. */
 export class EventNews {
   readonly #waiting = new Set<() => void>();
 
-  /** Apply has kept some more. */
+  /** Wakes all waiters. Called after apply has stored events. */
   readonly tell = (): void => {
     const woken = [...this.#waiting];
     this.#waiting.clear();
     for (const wake of woken) wake();
   };
 
-  /** Resolves with the next news, when the time is over, or when nobody wants them any more. */
+  /** Resolves on the next notification, after `ms`, or when `signal` aborts. */
   next(signal: AbortSignal, ms: number): Promise<void> {
     return new Promise((resolve) => {
       const end = (): void => {

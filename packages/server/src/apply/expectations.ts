@@ -4,13 +4,13 @@ import type { MountId } from '@lockstep/contract/ids';
 import { rootMounts } from '@lockstep/storage/mounts';
 import type { HostExpect } from './transaction.ts';
 
-/** The state of all mounts, by points. */
+/** Read access to single keys in any mount. */
 export interface ReadablePoints {
   readonly get: (mount: MountId, key: string) => Uint8Array | undefined;
   readonly version: (mount: MountId, key: string) => number;
 }
 
-/** Whether an expectation holds in this state at this time of the log. */
+/** Returns true if the expectation holds in `state` at log time `timeMs`. */
 export function holds(state: ReadablePoints, expect: HostExpect, timeMs: number): boolean {
   switch (expect.kind) {
     case 'unchanged':

@@ -3,14 +3,14 @@ import * as wire from '@lockstep/contract/wire';
 
 /** Deletes expired idempotency records, identified by their keys in the time index. */
 export interface IdempotencyRecordsExpired {
-  /** Keys of the index by time. */
+  /** Keys of the records in the expiry index. */
   readonly dueKeys: readonly string[];
 }
 export const idempotencyRecordsExpiredCodec: wire.MessageCodec<IdempotencyRecordsExpired> = wire.message({
   dueKeys: wire.repeatedText(1),
 });
 
-/** Some of what a mount held that was disabled before. */
+/** Deletes a batch of keys of a disabled mount. */
 export interface KeysDropped {
   readonly mount: string;
   readonly keys: readonly string[];
@@ -20,7 +20,7 @@ export const keysDroppedCodec: wire.MessageCodec<KeysDropped> = wire.message({
   keys: wire.repeatedText(2),
 });
 
-/** Nothing of that mount is left. */
+/** Records that all data of a disabled mount has been deleted. */
 export interface MountPurged {
   readonly mount: string;
 }
@@ -28,7 +28,7 @@ export const mountPurgedCodec: wire.MessageCodec<MountPurged> = wire.message({
   mount: wire.text(1),
 });
 
-/** A key's work is done that was due at that time. */
+/** Completes the job that was scheduled for a key at the given time. */
 export interface JobCompleted {
   readonly mount: string;
   readonly key: string;
@@ -40,7 +40,7 @@ export const jobCompletedCodec: wire.MessageCodec<JobCompleted> = wire.message({
   atMs: wire.uint(3),
 });
 
-/** Work that was due and could not be done, and when it is due again. */
+/** Reschedules a failed job. */
 export interface JobDeferred {
   readonly mount: string;
   readonly key: string;
@@ -81,16 +81,16 @@ export const namedTextCodec: wire.MessageCodec<NamedText> = wire.message({
 
 /** An event for subscribers. */
 export interface EventRecord {
-  /** As in `kv-v2/data-write`. */
+  /** Event type, such as `kv-v2/data-write`. */
   readonly type: string;
-  /** With a trailing slash; the two paths begin after it. */
+  /** Mount path with a trailing slash. `path` and `data_path` are relative to it. */
   readonly mountPath: string;
   readonly accessor: string;
   readonly path: string;
-  /** Where that can be read which it is about; empty where it is `path`. */
+  /** Path for reading the affected object. Empty if it equals `path`. */
   readonly dataPath: string;
   readonly metadata: readonly NamedText[];
-  /** Members of what the fact before this one comes to, by the names that they are told under. */
+  /** Maps event metadata names to fields in the result of applying the preceding fact. */
   readonly fromResult: readonly NamedText[];
 }
 export const eventRecordCodec: wire.MessageCodec<EventRecord> = wire.message({
@@ -103,7 +103,7 @@ export const eventRecordCodec: wire.MessageCodec<EventRecord> = wire.message({
   fromResult: wire.repeatedEmbed(7, namedTextCodec),
 });
 
-/** What subscribers are told of the facts that come before it in the transaction. */
+/** Publishes events about the preceding facts in the transaction. */
 export interface EventsPublished {
   readonly events: readonly EventRecord[];
 }
@@ -129,7 +129,7 @@ export const hostFacts: wire.Codec<HostFact> = wire.facts({
   eventsPublished: [7, eventsPublishedCodec],
 });
 
-/** The events of one log entry, as a node keeps them for subscribers. */
+/** The events of one log entry, as stored for subscribers. */
 export interface EventBlock {
   readonly index: number;
   readonly timeMs: number;
@@ -143,11 +143,11 @@ export const eventBlockCodec: wire.MessageCodec<EventBlock> = wire.message({
 
 /** The range of retained blocks, from `first` up to but excluding `next`. */
 export interface EventBlocks {
-  /** Their numbers: from the first to the one before the next. */
+  /** Number of the oldest retained block. The retained range is [first, next). */
   readonly first: number;
   readonly next: number;
   readonly bytes: number;
-  /** The last event that was dropped: its entry, and how many events of that entry there were. */
+  /** Log index of the last pruned event. The next field is the number of events in that entry. */
   readonly droppedIndex: number;
   readonly droppedCount: number;
   /** Earlier blocks came from a restored snapshot. Their indexes may belong to another cluster, so they are never served. */

@@ -4,7 +4,7 @@ import { hostFacts, type NamedText } from './facts.generated.ts';
 import type { FactRecord } from './transaction.ts';
 import { hostMount } from '@lockstep/storage/mounts';
 
-/** What subscribers are told of a decision on that mount: to be recorded right after its own facts. */
+/** Encodes a decision's events as facts, which must be recorded directly after the decision's own facts. */
 export function happenedFacts(
   { path: mountPath, accessor }: Pick<MountView, 'path' | 'accessor'>,
   events: readonly Happening[] | undefined,

@@ -8,17 +8,18 @@ import { hostMount } from '@lockstep/storage/mounts';
 import type { EntryWriter } from '@lockstep/storage/state-db';
 import { type IdempotencyRequest, idempotencyRecordCodec } from '@lockstep/contract/log.generated';
 
-/** What an earlier request with the same key, token, path and body came to. */
+/** The stored outcome of an earlier request with the same idempotency key, token, path and body. */
 export interface RememberedOutcome {
   readonly results: readonly FactResult[];
-  /** JSON of the whole reply; undefined where it held a secret or is the first result. */
+  /** The reply as JSON. Undefined if it contained a secret or is the first fact's result. */
   readonly reply: string | undefined;
   readonly isFromResult: boolean;
 }
 
 /**
- * The state key for an idempotency key: scoped to token, path and body, so that one key can't answer another request. State keys lie in
- * plain on the disk, and the body may hold a password: without the cluster's secret salt nothing can be tried against the hash.
+ * Derives the state key of an idempotency record, scoped to token, path and body so that it cannot match another
+ * request. State keys are stored unencrypted and the body may contain a password, so the hash is keyed with the
+ * cluster's secret salt.
  */
 export function rememberedKey(scope: {
   readonly salt: Uint8Array;
@@ -39,13 +40,13 @@ export function rememberedKey(scope: {
     );
   }
   const parts = [idempotencyKey, scope.tokenId, scope.path, scope.body];
-  // No token begins so: its own hash under this salt is another.
+  // The prefix separates this hash from token hashes, which use the same salt.
   const hash = createHmac('sha256', scope.salt).update('once\0');
   for (const part of parts) hash.update(`${Buffer.byteLength(part)}:`).update(part);
   return `once/${hash.digest('base64url')}`;
 }
 
-/** The outcome under a key, if it is still remembered, with the version that a new one must expect. */
+/** Returns the unexpired outcome stored under `key`, if any, and the version that a replacement must expect. */
 export function recallOutcome(
   state: ReadableState,
   key: string,
@@ -60,7 +61,7 @@ export function recallOutcome(
   return { version, outcome: { results, reply: stored.reply, isFromResult: stored.isFromResult } };
 }
 
-/** Apply's part: false when another request with the same key came first. */
+/** Stores an idempotency record during apply. Returns false if another request with the same key was applied first. */
 export function rememberOutcome(
   writer: EntryWriter,
   remembered: IdempotencyRequest,
@@ -83,18 +84,18 @@ export function rememberOutcome(
 const duePrefix = 'due/';
 const dueHeadLength = duePrefix.length + 15 + 1;
 
-/** Orders by time as text: fifteen digits reach the year 33658. */
+/** Builds a key that sorts by time. Fifteen digits suffice until the year 33658. */
 export function dueKey(timeMs: number, key: string): string {
   return `${duePrefix}${String(timeMs).padStart(15, '0')}/${key}`;
 }
 
-/** At most `limit` keys of that index whose outcomes are not recalled any more at `nowMs`. */
+/** Returns up to `limit` expiry index keys of records that have expired at `nowMs`. */
 export async function overdueOutcomes(state: ReadableState, nowMs: number, limit: number): Promise<readonly string[]> {
   const keys = await state.keys({ prefix: duePrefix, limit });
   return keys.filter((key) => timeOfDue(key) <= nowMs);
 }
 
-/** Apply's part: the index key goes, and with it the outcome, unless a later request has taken its place meanwhile. */
+/** Deletes an expiry index key during apply, and also its record unless a later request has replaced it. */
 export function forgetOutcome(writer: EntryWriter, key: string): void {
   const host = writer.mount(hostMount);
   host.delete(key);

@@ -15,7 +15,7 @@ const happened = (path: string): EventRecord => ({
 
 const never = { restoredIndex: 0, restoredMs: 0 };
 
-/** Entries by their index, each with so many events. */
+/** Builds an event history from a map of log index to event count. */
 function kept(counts: { readonly [index: number]: number }, bytesMax?: number): MemoryState {
   const state = new MemoryState();
   for (const [index, count] of Object.entries(counts)) {
@@ -30,7 +30,7 @@ function kept(counts: { readonly [index: number]: number }, bytesMax?: number): 
 const after = (state: MemoryState, index: number, count: number): number | undefined =>
   blockAfter(state.readable, { index, count }, never)?.index;
 
-test('the next event after any place is found', () => {
+test('finds the next event after any position', () => {
   const state = kept({ 3: 2, 7: 1, 8: 0, 20: 3 });
   const found = [
     [0, 0],
@@ -46,7 +46,7 @@ test('the next event after any place is found', () => {
   expect(blockAfter(new MemoryState().readable, { index: 4, count: 0 }, never)).toBeUndefined();
 });
 
-test('the oldest go when there are too many, and who wanted them is told where to go on', async () => {
+test('drops the oldest events at the size limit and reports where to resume', async () => {
   const counts = Object.fromEntries(Array.from({ length: 100 }, (_, at) => [at + 1, 2]));
   const state = kept(counts, 1_000);
   const { first, next, bytes, droppedIndex, droppedCount } = readBlocks(state.readable, never);
@@ -57,7 +57,7 @@ test('the oldest go when there are too many, and who wanted them is told where t
   expect(() => blockAfter(state.readable, { ...place, count: 1 }, never)).toThrow(`resume after ${droppedIndex}-2`);
 });
 
-test('one entry with more than is kept is kept all the same', () => {
+test('retains the newest entry even if it exceeds the size limit', () => {
   const state = kept({ 1: 1, 2: 50 }, 1_000);
   expect([readBlocks(state.readable, never).first, after(state, 1, 1)]).toEqual([1, 2]);
 });

@@ -16,7 +16,7 @@ export interface LastRestore {
   readonly restoredMs: number;
 }
 
-/** After the `count`th event of the entry at `index`. */
+/** The position in the event history after the `count`th event of the log entry at `index`. */
 export interface EventPosition {
   readonly index: number;
   readonly count: number;
@@ -38,7 +38,9 @@ const parseBlock = memoise((bytes) => eventBlockCodec.decode(bytes));
 
 type PointState = Pick<ReadableState, 'get'>;
 
-/** Apply's part, once for each entry that has events: one value more, and the oldest go where there are too many. */
+/**
+ * Stores a log entry's events as one block during apply, and drops the oldest blocks if the history exceeds `bytesMax`.
+ */
 export function keepEvents(
   state: Pick<WritableState, 'get' | 'put' | 'delete'>,
   entry: EventBlock,
@@ -61,7 +63,7 @@ export function keepEvents(
 function dropFirst(state: Pick<WritableState, 'get' | 'delete'>, kept: EventBlocks): EventBlocks {
   const key = blockKey(kept.first);
   const stored = state.get(key);
-  if (stored === undefined) throw new Error(`the block of events ${kept.first} is gone`);
+  if (stored === undefined) throw new Error(`event block ${kept.first} is missing`);
   state.delete(key);
   const rest = { ...kept, first: kept.first + 1, bytes: kept.bytes - stored.length };
   if (kept.first < kept.firstSinceRestore) return rest;
@@ -69,7 +71,7 @@ function dropFirst(state: Pick<WritableState, 'get' | 'delete'>, kept: EventBloc
   return { ...rest, droppedIndex: index, droppedCount: events.length };
 }
 
-/** What apply alone knew takes its place among the rest. */
+/** Adds the values that are known only after apply (`fromResult`) to an event's metadata. */
 export function settled(happened: EventRecord, result: JsonObject | undefined): EventRecord {
   if (happened.fromResult.length === 0) return happened;
   const told = happened.fromResult.map(({ name, text }) => {
@@ -79,7 +81,7 @@ export function settled(happened: EventRecord, result: JsonObject | undefined): 
   return { ...happened, metadata: [...happened.metadata, ...told], fromResult: [] };
 }
 
-/** The history of events starts anew at a restore. */
+/** Reads the range of retained blocks. A snapshot restore starts a new history. */
 export function readBlocks(state: PointState, { restoredIndex, restoredMs }: LastRestore): EventBlocks {
   const stored = state.get(blocksKey);
   const kept = stored === undefined ? noBlocks : parseBlocks(stored);
@@ -87,7 +89,7 @@ export function readBlocks(state: PointState, { restoredIndex, restoredMs }: Las
   return { ...kept, firstSinceRestore: kept.next, droppedIndex: restoredIndex, droppedCount: 0, restoredMs };
 }
 
-/** The earliest position after which all events are stored. */
+/** Returns the earliest position after which all events are still stored. */
 export function oldestPosition(state: PointState, restore: LastRestore): EventPosition {
   const { droppedIndex, droppedCount } = readBlocks(state, restore);
   return { index: droppedIndex, count: droppedCount };
@@ -99,11 +101,14 @@ export function isBefore(one: EventPosition, other: EventPosition): boolean {
 
 function requireBlock(state: PointState, number: number): EventBlock {
   const stored = state.get(blockKey(number));
-  if (stored === undefined) throw new Error(`the block of events ${number} is gone`);
+  if (stored === undefined) throw new Error(`event block ${number} is missing`);
   return parseBlock(stored);
 }
 
-/** The next block that has events after the position; undefined where there is none yet. Throws `failed-precondition` where some are gone. */
+/**
+ * Returns the first block with events after `position`, if any. Throws `failed-precondition` if events after it were
+ * dropped.
+ */
 export function blockAfter(state: PointState, position: EventPosition, restore: LastRestore): EventBlock | undefined {
   const kept = readBlocks(state, restore);
   requireKept(kept, position);

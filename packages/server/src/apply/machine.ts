@@ -29,7 +29,7 @@ export interface RestoreTracker {
 
 const timeKey = 'log-time';
 
-/** The far side of the consensus port: opens committed entries and folds their transactions into the state, in order. */
+/** The Raft state machine: decrypts committed entries and applies their transactions in log order. */
 export class Machine implements StateMachine {
   readonly #state: StateDb;
   readonly #barrier: Barrier;
@@ -39,7 +39,7 @@ export class Machine implements StateMachine {
   readonly #onSealConfiguration: () => void;
   readonly #restores: RestoreTracker;
   readonly #onDiffers: () => void;
-  /** Control entries that follow a restore which is not in place yet. */
+  /** Control entries that wait for an earlier restore to complete. */
   #held: CommittedEntry[] = [];
   #lastTimeMs = 0;
 
@@ -50,7 +50,7 @@ export class Machine implements StateMachine {
     readonly onFatal: (error: unknown) => void;
     readonly onSealConfiguration: () => void;
     readonly restores: RestoreTracker;
-    /** Another node's state is not the same, and nothing tells which of the two is right. */
+    /** Called if another node's state differs and no majority shows which state is correct. */
     readonly onDiffers: () => void;
   }) {
     this.#state = parts.state;
@@ -83,7 +83,7 @@ export class Machine implements StateMachine {
       const { bootstrap: founding, restore, recovery } = decodeControlEntry(control);
       return founding.length > 0 && restore === undefined && recovery === undefined;
     } catch {
-      // Whatever a member has sent.
+      // A peer may send malformed bytes.
       return false;
     }
   };
@@ -95,10 +95,11 @@ export class Machine implements StateMachine {
   readonly control = (entry: CommittedEntry): void => {
     if (entry.index <= this.#state.controlIndex) return;
     const { seal, restore, recovery } = decodeControlEntry(entry.data);
-    // It is in the membership already, and in the state once it is applied.
+    // The membership already reflects the recovery. The state records it during apply.
     if (recovery !== undefined) return this.#pendingWrites.committed(entry.index, entry.term);
     if (restore !== undefined) {
-      // Not in the control record before it is in place: after a crash it must be offered again, and all that follows it.
+      // Leave the control record unchanged until the restore completes, so that a crash replays this entry and all
+      // later ones.
       this.#held = [];
       if (seal !== undefined) this.#keeper.replace(seal);
       this.#restores.begin({ index: entry.index, restore, seal });
@@ -116,16 +117,16 @@ export class Machine implements StateMachine {
 
   #takeControl(entry: CommittedEntry): void {
     const { seal, bootstrap: founding } = decodeControlEntry(entry.data);
-    // Two nodes, or two requests, may each have begun to initialize the cluster: the first in the log has done it.
+    // If two requests initialize the cluster concurrently, the first in the log wins.
     if (founding.length > 0 && this.#state.controlRecord !== undefined) return;
-    // Of two changes that were made from the same one, the first in the log holds.
+    // If two seal changes are based on the same version, the first in the log wins.
     const { controlRecord } = this.#state;
     if (seal !== undefined && controlRecord !== undefined && seal.version <= sealInForce(controlRecord).version) return;
     this.#state.writeControl(entry.index, entry.data);
     if (seal !== undefined) this.#keeper.adopt(seal);
   }
 
-  /** The state is the one that was restored at `index`; what follows may be applied. */
+  /** Completes the restore at `index`, so that later entries can be applied. */
   restored({ index }: PendingRestore): void {
     this.#takeHeld();
     if (!this.#keeper.isSealed) this.restoreTime();
@@ -136,8 +137,8 @@ export class Machine implements StateMachine {
   readonly isDamaged = (): boolean => this.#state.integrity.damage !== undefined;
 
   /**
-   * The log begins after `index`. A state that ends before has lost entries that nothing here can give back: it is damaged, and another
-   * node's takes its place.
+   * Marks the state as corrupt if it ends before `index`, after which the log starts. The missing entries cannot be
+   * replayed, so the node must fetch a peer's state.
    */
   reach(index: LogIndex): void {
     const { appliedIndex, integrity } = this.#state;
@@ -150,7 +151,7 @@ export class Machine implements StateMachine {
   readonly digestAt: NonNullable<StateMachine['digestAt']> = (index) => this.#state.integrity.digestAt(index);
 
   readonly differs: NonNullable<StateMachine['differs']> = ({ index, isOutvoted }) => {
-    if (isOutvoted) this.#state.integrity.markDamaged(`at entry ${index} it is not what most of the other nodes have`);
+    if (isOutvoted) this.#state.integrity.markDamaged(`it differs from the majority's state at entry ${index}`);
     else this.#onDiffers();
   };
 
@@ -158,28 +159,28 @@ export class Machine implements StateMachine {
     for (const entry of entries) this.#pendingWrites.committed(entry.index, entry.term);
     if (this.#keeper.isSealed || this.#state.isBehind || this.isDamaged()) return false;
     const pending = this.#restores.pending;
-    // What comes before a restore is gone with it; where it brings other keys, this node may not even be able to open it.
+    // The restore discards earlier entries. If it replaces the keys, this node may be unable to decrypt them anyway.
     if (pending?.seal !== undefined) return false;
     try {
       for (const entry of entries) {
         if (entry.index >= (pending?.index ?? Number.POSITIVE_INFINITY)) break;
-        // Offered again, after some of them were applied, or a restore passed them.
+        // Skip redelivered entries that are already applied or covered by a restore.
         if (entry.index <= this.#state.appliedIndex) continue;
         if (this.#beginsRestore(entry)) return false;
         this.#applyEntry(entry);
       }
     } catch (error) {
-      // It was found while entries were applied: the driver has another state brought, and begins after that.
+      // Corruption was detected during apply. The driver fetches a snapshot and resumes from there.
       if (this.isDamaged()) return false;
-      // An entry that can't be opened is damage: going on would make this node differ from the others.
+      // Skipping an entry that cannot be decrypted or applied would make this node diverge.
       this.#onFatal(error);
     }
     return pending === undefined;
   };
 
-  /** Once unsealed, or when the state is another one: the log's time as of the state, the same on every node. */
+  /** Loads the log time from the state. Called after unsealing and after the state is replaced. */
   restoreTime(): void {
-    // The keys of now are those of the state to come; the present one doesn't open.
+    // The barrier already holds the pending restore's keys, which cannot decrypt the current state.
     if (this.#restores.pending?.seal !== undefined || this.isDamaged()) return;
     const stored = this.#storedTime();
     const storedMs = stored === undefined ? 0 : Number(Buffer.from(stored).toString());
@@ -187,7 +188,10 @@ export class Machine implements StateMachine {
     this.#requireKnownFacts();
   }
 
-  /** A restore that the control record knows of, and the state doesn't: it was replaced by one of before. */
+  /**
+   * Restarts a restore that the control record covers but the state lacks, because an older state was installed.
+   * Returns false if the entry is not a restore.
+   */
   #beginsRestore({ type, index, data }: CommittedEntry): boolean {
     if (type !== 'control') return false;
     const { seal, restore } = decodeControlEntry(data);
@@ -196,7 +200,7 @@ export class Machine implements StateMachine {
     return true;
   }
 
-  /** A state that a newer build has left here, or another node's. */
+  /** Stops the node if a newer build wrote the state with an unsupported fact version. */
   #requireKnownFacts(): void {
     try {
       requireKnownVersion(readFactVersion(this.#state.mountState(rootNamespace, rootMounts.system)), rootMounts.system);
@@ -209,7 +213,7 @@ export class Machine implements StateMachine {
     try {
       return this.#state.mountState(rootNamespace, hostMount).get(timeKey);
     } catch (error) {
-      // Found just now: the state to come has it.
+      // This read detected corruption. The replacement state will provide the time.
       if (this.isDamaged()) return undefined;
       throw error;
     }
@@ -278,8 +282,9 @@ export class Machine implements StateMachine {
   }
 
   /**
-   * A leader seals with the keys of before until it knows that a restore with other keys is committed. What it sealed so was decided by the
-   * state that is gone, and holds no more than such decisions do (`Transaction.restoredIndex`): nothing of it happens, on any node.
+   * Decrypts an entry's transactions. A leader keeps using the old keys until it learns that a restore with new keys
+   * has committed. Those transactions were decided on the discarded state (see `Transaction.restoredIndex`), so every
+   * node skips them.
    */
   #openTransactions({ index, term, data }: CommittedEntry): ReturnType<Barrier['openEntry']> | undefined {
     try {
@@ -293,13 +298,16 @@ export class Machine implements StateMachine {
     }
   }
 
-  /** By the state, so that it is the same on every node, and whenever the log is played. */
+  /**
+   * Returns true if the cluster is bootstrapped. Reads only the state, so the result is the same on every node and on
+   * replay.
+   */
   #isFounded(): boolean {
     const isTimed = this.#state.mountState(rootNamespace, hostMount).get(timeKey) !== undefined;
     return isTimed || this.#state.restored !== undefined;
   }
 
-  /** The fact version in force. */
+  /** Returns the active fact version, or 0 if the state is unreadable. */
   readonly neededVersion = (): number => {
     const isReadable = !this.#keeper.isSealed && !this.isDamaged() && this.#restores.pending?.seal === undefined;
     return isReadable ? readFactVersion(this.#state.mountState(rootNamespace, rootMounts.system)) : 0;

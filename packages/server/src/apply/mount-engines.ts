@@ -19,7 +19,7 @@ export const registered: readonly Engine[] = Object.values(engines);
 
 const systemEngine = systemEngineOf(registered);
 
-/** What folds the facts of the mounts that every cluster has, by their ids. */
+/** Engines that apply the facts of the built-in mounts, keyed by mount ID. */
 const fixedApply: ReadonlyMap<MountId, Pick<Engine, 'apply'>> = new Map<MountId, Pick<Engine, 'apply'>>([
   [rootMounts.token, applyToken],
   [rootMounts.policy, policyEngine],
@@ -36,14 +36,16 @@ const enginesByKind: ReadonlyMap<string, Engine> = new Map(
   registered.map((engine) => [`${engine.class}/${engine.kind}`, engine]),
 );
 
-/** The engine of that class and kind that this build has. */
+/** Returns the registered engine with the given class and kind, if any. */
 export function engineFor(of: { readonly class: EngineClass; readonly kind: string }): Engine | undefined {
   return enginesByKind.get(`${of.class}/${of.kind}`);
 }
 
 /**
- * What folds a mount's facts: the fixed ones by their ids, the others by their kind in the mount table. Undefined where the mount is gone.
- * Throws `OutdatedBuild` where it is there, of a kind that this build does not have: newer nodes apply its facts.
+ * Returns the engine that applies a mount's facts, or undefined if the mount no longer exists. Built-in mounts are
+ * resolved by ID, others by their kind in the mount table.
+ *
+ * @throws {OutdatedBuild} if this build lacks the engine, since skipping its facts would diverge from newer nodes.
  */
 export function engineOfMount(id: MountId, system: Pick<ReadableState, 'get'>): Pick<Engine, 'apply'> | undefined {
   const fixed = fixedApply.get(id);

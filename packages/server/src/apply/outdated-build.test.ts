@@ -14,7 +14,8 @@ import { OutdatedBuild } from './outdated-build.ts';
 import type { FactRecord } from './transaction.ts';
 import { engineOfMount } from './mount-engines.ts';
 
-// What newer nodes apply must not be a conflict here, or taken for a fault of the engine: the states would differ.
+// An old build must not treat an unknown fact as a conflict or an engine failure, or its state would diverge from newer
+// nodes.
 
 const policy = policyFacts.encode({ type: 'policyWritten', name: 'a', text: '' });
 const newMount = MountId('new');
@@ -53,10 +54,10 @@ function apply(writer: EntryWriter, facts: readonly FactRecord[]): TransactionRe
 const unknownFact = Buffer.from([0xfa, 0x0f, 0x00]);
 
 test.each<readonly [string, readonly FactRecord[], RegExp]>([
-  ['of a later version', [record(rootMounts.policy, policy, newestFactVersion + 1)], /uses fact version/],
-  ['of an unknown number', [record(rootMounts.policy, unknownFact)], /unknown fact number 255/],
+  ['with a newer version', [record(rootMounts.policy, policy, newestFactVersion + 1)], /uses fact version/],
+  ['with an unknown number', [record(rootMounts.policy, unknownFact)], /unknown fact number 255/],
   [
-    'of a mount whose kind is unknown',
+    'for an unknown mount kind',
     [record(rootMounts.system, mounted), record(newMount, policy)],
     /mount "quantum\/" is of the unknown kind "quantum"/,
   ],
@@ -71,14 +72,14 @@ test.each<readonly [string, readonly FactRecord[], RegExp]>([
   expect(() => apply(new EntryWriter(7, () => undefined), facts)).toThrow(why);
 });
 
-test('a fact of a mount that is gone is a conflict, on every node', () => {
+test('a fact for a removed mount is a conflict', () => {
   expect(apply(new EntryWriter(7, () => undefined), [record(MountId('gone'), policy)])).toEqual({
     kind: 'conflict',
     expect: { kind: 'mount-gone', mount: 'gone' },
   });
 });
 
-test('the node ends with a code of its own, and says what to do', () => {
+test('an outdated node exits with a dedicated code and upgrade instructions', () => {
   const { message, exitCode } = startFailure(new OutdatedBuild('mount "a/" is of the unknown kind "b"'));
   expect(exitCode).toBe(exitOutdated);
   expect(message).toMatch(/^mount "a\/" is .*nothing is lost: install the build that the other nodes run/);

@@ -2,11 +2,11 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { version } from '../version.ts';
 
 /**
- * What was decided is not known to this build. Were it skipped, or refused, this node's state would be another than that of newer nodes:
- * so the node stops, with everything that it has, until it runs a build that knows.
+ * Thrown if the log contains a fact that this build does not support. Skipping or rejecting it would make the state
+ * diverge from newer nodes, so the node stops, with its data intact, until it is upgraded.
  */
 export class OutdatedBuild extends LockstepError {
-  /** `what` names the thing that is not known. */
+  /** @param detail - Describes the unsupported fact or version. */
   constructor(what: string, options: { readonly cause?: unknown } = {}) {
     super(
       'failed-precondition',

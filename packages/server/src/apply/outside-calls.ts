@@ -1,7 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { ReadableState } from '@lockstep/contract/state';
 
-/** In the host's own mount: for which restore or recovery an operator has allowed calls that change other systems. */
+/** Host mount key that stores the restore or recovery for which an operator has allowed changes to external systems. */
 export const outsideCallsKey = 'outside-calls';
 
 /**

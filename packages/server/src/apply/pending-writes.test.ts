@@ -14,7 +14,7 @@ function outcomeOf(start: (done: (recorded: Recorded) => void) => void): Recorde
   return seen;
 }
 
-test('a write is answered with its own result, by ordinal, when its entry is applied', () => {
+test('resolves a write with the result at its ordinal when its entry is applied', () => {
   const pendingWrites = newPendingWrites();
   const seen = outcomeOf((done) => pendingWrites.wait(place(1, 1, 1), done));
   expect(seen).toEqual([]);
@@ -25,21 +25,21 @@ test('a write is answered with its own result, by ordinal, when its entry is app
   expect(seen).toEqual([applied]);
 });
 
-test('another entry at its place means that it was not applied', () => {
+test('reports not-appended if another entry is committed at the index', () => {
   const pendingWrites = newPendingWrites();
   const seen = outcomeOf((done) => pendingWrites.wait(place(1, 1), done));
   pendingWrites.entryApplied(LogIndex(1), Term(2), [applied]);
   expect(seen[0]?.kind).toBe('not-appended');
 });
 
-test('a snapshot that passes its place makes the outcome unknown', () => {
+test('reports an unknown outcome if a snapshot covers the index', () => {
   const pendingWrites = newPendingWrites();
   const seen = outcomeOf((done) => pendingWrites.wait(place(5, 1), done));
   pendingWrites.snapshotInstalled(LogIndex(9));
   expect(seen[0]?.kind).toBe('unknown');
 });
 
-test('an answer that comes after the apply still finds the result', () => {
+test('finds the result if the leader’s response arrives after apply', () => {
   const pendingWrites = newPendingWrites();
   pendingWrites.entryApplied(LogIndex(1), Term(1), [applied]);
   expect(outcomeOf((done) => pendingWrites.wait(place(1, 1), done))).toEqual([applied]);
@@ -48,7 +48,7 @@ test('an answer that comes after the apply still finds the result', () => {
 test.each([
   { after: recentEntriesMax - 1, kind: 'applied' },
   { after: recentEntriesMax, kind: 'unknown' },
-])('after $after further entries a late answer is $kind', ({ after, kind }) => {
+])('a wait that starts $after entries late reports $kind', ({ after, kind }) => {
   const pendingWrites = newPendingWrites();
   for (let index = 1; index <= 1 + after; index++) pendingWrites.entryApplied(LogIndex(index), Term(1), [applied]);
   expect(outcomeOf((done) => pendingWrites.wait(place(1, 1), done))[0]?.kind).toBe(kind);
@@ -66,7 +66,7 @@ test('readers are released in order of index, each once', () => {
   expect(released).toEqual([0, 1, 2, 3, 3]);
 });
 
-test('a control entry is ours only at its index and term', () => {
+test('matches a control entry by both index and term', () => {
   const pendingWrites = newPendingWrites();
   const seen: boolean[] = [];
   pendingWrites.whenControl(LogIndex(2), Term(1), (isOurs) => seen.push(isOurs));

@@ -4,10 +4,10 @@ import { EventNews } from './event-news.ts';
 import { recentEntriesMax } from '../limits.ts';
 import { Waits } from './wait.ts';
 
-/** How a recorded transaction ended, as far as this node can tell. */
+/** The outcome of a proposed transaction, as known to this node. */
 export type Recorded =
   | TransactionResult
-  /** Certainly not applied: another entry was committed at its place, or nothing was appended. */
+  /** Definitely not applied: nothing was appended, or another entry was committed at the index. */
   | { readonly kind: 'not-appended'; readonly reason: string }
   | { readonly kind: 'unknown'; readonly reason: string };
 
@@ -22,15 +22,15 @@ interface AppliedEntry {
   readonly results: readonly TransactionResult[];
 }
 
-/** Brings the results of apply to the requests that wait for them, by the place that the leader gave each transaction. */
+/** Delivers apply results to waiting requests, by the log position that the leader assigned to each transaction. */
 export class PendingWrites {
-  /** For who waits for events instead of a result. */
+  /** Notifies subscribers of newly applied events. */
   readonly events: EventNews = new EventNews();
-  /** The deadlines of all who wait for the log on this node. */
+  /** Deadlines of all operations that wait for the log on this node. */
   readonly waits: Waits = new Waits();
   readonly #waiting = new Map<number, Waiting[]>();
   readonly #recent = new Map<number, AppliedEntry>();
-  /** In order of index. */
+  /** Pending reads, sorted by log index. */
   readonly #readers: { readonly index: LogIndex; readonly done: () => void }[] = [];
   #controls: { readonly index: LogIndex; readonly term: Term; readonly done: (isOurs: boolean) => void }[] = [];
   #applied: number;
@@ -39,7 +39,7 @@ export class PendingWrites {
     this.#applied = applied;
   }
 
-  /** The last entry that the state holds. */
+  /** Index of the last applied entry. */
   get appliedIndex(): number {
     return this.#applied;
   }
@@ -48,7 +48,7 @@ export class PendingWrites {
     return this.#waiting.size;
   }
 
-  /** Runs `done` once the state holds the entry at `index`. */
+  /** Calls `done` once the entry at `index` is applied. */
   whenApplied(index: LogIndex, done: () => void): void {
     if (index <= this.#applied) return done();
     const at = this.#readers.findLastIndex((reader) => reader.index <= index);
@@ -63,18 +63,18 @@ export class PendingWrites {
     const entry = this.#recent.get(index);
     if (entry !== undefined) return done(outcome(entry, term, ordinal));
     if (index <= this.#applied)
-      return done({ kind: 'unknown', reason: 'the answer came after the result was forgotten' });
+      return done({ kind: 'unknown', reason: 'the leader responded after the result was evicted' });
     const list = this.#waiting.get(index);
     if (list === undefined) this.#waiting.set(index, [{ term, ordinal, done }]);
     else list.push({ term, ordinal, done });
   }
 
-  /** Runs `done` once a control entry was committed at `index`: was it the one of that term? */
+  /** Calls `done` once `index` is committed, passing true if the committed entry has the given term. */
   whenControl(index: LogIndex, term: Term, done: (isOurs: boolean) => void): void {
     this.#controls.push({ index, term, done });
   }
 
-  /** Every entry is told here at commit, sealed or not. */
+  /** Must be called for every committed entry, even while the node is sealed. */
   committed(index: LogIndex, term: Term): void {
     if (this.#controls.length === 0) return;
     const passed = this.#controls.filter((control) => control.index <= index);
@@ -99,14 +99,14 @@ export class PendingWrites {
     for (const reader of this.#readers.splice(0, released)) reader.done();
   }
 
-  /** A snapshot replaced the state: what was waited for up to there may or may not be in it. */
+  /** Resolves pending writes up to `index` as unknown, because the installed snapshot may or may not include them. */
   snapshotInstalled(index: LogIndex): void {
     this.#applied = index;
     this.#recent.clear();
     for (const [at, list] of this.#waiting) {
       if (at > index) continue;
       this.#waiting.delete(at);
-      for (const waiting of list) waiting.done({ kind: 'unknown', reason: 'a snapshot passed the place of the write' });
+      for (const waiting of list) waiting.done({ kind: 'unknown', reason: 'a snapshot replaced the log entry of the write' });
     }
     this.#releaseReaders(index);
   }

@@ -17,13 +17,13 @@ const recovery = (epoch: number): Recovery => ({
   removedNodes: [8, 9],
 });
 
-test('a control entry says how a cluster went on, and nothing about the seal', () => {
+test('a recovery control entry round-trips without a seal configuration', () => {
   const entry = { seal: undefined, bootstrap: new Uint8Array(0), restore: undefined, recovery: recovery(1) };
   expect(decodeControlEntry(encodeControlEntry(entry))).toEqual(entry);
   expect(() => decodeControlEntry(encodeControlEntry({ ...entry, recovery: undefined }))).toThrow();
 });
 
-test('the state remembers the latest recoveries, as many as may be kept', () => {
+test('retains the latest recoveries up to the limit', () => {
   const stored = new Map<string, Uint8Array>();
   const state = {
     get: (key: string) => stored.get(key),

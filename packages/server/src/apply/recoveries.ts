@@ -4,14 +4,17 @@ import { recoveriesKey } from '@lockstep/engine-system/keys';
 import { recoveriesCodec, type Recovery } from '@lockstep/contract/log.generated';
 import { recoveriesKept } from '../limits.ts';
 
-/** Apply's part, in the system's mount. The log may be compacted; that a cluster went on by force stays known. */
+/**
+ * Appends a forced recovery to the history in the system mount during apply, so that the record survives log
+ * compaction.
+ */
 export function keepRecovery(state: WritableState, recovery: Recovery | undefined): void {
   if (recovery === undefined) return;
   const recoveries = [...recoveriesIn(state), recovery].slice(-recoveriesKept);
   state.put(recoveriesKey, recoveriesCodec.encode({ recoveries }));
 }
 
-/** As `sys/cluster/members` tells them, the latest last. */
+/** Formats the recovery history for `sys/cluster/members`, oldest first. */
 export function recoveriesReply(state: Pick<WritableState, 'get'>): Json[] {
   return recoveriesIn(state).map((recovery) => ({
     epoch: recovery.epoch,

@@ -12,7 +12,7 @@ const { signal } = new AbortController();
 const place = { index: LogIndex(7), term: Term(1) };
 const newBarrier = (): Barrier => new Barrier({ clusterId, random: randomBytes });
 
-/** A cluster whose keyring was rotated once, and an entry that was sealed after it. */
+/** Creates a cluster whose keyring was rotated once, and an entry encrypted with the new key. */
 async function rotatedCluster(seals: Parameters<typeof initialise>[0]['seals']) {
   const founded = await initialise({ clusterId, seals, nowMs: 1, random: randomBytes, signal });
   const leader = newBarrier();
@@ -23,7 +23,7 @@ async function rotatedCluster(seals: Parameters<typeof initialise>[0]['seals']) 
   return { first: founded.configuration, rotated, sealed, shares: founded.shares };
 }
 
-test('a keyring that is rotated while a node unseals itself is the one that it opens', async () => {
+test('uses a keyring that was rotated during auto-unseal', async () => {
   const autoSeal = staticSeal({ key: new Secret(randomBytes(32)), random: randomBytes });
   const { first, rotated, sealed } = await rotatedCluster([{ kind: 'auto', seal: autoSeal }]);
   let timesUnsealed = 0;

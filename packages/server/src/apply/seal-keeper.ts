@@ -16,14 +16,19 @@ export interface UnsealProgress {
   readonly nonce: string;
 }
 
-/** Configurations that are remembered for who proposed one and hears of it late. */
+/**
+ * Number of configuration digests retained, so that a slow proposer can still check whether its configuration was
+ * adopted.
+ */
 const adoptedKept = 64;
 
 function digestOf(configuration: SealConfiguration): Buffer {
   return createHash('sha256').update(encodeSealConfiguration(configuration)).digest();
 }
 
-/** Opens and closes this node's barrier: by shares, or by seals that need no operator. The committed configuration tells which there are. */
+/**
+ * Seals and unseals this node's barrier, with key shares or auto-unseal, according to the committed seal configuration.
+ */
 export class SealKeeper {
   readonly barrier: Barrier;
   readonly autoSeals: readonly AutoSeal[];
@@ -31,18 +36,18 @@ export class SealKeeper {
   readonly #onUnsealed: () => void;
   readonly #onSealed: () => void;
   #configuration: SealConfiguration | undefined;
-  /** Digests of the last ones, by version. */
+  /** Digests of recently adopted configurations, by version. */
   readonly #adopted = new Map<number, Buffer>();
   #collection: ShareCollection | undefined;
   #isSealedByHand = false;
 
   constructor(options: {
     readonly barrier: Barrier;
-    /** This node's own. */
+    /** The auto-unseal mechanisms configured on this node. */
     readonly autoSeals: readonly AutoSeal[];
     readonly random: Random;
     readonly onUnsealed: () => void;
-    /** Whatever plaintext the node remembers must go. */
+    /** Called after sealing. Must discard all cached plaintext. */
     readonly onSealed: () => void;
   }) {
     this.barrier = options.barrier;
@@ -56,7 +61,7 @@ export class SealKeeper {
     return this.#configuration !== undefined;
   }
 
-  /** The one in force; undefined before there is one. */
+  /** The active seal configuration, or undefined before initialization. */
   get configuration(): SealConfiguration | undefined {
     return this.#configuration;
   }
@@ -65,7 +70,7 @@ export class SealKeeper {
     return this.barrier.state.state === 'sealed';
   }
 
-  /** Whether a seal of this node's own may open it now: an operator who sealed it wants it to stay so. */
+  /** Whether the node is sealed and may auto-unseal. False after an operator sealed it manually. */
   get opensByItself(): boolean {
     const configuration = this.#configuration;
     if (configuration === undefined || !this.isSealed || this.#isSealedByHand) return false;
@@ -83,12 +88,12 @@ export class SealKeeper {
     };
   }
 
-  /** Whether it is this configuration that came into force as its version, and not another that was made at the same time. */
+  /** Returns whether this configuration was adopted, rather than a concurrent one with the same version. */
   hasAdopted(configuration: SealConfiguration): boolean {
     return this.#adopted.get(configuration.version)?.equals(digestOf(configuration)) === true;
   }
 
-  /** Takes a committed configuration into use. The same or an older one changes nothing. */
+  /** Activates a committed configuration. Does nothing unless it is newer than the current one. */
   adopt(configuration: SealConfiguration): void {
     if (this.#configuration !== undefined && configuration.version <= this.#configuration.version) return;
     this.#configuration = configuration;
@@ -101,7 +106,7 @@ export class SealKeeper {
     this.#follow(configuration);
   }
 
-  /** It may have missed how the root key was replaced: then it is sealed, and has to be opened again. */
+  /** Passes a configuration to the barrier, which seals itself if it has missed a root key rotation. */
   #follow(configuration: SealConfiguration): void {
     const wasSealed = this.isSealed;
     this.barrier.adopt(configuration);
@@ -109,8 +114,8 @@ export class SealKeeper {
   }
 
   /**
-   * Another cluster's configuration comes into force with its state: this node is sealed, and opens with the keys of then. The same
-   * one again changes nothing.
+   * Seals the node and adopts the configuration restored from another cluster, whose keys are then needed to unseal.
+   * Does nothing unless the version is newer.
    */
   replace(configuration: SealConfiguration): void {
     if (this.#configuration !== undefined && configuration.version <= this.#configuration.version) return;
@@ -122,7 +127,10 @@ export class SealKeeper {
     this.#collection?.reset();
   }
 
-  /** Gives one share. Refuses what is no share of this cluster; opens the barrier with the last one needed. */
+  /**
+   * Submits a key share, and unseals once the threshold is reached. Throws if the share does not belong to this
+   * cluster.
+   */
   giveShare(share: string): void {
     if (!this.isSealed) return;
     const configuration = this.#requireConfiguration();
@@ -140,7 +148,10 @@ export class SealKeeper {
     }
   }
 
-  /** Opens the barrier by one of the node's own seals, where the cluster has one of them. Throws what they do. */
+  /**
+   * Unseals with one of the node's auto seals, if the cluster's configuration includes it. Propagates the seal's
+   * errors.
+   */
   async openByItself(signal: AbortSignal): Promise<void> {
     const configuration = this.#configuration;
     if (configuration === undefined || !this.opensByItself) return;
@@ -149,12 +160,12 @@ export class SealKeeper {
     else rootKey.wipe();
   }
 
-  /** An operator wants a node that was sealed by hand to open by itself again. */
+  /** Re-enables auto-unseal after a manual seal. */
   allowOpening(): void {
     this.#isSealedByHand = false;
   }
 
-  /** Until an operator opens it again, or it is started anew. */
+  /** Seals the node and suspends auto-unseal until an operator unseals it or it restarts. */
   sealByHand(): void {
     this.#isSealedByHand = true;
     this.#seal();
@@ -169,7 +180,7 @@ export class SealKeeper {
   #open(configuration: SealConfiguration, rootKey: Secret): void {
     this.barrier.unseal(configuration, rootKey);
     this.#isSealedByHand = false;
-    // A newer one may have been committed while the root key was unwrapped; entries that follow it need its keyring.
+    // A newer configuration may have committed while the root key was being unwrapped. Later entries need its keyring.
     this.#follow(this.#requireConfiguration());
     if (!this.isSealed) this.#onUnsealed();
   }

@@ -15,22 +15,22 @@ const whole: Transaction = {
   restoredIndex: 2 ** 41,
 };
 
-test('a transaction comes back whole', () => {
+test('a transaction survives an encoding round trip', () => {
   const back = decodeTransaction(encodeTransaction(whole));
   expect({ ...back, facts: back.facts.map((fact) => ({ ...fact, fact: Buffer.from(fact.fact) })) }).toEqual(whole);
 });
 
-test('a transaction without an idempotency key remembers nothing', () => {
+test('a transaction without an idempotency key has no idempotency record', () => {
   expect(decodeTransaction(encodeTransaction({ ...whole, idempotency: undefined })).idempotency).toBeUndefined();
 });
 
-test('an expectation of an unknown kind refuses to decode, so that it is never taken to hold', () => {
-  // expects = 1 (length-delimited) holding kind = 1 (varint) of 99.
+test('rejects an expectation of an unknown kind', () => {
+  // Field 1 (`expects`, length-delimited) contains field 1 (`kind`, varint) with the value 99.
   expect(() => decodeTransaction(Buffer.from([0x0a, 0x02, 0x08, 99]))).toThrow(/an expectation of the unknown kind 99/);
 });
 
 test.each([[Buffer.from([0x0a])], [Buffer.from([0x0a, 0x05, 0x08])], [Buffer.from([0xff, 0xff, 0xff])]])(
-  'cut or garbled bytes %s are refused',
+  'rejects truncated or malformed bytes %s',
   (bytes) => {
     expect(() => decodeTransaction(bytes)).toThrow();
   },

@@ -4,11 +4,11 @@ import { type Expect as ExpectWire, type IdempotencyRequest, transactionCodec } 
 
 import { OutdatedBuild } from './outdated-build.ts';
 
-/** What must hold, with the mount whose state it is about. The last two are the host's own. */
+/** A precondition of a transaction: an engine's expectation bound to its mount, or a condition that the host adds. */
 export type HostExpect =
   | (Expect & { readonly mount: MountId })
   | { readonly kind: 'token-alive'; readonly tokenId: string }
-  /** The log's time hasn't come to `timeMs`. */
+  /** Holds while the log time is before `timeMs`. */
   | { readonly kind: 'before'; readonly timeMs: number };
 
 export interface FactRecord {
@@ -17,12 +17,14 @@ export interface FactRecord {
   readonly fact: Uint8Array;
 }
 
-/** All that one request changes: applied as a whole, or not at all. */
+/** All changes of one request, applied atomically. */
 export interface Transaction {
   readonly expects: readonly HostExpect[];
   readonly facts: readonly FactRecord[];
   readonly idempotency: IdempotencyRequest | undefined;
-  /** Where the state that it was decided by was restored; 0 where it never was. It holds for no other. */
+  /**
+   * Log index of the last restore when the transaction was decided, or 0. A later restore invalidates the transaction.
+   */
   readonly restoredIndex: number;
 }
 
@@ -61,7 +63,7 @@ function fromWire(wire: ExpectWire): HostExpect {
     case 'before':
       return { kind: 'before', timeMs: wire.number };
     case undefined:
-      // A condition that this node doesn't know must never be taken for one that holds.
+      // An unknown expectation must never be treated as met.
       throw new OutdatedBuild(`a transaction has an expectation of the unknown kind ${wire.kind}`);
     default:
       return kind satisfies never;

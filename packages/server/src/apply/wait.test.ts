@@ -26,7 +26,7 @@ test('shortening makes no wait longer', async () => {
   expect(await open).toBe('late');
 });
 
-test('a wait that was answered is forgotten', async () => {
+test('a settled wait does not time out later', async () => {
   const waits = new Waits();
   let lateCount = 0;
   const late = (): void => void lateCount++;

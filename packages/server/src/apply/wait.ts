@@ -1,19 +1,22 @@
 import { requestDeadlineMs, requestDeadlineMsMax } from '../limits.ts';
 
-/** Until when a request may run, on the monotonic clock. */
+/** Returns a request's deadline, in milliseconds on the monotonic clock. */
 export function deadlineOf(request: { readonly deadlineMs: number | undefined }, nowMs: number): number {
   return nowMs + Math.min(request.deadlineMs ?? requestDeadlineMs, requestDeadlineMsMax);
 }
 
 type Settle<T> = (resolve: (value: T) => void, reject: (error: Error) => void) => void;
 
-/** Waits for callbacks, each with a deadline that a stopping node can move closer. */
+/** Applies deadlines to callback-based operations. A stopping node can shorten all of them. */
 export class Waits {
-  /** One function for each open wait. It sets that wait's timer again. */
+  /** Callbacks that reset the timer of each pending wait. */
   readonly #open = new Set<() => void>();
   #waitMsMax = Number.POSITIVE_INFINITY;
 
-  /** Runs `start`. Runs `late` if there is no answer by `deadline` (monotonic clock, ms); a later answer is dropped. */
+  /**
+   * Runs `start`, and runs `onTimeout` if it has not settled by `deadline` (monotonic clock, ms). A later result is
+   * ignored.
+   */
   until<T>(deadline: number, start: Settle<T>, late: Settle<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       let timer: NodeJS.Timeout | undefined;
@@ -40,7 +43,7 @@ export class Waits {
     });
   }
 
-  /** Open waits end within `ms` from now, and new ones within `ms` from their start. */
+  /** Limits pending waits to `ms` from now, and future waits to `ms` from their start. */
   shorten(ms: number): void {
     this.#waitMsMax = ms;
     for (const arm of this.#open) arm();

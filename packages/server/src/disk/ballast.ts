@@ -9,8 +9,8 @@ import { ballastChunkBytes, ballastRoom } from './limits.ts';
 export const ballastName = 'ballast';
 
 /**
- * A file of nothing, to be deleted by an operator whose disk is full: then there is room for what frees more. Made where much is
- * free, and made again when that is so again.
+ * A filler file that reserves disk space. An operator can delete it on a full disk to make room for cleanup. It is
+ * created, or recreated, only while plenty of space is free.
  */
 export class Ballast {
   readonly #directory: string;
@@ -25,17 +25,19 @@ export class Ballast {
     this.#log = options.log;
   }
 
-  /** At each measurement: makes it, in the background, where it is missing and there is room. */
+  /**
+   * Creates the file in the background if it is missing and there is room. Called after each free space measurement.
+   */
   maybeMake({ level, freeBytes, warnBytes }: DiskSpace): void {
     if (this.#bytes === 0 || this.#isClosed || this.#making !== undefined) return;
     if (level !== 'ok' || freeBytes < warnBytes + ballastRoom * this.#bytes) return;
     this.#making = this.#make()
-      // It is a help and no more: the node goes on without it.
+      // The ballast file is optional, so the node continues without it.
       .catch((cause: unknown) => this.#log.error('ballast-failed', { error: String(cause) }))
       .finally(() => (this.#making = undefined));
   }
 
-  /** Resolves when nothing is being written. */
+  /** Stops creating the file and waits for the pending write. */
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.#making;
@@ -49,7 +51,7 @@ export class Ballast {
     try {
       for (let written = 0; written < this.#bytes && !this.#isClosed; ) {
         const length = Math.min(ballastChunkBytes, this.#bytes - written);
-        // Of random bytes: a file system may keep zeros in no room at all.
+        // Write random bytes, because a file system may compress zeros or store them sparsely.
         written += (await file.write(randomBytes(length))).bytesWritten;
         await file.datasync();
       }

@@ -7,32 +7,35 @@ import { NodeId } from '@lockstep/contract/ids';
 import type { LogIdentity } from '@lockstep/core/log/log-records';
 import { syncDirectory } from '@lockstep/core/log/sync-directory';
 
-// <data_dir>/state/   made first
-//            log/     made next: once a vote is in it, this node may never have another
-//            restores/
-//            NODE     made last: whose disk it is. From then on state and log are both there, or the disk is not whole.
-//            identity/NODE  the same once more, where a node keeps who it is: its key must not come back without its log.
+// Layout of the data directory, in order of creation:
+// - `state/`
+// - `log/`: must never be recreated once it holds a vote.
+// - `restores/`
+// - `NODE`: the stamp that identifies the disk's node. Once it exists, both state and log must exist.
+// - `identity/NODE`: a copy of the stamp, so that a stored node key cannot be restored without its log.
 
 const stampName = 'NODE';
-/** LevelDB's own pointer, and the state's: there as soon as something is. */
+/** Pointer files whose presence shows that the log (LevelDB) or the state has been created. */
 const [logPointer, statePointer] = ['CURRENT', 'current'];
 
 /**
- * A node's data directory. Refuses with `damaged` one that has lost its log: with a new log under the same id, a node could vote twice
- * in one term, and its cluster lose what it acknowledged. A state that is lost comes from the other nodes, where there are others.
+ * A node's data directory. Opening fails if the log was lost: with a new log under the same id, the node could vote
+ * twice in one term and the cluster could lose acknowledged writes. A lost state can be fetched from other nodes.
  */
 export class DataDirectory {
   readonly stateDirectory: string;
   readonly logDirectory: string;
-  /** Files that a state is restored from; it may be emptied while the node is down and restores nothing. */
+  /**
+   * Directory for snapshot files being restored. It may be emptied while the node is stopped and no restore is pending.
+   */
   readonly restoresDirectory: string;
   readonly #path: string;
-  /** The folders that the stamp is in. */
+  /** Directories that hold a copy of the NODE stamp file. */
   readonly #stamped: readonly string[];
   readonly #stamp: string | undefined;
-  /** There is one, or something that was one. */
+  /** Whether a log exists, even a corrupt one. */
   readonly hasLog: boolean;
-  /** There was one. */
+  /** Whether the state once existed but is now missing. */
   readonly isStateGone: boolean;
 
   private constructor(path: string) {
@@ -51,37 +54,40 @@ export class DataDirectory {
     this.isStateGone = (this.#stamp !== undefined || this.hasLog) && !hasState;
   }
 
-  /** Before anything in it is opened. Makes it where it isn't there. */
+  /** Creates the directory if needed and checks its contents. Call it before opening the log or state. */
   static async open(path: string): Promise<DataDirectory> {
     await mkdir(path, { recursive: true, mode: 0o700 });
     return new DataDirectory(path);
   }
 
-  /** Whose disk it is; undefined where no node ever got as far as that. */
+  /** Returns the identity of the node that owns the directory, or undefined if it has no NODE stamp file yet. */
   static whose(path: string): LogIdentity | undefined {
     const stamp = readStamp(join(path, stampName));
     return stamp === undefined ? undefined : identityIn(stamp, path);
   }
 
-  /** The user whom its node ran as when it first started. */
+  /** Returns the id of the user that the node ran as on its first start. */
   static ownerOf(path: string): number {
     return statSync(join(path, stampName)).uid;
   }
 
-  /** For a node that has nobody to fetch a state from. */
+  /** Throws if the state is missing. Used by a single node, which has no peer to fetch it from. */
   requireState(): void {
     if (this.isStateGone) throw this.#notWhole('its state is gone');
   }
 
-  /** Whether a log is to be begun here: only where there never was one. `state` is what the state's directory holds. */
+  /** Returns whether a new log may be created. Throws if `state` shows that a log existed and was lost. */
   mayBegin(state: { readonly appliedIndex: number; readonly controlIndex: number }): boolean {
     if (this.hasLog) return false;
-    // A first start may have been cut short after the state was made; then nothing is in it.
+    // An interrupted first start can leave a state without a log, but that state is empty.
     if (state.appliedIndex > 0 || state.controlIndex > 0) throw this.#notWhole('its log is gone');
     return true;
   }
 
-  /** With the log open, before anything is sent: stamps the disk of a first start; refuses a log that came from another disk. */
+  /**
+   * Writes the NODE stamp file on the first start, and throws if the log belongs to another disk. Call it after opening
+   * the log and before contacting peers.
+   */
   async stamp({ clusterId, node, incarnation }: LogIdentity): Promise<void> {
     const own = `${JSON.stringify({ cluster_id: clusterId, node, incarnation })}\n`;
     if (this.#stamp !== undefined && this.#stamp !== own) throw this.#notWhole('its log belongs to another disk');
@@ -110,7 +116,7 @@ function identityIn(stamp: string, path: string): LogIdentity {
   throw new LockstepError('damaged', `${join(path, stampName)} does not identify the node that owns this disk`);
 }
 
-/** Under its name only when it is whole. */
+/** Writes the stamp file atomically and durably. */
 async function writeStamp(path: string, text: string): Promise<void> {
   const unfinished = join(path, `${stampName}.new`);
   const file = await open(unfinished, 'w', 0o600);

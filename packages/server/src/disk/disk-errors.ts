@@ -2,10 +2,10 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { NodeStatus } from '@lockstep/core/port';
 import { ballastName } from './ballast.ts';
 
-/** Why writes are refused, what is free where, what is needed, and what to do. */
+/** Builds the `disk-full` error, with each affected node's free and required space and the remedy. */
 export function diskFullError({ reports, raft }: Pick<NodeStatus, 'reports' | 'raft'>): LockstepError {
   const full = [...reports].filter(([, report]) => report.disk === 'full' || report.disk === 'exhausted');
-  // The leader's alone is enough to refuse; otherwise it is a majority's.
+  // Writes are rejected if the disk is full on the leader or on a majority of voters.
   const leading = full.filter(([node]) => node === raft.leader);
   const named = (leading.length > 0 ? leading : full).map(
     ([node, { freeBytes, stopBytes }]) =>
@@ -15,11 +15,11 @@ export function diskFullError({ reports, raft }: Pick<NodeStatus, 'reports' | 'r
     named.length === 0 ? 'the disk of the leader is almost full' : `the disk is almost full: ${named.join(', ')}`;
   return new LockstepError(
     'disk-full',
-    `${where}; nothing was changed. free space there, or delete the file ${ballastName} in its data directory: writes go on by themselves. reads, deletes and revocations are answered meanwhile`,
+    `${where}; nothing was changed. free space there, or delete the file ${ballastName} in its data directory: writes resume automatically. reads, deletes and revocations still work`,
   );
 }
 
-/** Why a node that takes no part any more answers nothing. */
+/** Builds the `unavailable` error that a quarantined node returns to clients. */
 export function quarantinedError(why: string): LockstepError {
   return new LockstepError(
     'unavailable',

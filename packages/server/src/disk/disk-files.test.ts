@@ -21,14 +21,14 @@ afterEach(() => rmSync(directory, { recursive: true, force: true }));
 const log = openLog({ node: 'n', wallMs: () => 0, write: (line) => logged.push(line) });
 const n2 = NodeId(2);
 
-describe('footprints', () => {
+describe('high-water mark file', () => {
   test.each([
-    ['no JSON', '{'],
-    ['no object', '[1]'],
-    ['a row that is none', '{"2":{"term":1}}'],
+    ['invalid JSON', '{'],
+    ['not an object', '[1]'],
+    ['a malformed row', '{"2":{"term":1}}'],
     ['a negative number', '{"2":{"term":1,"floor":-1}}'],
-    ['more than any cluster needs', ' '.repeat(footprintsBytesMax + 1)],
-  ])('that can’t be read (%s) are begun anew, and that is logged', async (_name, text) => {
+    ['too large', ' '.repeat(footprintsBytesMax + 1)],
+  ])('starts empty and logs an error if unreadable (%s)', async (_name, text) => {
     writeFileSync(join(directory, footprintsName), text);
     const file = new FootprintFile(directory, log);
     expect(file.footprints.size).toBe(0);
@@ -38,7 +38,7 @@ describe('footprints', () => {
     expect(new FootprintFile(directory, log).footprints.get(n2)).toEqual({ term: 1, floor: 2 });
   });
 
-  test('are there after a restart, the newest of each node', async () => {
+  test('keeps the latest mark of each node across a restart', async () => {
     const file = new FootprintFile(directory, log);
     file.remember(n2, { term: 1, floor: 2 });
     file.remember(NodeId(3), { term: 4, floor: 9 });
@@ -54,8 +54,8 @@ describe('footprints', () => {
   });
 });
 
-describe('a quarantine', () => {
-  test('is kept whole, and read back', () => {
+describe('quarantine file', () => {
+  test('round-trips the reason and leaves no temporary file', () => {
     expect(readQuarantine(directory)).toBeUndefined();
     writeQuarantine(directory, 'its log ends at entry 3');
     expect(readQuarantine(directory)).toBe('its log ends at entry 3');
@@ -63,12 +63,12 @@ describe('a quarantine', () => {
   });
 });
 
-describe('a ballast', () => {
+describe('ballast file', () => {
   const bytes = 1_500_000;
   const space = (freeBytes: number): DiskSpace => ({ level: 'ok', freeBytes, warnBytes: 1_000, stopBytes: 500 });
   const enough = 1_000 + ballastRoom * bytes;
 
-  test('is made where there is room for it twice over, and not with a byte less', async () => {
+  test('is created only if twice its size is free above the warning threshold', async () => {
     const ballast = new Ballast({ directory, bytes, log });
     ballast.maybeMake(space(enough - 1));
     await ballast.close();
@@ -81,21 +81,21 @@ describe('a ballast', () => {
     expect(readdirSync(directory)).toEqual([ballastName]);
   });
 
-  test('of no bytes is none', async () => {
+  test('is not created if its size is zero', async () => {
     const ballast = new Ballast({ directory, bytes: 0, log });
     ballast.maybeMake(space(2 ** 40));
     await ballast.close();
     expect(readdirSync(directory)).toEqual([]);
   });
 
-  test('that is not finished when the node stops leaves nothing', async () => {
+  test('leaves no partial file if the node stops during creation', async () => {
     const ballast = new Ballast({ directory, bytes: 200 * bytes, log });
     ballast.maybeMake(space(2 ** 40));
     await ballast.close();
     expect(readdirSync(directory)).toEqual([]);
   });
 
-  test('that can’t be made is no more than a line in the log', async () => {
+  test('logs a creation failure without throwing', async () => {
     const ballast = new Ballast({ directory: join(directory, 'none'), bytes, log });
     ballast.maybeMake(space(enough));
     await ballast.close();

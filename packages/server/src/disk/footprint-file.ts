@@ -10,8 +10,8 @@ import { footprintsBytesMax, footprintsEveryMs } from './limits.ts';
 export const footprintsName = 'FOOTPRINTS';
 
 /**
- * What the other nodes have said that they hold, in a file beside the log: so that one whose disk was rolled back is recognised
- * though this node was restarted meanwhile. A file that is gone or can't be read is begun anew.
+ * Persists the durable log position that each peer has reported, so that this node can detect a peer's rolled-back disk
+ * even after a restart. A missing or unreadable file is treated as empty.
  */
 export class FootprintFile implements PeerMemory {
   readonly footprints: ReadonlyMap<NodeId, Footprint>;
@@ -33,7 +33,7 @@ export class FootprintFile implements PeerMemory {
     this.#timer ??= setTimeout(() => this.#write(), footprintsEveryMs).unref();
   }
 
-  /** Writes what is not written yet. */
+  /** Flushes pending changes to disk. */
   async close(): Promise<void> {
     if (this.#timer !== undefined) this.#write();
     await this.#writing;
@@ -45,7 +45,7 @@ export class FootprintFile implements PeerMemory {
     const text = JSON.stringify(Object.fromEntries(this.#newest));
     this.#writing = (this.#writing ?? Promise.resolve())
       .then(() => replaceFile(this.#path, text))
-      // What it is for can wait: a disk that fails shows itself where it matters.
+      // This file is best effort. A failing disk is detected when the Raft log is written.
       .catch((cause: unknown) => this.#log.error('footprints-failed', faultFields(cause)));
   }
 }
@@ -57,7 +57,7 @@ function readFootprints(path: string, log: Log): ReadonlyMap<NodeId, Footprint> 
     if (found === undefined) return footprints;
     if (found.size > footprintsBytesMax) throw new Error(`${path} has ${found.size} bytes`);
     const rows: unknown = JSON.parse(readFileSync(path, 'utf8'));
-    if (!isObject(rows)) throw new Error(`${path} is no object`);
+    if (!isObject(rows)) throw new Error(`${path} is not a JSON object`);
     for (const [node, row] of Object.entries(rows)) footprints.set(NodeId(Number(node)), footprintOf(row, path));
     return footprints;
   } catch (cause) {
@@ -73,7 +73,7 @@ function footprintOf(row: unknown, path: string): Footprint {
   return { term: row['term'], floor: row['floor'] };
 }
 
-/** Whole or not at all. */
+/** Replaces a file atomically. */
 async function replaceFile(path: string, text: string): Promise<void> {
   const unfinished = `${path}.new`;
   const file = await open(unfinished, 'w', 0o600);

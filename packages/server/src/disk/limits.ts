@@ -1,31 +1,39 @@
 const MiB = 1024 * 1024;
 
-/** Bytes free below which a node warns: a day or two to react, on a busy cluster. */
+/** Default free disk space below which a node warns. Leaves a day or two to react on a busy cluster. */
 export const warnFreeBytes: number = 1024 * MiB;
 
 /**
- * Bytes free below which clients' writes are refused: LevelDB's two write buffers of the log and of the state (96 MiB), a merge of
- * tables beside them, and a second of the highest write rate.
+ * Default free disk space below which client writes are rejected. Covers LevelDB's write buffers for the log and the
+ * state (96 MiB), one compaction, and one second of writes at the peak rate.
  */
 export const stopFreeBytes: number = 256 * MiB;
 
-/** The least that may be configured instead: at a quarter of it nothing is stored any more, and LevelDB's own work must still fit. */
+/**
+ * Minimum configurable `stopFreeBytes`. All writes stop at a quarter of that threshold, which must still leave room for
+ * LevelDB's background work.
+ */
 export const stopFreeBytesMin: number = 64 * MiB;
 
-/** A file that can be deleted when all else fails: room for LevelDB to open, and for the deletes that make more. */
+/** Default size of the ballast file. Deleting it frees enough space for LevelDB to open and process deletes. */
 export const ballastBytes: number = 64 * MiB;
 
-/** The most that may be configured. */
+/** Maximum configurable size of the ballast file. */
 export const ballastBytesMax: number = 64 * 1024 * MiB;
 
-/** Bytes of the ballast that are written at once, and then fsynced, so that the log's own fsync never waits for more. */
+/** Bytes written to the ballast file between fsyncs. Bounds the delay to the Raft log's fsync. */
 export const ballastChunkBytes: number = 1 * MiB;
 
-/** So much more than the ballast must be free above the warning mark before it is made (again): it must not be what fills the disk. */
+/**
+ * Free space required above the warning threshold to create the ballast file, as a multiple of its size. Prevents the
+ * ballast from filling the disk.
+ */
 export const ballastRoom = 2;
 
-/** Footprints of other nodes are written so often, when they have changed: a lost one only makes a rolled-back disk harder to notice. */
+/**
+ * Interval between writes of changed peer high-water marks. A lost update only makes a disk rollback harder to detect.
+ */
 export const footprintsEveryMs = 5_000;
 
-/** Bytes of the file that they are in: far more than any cluster's. */
+/** Maximum size of the high-water mark file, far above the needs of any cluster. */
 export const footprintsBytesMax: number = 1 * MiB;

@@ -6,7 +6,7 @@ import { Ballast } from './ballast.ts';
 import { FootprintFile } from './footprint-file.ts';
 import { readQuarantine, writeQuarantine } from './quarantine-file.ts';
 
-/** When a disk is too full; see docs/operations/disk.md. */
+/** Free disk space thresholds; see docs/operations/disk.md. */
 export interface DiskConfig {
   readonly warnFreeBytes: number;
   readonly stopFreeBytes: number;
@@ -16,21 +16,21 @@ export interface DiskConfig {
 
 export interface NodeDiskOptions {
   readonly directory: string;
-  /** Those within it that may be file systems of their own. */
+  /** Subdirectories that may be on separate file systems. */
   readonly parts: readonly string[];
   readonly config: DiskConfig;
   readonly log: Log;
   readonly setTimer: (ms: number, run: () => void) => () => void;
-  /** Bytes that this process may still write in a directory. */
+  /** Returns the bytes available to this process in a directory. */
   readonly freeBytes: (directory: string) => Promise<number>;
 }
 
-/** What consensus needs to know of this node's disk, and what it wants kept on it. */
+/** Disk-related options for the Raft node: free space, peer high-water marks and quarantine state. */
 export type NodeDisk = Required<Pick<NodeOptions, 'diskSpace' | 'memory' | 'onQuarantine'>> & {
   readonly quarantine: string | undefined;
 };
 
-/** Watches the disk that a node's data lies on. What is opened is closed with `opened`. */
+/** Starts monitoring the disk of the data directory, and registers cleanup with `opened`. */
 export async function openNodeDisk(options: NodeDiskOptions, opened: AsyncDisposableStack): Promise<NodeDisk> {
   const { directory, parts, config, log, setTimer, freeBytes } = options;
   const ballast = new Ballast({ directory, bytes: config.ballastBytes, log });
@@ -55,7 +55,7 @@ export async function openNodeDisk(options: NodeDiskOptions, opened: AsyncDispos
   };
 }
 
-/** As the file system says. */
+/** Returns the bytes available to unprivileged processes on the directory's file system. */
 export async function freeBytesOf(directory: string): Promise<number> {
   const { bavail, bsize } = await statfs(directory);
   return bavail * bsize;

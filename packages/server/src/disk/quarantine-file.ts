@@ -3,13 +3,16 @@ import { join } from 'node:path';
 
 export const quarantineName = 'QUARANTINED';
 
-/** Why the node whose data lies in `directory` must take no part; undefined where it may. */
+/** Returns the reason that the node is quarantined, or undefined if it is not. */
 export function readQuarantine(directory: string): string | undefined {
   const path = join(directory, quarantineName);
   return existsSync(path) ? readFileSync(path, 'utf8').trim() : undefined;
 }
 
-/** Keeps it for every later run, durably before it returns: what this node has forgotten it must not act on after a restart either. */
+/**
+ * Durably records the quarantine before returning. A node that lost acknowledged data must stay out of consensus after
+ * a restart too.
+ */
 export function writeQuarantine(directory: string, why: string): void {
   const path = join(directory, quarantineName);
   const file = openSync(`${path}.new`, 'w', 0o600);

@@ -41,7 +41,7 @@ test('the gRPC listener drops a client that does not finish its TLS handshake', 
   await close();
 });
 
-test('the listeners leave time for the rest of the stop, and outlast the waits of their requests', () => {
+test('the close grace period fits in the shutdown timeout and exceeds the drain timeout', () => {
   expect(closeGraceMs + 3 * stoppingWaitMs).toBeLessThan(stopMsMax);
   expect(closeGraceMs).toBeGreaterThan(drainingWaitMs);
 });

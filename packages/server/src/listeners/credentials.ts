@@ -3,8 +3,10 @@ import { Secret } from '@lockstep/contract/secret';
 import { tokenBytesMax } from './limits.ts';
 
 /**
- * The caller's token from `X-Vault-Token` or `Authorization: Bearer` (HTTP headers or gRPC metadata). Refuses two that differ, and
- * what no token of any kind looks like; other kinds of authorization are a proxy's business.
+ * Extracts the client token from the `X-Vault-Token` or `Authorization: Bearer` value (HTTP headers or gRPC metadata).
+ * Other authorization schemes are ignored, since they may be meant for a proxy.
+ *
+ * @throws {LockstepError} `invalid-input` if the two tokens differ or the token is malformed.
  */
 export function callerToken(own: string | undefined, authorization: string | undefined): Secret | undefined {
   const bearer =
@@ -13,13 +15,13 @@ export function callerToken(own: string | undefined, authorization: string | und
     throw new LockstepError('invalid-input', 'conflicting credentials: X-Vault-Token and Authorization differ');
   const token = own !== undefined && own !== '' ? own : bearer;
   if (token === undefined || token === '') return undefined;
-  // Printable ASCII without the comma, with which Node joins repeated headers.
+  // Allow printable ASCII except the comma, which Node uses to join repeated headers.
   if (token.length > tokenBytesMax || !/^[\u0021-\u002b\u002d-\u007e]+$/.test(token))
     throw new LockstepError('invalid-input', 'malformed token');
   return Secret.fromText(token);
 }
 
-/** A header that is handed on as it is. Refuses one that is too long or not ASCII. */
+/** Returns a header value unchanged. Throws `invalid-input` if it is too long or not printable ASCII. */
 export function passedOn(name: string, value: string | undefined, bytesMax: number): string | undefined {
   if (value === undefined) return undefined;
   if (value.length > bytesMax)

@@ -7,7 +7,7 @@ import { type GrpcDoor, openGrpcDoor } from './grpc/grpc-door.ts';
 import { loadProtos, serviceOf } from './grpc/protos.ts';
 import { type HttpDoor, openHttpDoor } from './http/http-door.ts';
 
-// One handle behind both doors: whatever it refuses with must look the same through each.
+// Checks that the HTTP and gRPC listeners report each handler error equivalently.
 let http: HttpDoor;
 let grpc: GrpcDoor;
 let client: Client;
@@ -33,7 +33,7 @@ afterAll(async () => {
   await Promise.all([http.close(), grpc.close()]);
 });
 
-// What google/rpc says of these messages, read by an independent decoder.
+// The google.rpc message definitions, for decoding with an independent implementation.
 const google = protobuf.parse(
   `
   syntax = "proto3"; package google.rpc;
@@ -60,7 +60,7 @@ async function overGrpc(): Promise<ServiceError> {
       definition.requestSerialize,
       definition.responseDeserialize,
       { operation: 'OPERATION_READ', path: 'x' },
-      (fault) => (fault === null ? reject(new Error('was not refused')) : resolve(fault)),
+      (fault) => (fault === null ? reject(new Error('expected the call to fail')) : resolve(fault)),
     );
   });
 }
@@ -89,7 +89,7 @@ function detailsOf(fault: ServiceError): {
 
 const codes = Object.keys(errorTable) as readonly ErrorCode[];
 
-describe('each code is the same refusal through both doors', () => {
+describe('maps each error code consistently on both transports', () => {
   test.each(codes)('%s', async (code) => {
     answer = { kind: 'error', code, messages: [`it is ${code}`] };
     const got = await fetch(`http://127.0.0.1:${http.port}/v1/x`);
@@ -117,7 +117,7 @@ describe('each code is the same refusal through both doors', () => {
   });
 });
 
-test('where one is to come back, and which field was wrong, is told', async () => {
+test('reports the retry delay and the invalid field', async () => {
   answer = { kind: 'error', code: 'rate-limited', messages: ['slow down'], retryAfterSeconds: 1.5, field: 'ttl' };
   const { headers } = await fetch(`http://127.0.0.1:${http.port}/v1/x`);
   expect([headers.get('retry-after'), headers.get('x-lockstep-field')]).toEqual(['2', 'ttl']);
@@ -127,7 +127,7 @@ test('where one is to come back, and which field was wrong, is told', async () =
   ]);
 });
 
-test('a field that no header may hold is told over gRPC only', async () => {
+test('reports a field name that is invalid in a header over gRPC only', async () => {
   answer = { kind: 'error', code: 'invalid-input', messages: ['no'], field: 'meta.é\r\nX-Evil: 1' };
   const { status: got, headers } = await fetch(`http://127.0.0.1:${http.port}/v1/x`);
   expect([got, headers.get('x-lockstep-field'), headers.get('x-evil')]).toEqual([400, null, null]);
@@ -136,7 +136,7 @@ test('a field that no header may hold is told over gRPC only', async () => {
   });
 });
 
-test('a message longer than trailers may be is cut', async () => {
+test('truncates a message that is too long for the trailers', async () => {
   answer = { kind: 'error', code: 'invalid-input', messages: ['é'.repeat(5000)] };
   const { details } = await overGrpc();
   expect(details).toMatch(/^é+…$/);

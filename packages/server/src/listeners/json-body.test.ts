@@ -7,7 +7,7 @@ import { jsonDepthMax, jsonLooksPerByteMax, jsonTokensMax } from './limits.ts';
 const parsed = (text: string): unknown => parseJsonObject(Buffer.from(text));
 const nested = (depth: number): string => `${'{"a":'.repeat(depth)}1${'}'.repeat(depth)}`;
 
-describe('what is refused, and how it is named', () => {
+describe('invalid bodies', () => {
   test.each([
     ['{"a":', 'is not valid JSON'],
     ['{"a":1,}', 'is not valid JSON (at character 7)'],
@@ -35,7 +35,7 @@ describe('what is refused, and how it is named', () => {
     expect(() => parsed(text)).toThrow(`request body ${message}`);
   });
 
-  test('bytes that are not UTF-8', () => {
+  test('rejects invalid UTF-8', () => {
     expect(() => parseJsonObject(Buffer.from([0x7b, 0x22, 0xff, 0x22, 0x3a, 0x31, 0x7d]))).toThrow('is not UTF-8');
   });
 
@@ -53,7 +53,7 @@ describe('what is refused, and how it is named', () => {
   });
 });
 
-describe('numbers come out as they went in', () => {
+describe('numbers round-trip exactly', () => {
   test.each([
     ['9007199254740991', 9_007_199_254_740_991],
     ['9007199254740992.000', 9_007_199_254_740_992],
@@ -63,10 +63,10 @@ describe('numbers come out as they went in', () => {
     ['-0.0000000000000000', -0],
   ])('%s', (text, value) => expect(parsed(`{"n":${text}}`)).toEqual({ n: value }));
 
-  test('every double that is written in full is taken', () => {
+  test('accepts every finite double', () => {
     fc.assert(
       fc.property(fc.double({ noNaN: true, noDefaultInfinity: true }), (n) => {
-        // String leaves the sign of -0 out.
+        // String conversion drops the sign of -0.
         const text = Object.is(n, -0) ? '-0' : String(n);
         expect(parsed(`{"n":${text}}`)).toEqual({ n });
       }),
@@ -91,17 +91,17 @@ describe('bounds', () => {
     ['empty objects', `[${'{},'.repeat(340_000)}{}]`],
     ['numbers', `[${'1,'.repeat(500_000)}1]`],
     ['strings', `[${'"",'.repeat(340_000)}""]`],
-    ['quotes behind backslashes', `["${'\\"'.repeat(500_000)}"]`],
+    ['escaped quotes', `["${'\\"'.repeat(500_000)}"]`],
     ['backslashes', `["${'\\\\'.repeat(500_000)}"]`],
-    ['objects in objects', '{"a":'.repeat(200_000)],
-  ])('a megabyte of %s is refused, at a cost that its size alone decides', (_name, text) => {
+    ['nested objects', '{"a":'.repeat(200_000)],
+  ])('rejects a megabyte of %s in linear time', (_name, text) => {
     const bytes = Buffer.from(text);
     expect(() => parseJsonObject(bytes)).toThrow('request body');
     expect(looksAt(bytes)).toBeGreaterThan(jsonDepthMax);
     expect(looksAt(bytes)).toBeLessThanOrEqual(bytes.length * jsonLooksPerByteMax);
   });
 
-  test('any bytes cost at most so much', () => {
+  test('scans arbitrary input in linear time', () => {
     const pieces = fc.constantFrom('"', '\\', '{', '}', '[', ',', ':', '1', 'a', ' ', '\\"', '"x":');
     fc.assert(
       fc.property(fc.array(pieces, { maxLength: 400 }), (parts) => {
@@ -113,18 +113,18 @@ describe('bounds', () => {
   });
 });
 
-/** Also of a scan that ended in a refusal. */
+/** Returns the number of byte reads in a scan, even if the scan throws. */
 function looksAt(bytes: Buffer): number {
-  const cost = { looks: 0 };
+  const cost = { byteReads: 0 };
   try {
     scanJson(bytes, cost);
   } catch (fault) {
     expect(fault).toBeInstanceOf(LockstepError);
   }
-  return cost.looks;
+  return cost.byteReads;
 }
 
-test('harmless members pass as they are', () => {
+test('accepts harmless constructor and prototype keys', () => {
   expect(parsed(' {"constructor":"x","prototype":1,"a":{"constructor":{"b":1}}} ')).toEqual({
     constructor: 'x',
     prototype: 1,
@@ -132,12 +132,12 @@ test('harmless members pass as they are', () => {
   });
 });
 
-test('null is an empty object, and the last of repeated keys counts', () => {
+test('treats null as an empty object and keeps the last duplicate key', () => {
   expect(parsed('null')).toEqual({});
   expect(parsed('{"a":1,"a":2}')).toEqual({ a: 2 });
 });
 
-test('any JSON object that survives JSON.parse unchanged comes back as JSON.parse has it', () => {
+test('agrees with JSON.parse on any object that round-trips', () => {
   fc.assert(
     fc.property(fc.dictionary(fc.string(), fc.jsonValue({ maxDepth: 5 })), (value) => {
       const text = JSON.stringify(value);

@@ -4,9 +4,11 @@ import { isObject } from '@lockstep/contract/fields';
 import { jsonDepthMax, jsonTokensMax } from './limits.ts';
 
 /**
- * A JSON object from a caller's bytes. Looks at the bytes before it parses them, since `JSON.parse` blocks for hundreds of
- * milliseconds on a megabyte made for that. Refuses what would change on the way: numbers that a double cannot hold. Repeated
- * keys are as `JSON.parse` has them: the last one counts. `null` is an empty object.
+ * Parses an untrusted JSON object. The bytes are scanned first, because a crafted megabyte blocks `JSON.parse` for
+ * hundreds of milliseconds. The last duplicate key wins, and `null` is treated as an empty object.
+ *
+ * @throws {LockstepError} `invalid-input` for malformed JSON, exceeded limits, prototype-polluting keys, or numbers
+ * that a double cannot represent.
  */
 export function parseJsonObject(bytes: Buffer): { readonly [name: string]: unknown } {
   if (!isUtf8(bytes)) refuse('is not UTF-8');
@@ -26,7 +28,7 @@ function parse(bytes: Buffer): unknown {
   try {
     return JSON.parse(bytes.toString('utf8'));
   } catch (fault) {
-    // The parser's message quotes the body, which may hold a secret: only its position may be told, and no cause kept.
+    // The parser's message quotes the body, which may contain a secret. Report only the position and drop the cause.
     const position = fault instanceof Error ? / at position (\d+)/.exec(fault.message)?.[1] : undefined;
     return refuse(position === undefined ? 'is not valid JSON' : `is not valid JSON (at character ${position})`);
   }
@@ -35,14 +37,14 @@ function parse(bytes: Buffer): unknown {
 const quote = 0x22;
 const backslash = 0x5c;
 
-/** How often a byte was looked at: what a scan costs, on any machine. */
+/** Machine-independent cost of a JSON scan, counted in byte reads. */
 export interface ScanCost {
   looks: number;
 }
 
 /**
- * Bounds depth and tokens, checks numbers, and tells whether any string could be a key that pollutes prototypes. Looks at each byte
- * `jsonLooksPerByteMax` times at most, whatever the bytes are.
+ * Enforces the depth and token limits, validates numbers, and reports whether any string could be a prototype-polluting
+ * key. Reads each byte at most `jsonReadsPerByteMax` times.
  */
 export function scanJson(bytes: Buffer, cost: ScanCost): { readonly isSuspicious: boolean } {
   let depth = 0;
@@ -104,24 +106,24 @@ function endOfWord(bytes: Buffer, start: number): number {
   return at;
 }
 
-/** Up to 15 digits always come out as they went in; most numbers have fewer, and pass without being looked at. */
+/** Numbers with up to 15 digits always round-trip through a double, so they need no check. */
 const digitsAlwaysExact = 15;
-/** No number that a double holds needs more digits than this. */
+/** Maximum length of a number literal. No double needs more digits. */
 const digitsMax = 400;
 
-/** Whoever reads a number must get the one that was sent. `JSON.parse` would round it to the nearest double, and say nothing. */
+/** Rejects a number that `JSON.parse` would silently round. */
 function checkNumber(bytes: Buffer, start: number, end: number): void {
   const digits = bytes.subarray(start, end);
   if (digits.length <= digitsAlwaysExact && !digits.includes(0x65) && !digits.includes(0x45)) return;
   if (digits.length > digitsMax) refuse('has a number with too many digits');
   const text = digits.toString('latin1');
   const sent = decimalOf(text);
-  // What is no number at all is left to the parser.
+  // Malformed numbers are left for the parser to reject.
   if (sent !== undefined && sent !== decimalOf(String(Number(text))))
     refuse('has a number that a double cannot hold; send it as a string');
 }
 
-/** The same text for the same number, however it is written: its digits, and where they begin. */
+/** Returns a number's canonical form (significant digits and exponent), or undefined if it is malformed. */
 function decimalOf(text: string): string | undefined {
   const [, whole = '', fraction = '', exponent = '0'] = /^-?(\d+)(?:\.(\d+))?(?:[eE]([+-]?\d+))?$/.exec(text) ?? [];
   if (whole === '') return undefined;
@@ -145,7 +147,7 @@ function mayBeForbiddenKey(
   return hasEscapes && length <= suspicious.length * 6 && bytes.subarray(start, end).includes(backslash);
 }
 
-/** `__proto__` anywhere, and `constructor` with a `prototype` below it: the two ways to change every object of a careless program. */
+/** Rejects the keys used for prototype pollution, `__proto__` and `constructor.prototype`, at any depth. */
 function refuseForbiddenKeys(value: unknown): void {
   if (Array.isArray(value)) for (const element of value) refuseForbiddenKeys(element);
   if (!isObject(value)) return;

@@ -1,103 +1,129 @@
-// Every bound of the doors. What is refused at one names it in the message.
+// Limits of the HTTP and gRPC listeners. Error messages name the limit that was exceeded.
 
 const KiB = 1024;
 const MiB = 1024 * KiB;
 
-/** A request's body, HTTP or gRPC. A KV value is at most 1 MiB; half as much again is for what escapes and spaces add to it. */
+/** Maximum HTTP or gRPC request body size: a 1 MiB KV value plus 50% for escapes and whitespace. */
 export const bodyBytesMax: number = 1.5 * MiB;
-/** The same, from a caller who has shown no token that lives: what a login, an unsealing or a node that joins needs, and twice that. */
+/** Maximum body size without a valid token: twice what a login, unseal or join request needs. */
 export const strangerBodyBytesMax: number = 64 * KiB;
-/** Requests that one door holds at once, until they are answered: as many of the largest as a few hundred busy clients have under way. */
+/**
+ * Maximum memory for authenticated requests in flight per listener, sized for a few hundred busy clients with large
+ * bodies.
+ */
 export const heldBytesMax: number = 256 * MiB;
-/** What a request costs besides its body, until it is answered: its objects and headers, in Node and grpc-js. */
+/** Estimated memory of a request in flight besides its body: headers and objects in Node and grpc-js. */
 export const requestBytes: number = 16 * KiB;
-/** The part of it that strangers may have. Who wants more takes it from the stranger that has most. */
+/**
+ * Maximum memory for unauthenticated requests in flight. Beyond it, the unauthenticated connection that uses the most
+ * is closed.
+ */
 export const strangerHeldBytesMax: number = 32 * MiB;
-/** What is read and thrown away of a refused body, so that its sender gets to see the answer; then the connection is cut. */
+/**
+ * Maximum bytes discarded from a rejected body so that the client can read the error. Beyond it, the connection is
+ * closed.
+ */
 export const bodyDrainBytesMax: number = 16 * MiB;
-/** Pieces (chunks, frames) that any body may come in, at 4 µs each, */
+/** Number of chunks or frames allowed for a body of any size. Each costs about 4 µs. */
 export const bodyPiecesMax: number = 2 * KiB;
-/** and one more for each so many bytes of it. */
+/** Body bytes required for each chunk beyond `bodyChunksMax`. */
 export const pieceBytesMin = 64;
-/** All headers of one request. Service meshes send 20 KiB and more; Node's own bound, 16 KiB, refuses them. */
+/** Maximum total header size. Service meshes send 20 KiB or more, which exceeds Node's default of 16 KiB. */
 export const headerBytesMax: number = 64 * KiB;
-/** The request target (path and query), as most servers and proxies bound it. */
+/** Maximum size of the request target (path and query), as in most servers and proxies. */
 export const targetBytesMax: number = 8 * KiB;
-/** One segment of a path: twice the longest name that any engine allows. */
+/** Maximum size of a path segment: twice the longest name that any engine allows. */
 export const segmentBytesMax = 512;
-/** Query parameters, or fields of a form: more than any route has. */
+/** Maximum number of query parameters or form fields. No route has this many. */
 export const parametersMax = 128;
 
-/** As `batchTokenLengthMax`: a batch token contains its policies and metadata. */
+/** Maximum token size. Matches `batchTokenLengthMax`, since a batch token contains its policies and metadata. */
 export const tokenBytesMax = 8_192;
-/** An idempotency key: a UUID needs 36; it is kept for each remembered request. */
+/** Maximum size of an idempotency key, which is retained for each idempotent request. A UUID needs 36 bytes. */
 export const idempotencyKeyBytesMax = 128;
-/** Other headers that we pass on (namespace, wrap TTL). */
+/** Maximum size of the namespace and wrap TTL headers. */
 export const headerValueBytesMax = 512;
 
-/** Nesting of JSON. V8 parses what it then cannot stringify; no request of Vault's clients goes beyond 10. */
+/** Maximum JSON nesting depth. V8 can parse deeper than it can stringify, and Vault clients never exceed 10. */
 export const jsonDepthMax = 64;
-/** Strings, numbers, objects, arrays in one body. A megabyte of `{},` blocks the loop for 280 ms; this many parse in 3. */
+/** Maximum number of JSON tokens in a body. This many parse in 3 ms, while a megabyte of `{},` blocks for 280 ms. */
 export const jsonTokensMax: number = 32 * KiB;
 
-/** How often the scan of a body may look at one of its bytes, so that no body costs more than another of its size: tests hold it to this. */
+/** Maximum number of times the JSON scan reads each byte, which keeps its cost linear. Enforced by tests. */
 export const jsonLooksPerByteMax = 3;
 
-/** The longest that a request may wait for its answer; longer deadlines are cut to it. Below `socketIdleMs`, so that the answer still finds its socket. */
+/** Cap on client timeouts. It is below `socketIdleMs`, so that the socket is still open for the response. */
 export const deadlineMsMax = 90_000;
 
-/** Headers must be complete by then (a client sends them in one packet). */
+/** Timeout for receiving a request's headers, which clients send in one packet. */
 export const headersTimeoutMs = 10_000;
-/** The whole request must be here by then. */
+/** Timeout for receiving a whole request. */
 export const requestTimeoutMs = 30_000;
-/** Go's clients keep idle connections for 90 s; closing first would race with their next request. */
+/**
+ * Keep-alive timeout. Go clients keep idle connections for 90 s, and closing earlier would race with their next
+ * request.
+ */
 export const keepAliveTimeoutMs = 120_000;
-/** A socket on which nothing moves, request under way or not. */
+/** Timeout for a socket without traffic, whether or not a request is in flight. */
 export const socketIdleMs = 120_000;
-/** The answer to an upload: a snapshot of tens of gigabytes is checked, brought to a quorum and put in place before it. */
+/**
+ * Timeout for responding to an upload. A snapshot of tens of gigabytes must first be verified, replicated and
+ * installed.
+ */
 export const uploadAnswerMs: number = 30 * 60_000;
 export const tlsHandshakeTimeoutMs = 5_000;
-/** How often Node looks for requests that are late. */
+/** Interval between Node's checks for timed-out requests. */
 export const connectionsCheckMs = 1_000;
-/** Open connections at one door on which a living token was shown: 40 KiB each with TLS. More of them are bounded as strangers. */
+/** Maximum authenticated connections per listener, at 40 KiB each with TLS. Further ones count as unauthenticated. */
 export const connectionsMax = 4_096;
-/** Connections at one door without that: health checks, who logs in, who fetches a CRL. One more closes the longest silent. */
+/**
+ * Maximum unauthenticated connections per listener (health checks, logins, CRL downloads). Beyond it, the longest idle
+ * one is closed.
+ */
 export const strangerConnectionsMax = 1_024;
-/** Requests on one connection, so that a fleet spreads again after nodes come and go. */
+/** Maximum requests per connection, so that clients rebalance after nodes join or leave. */
 export const requestsPerConnectionMax = 100_000;
-/** How long a closing door waits for the requests that it has. The rest of `stopMsMax` is for closing the node. */
+/** Time that a closing listener waits for requests in flight. The rest of `stopMsMax` is for closing the node. */
 export const closeGraceMs = 4_000;
 
-/** Calls at once on one gRPC connection. A client that wants more opens another; each may hold a whole body. */
+/**
+ * Maximum concurrent calls per gRPC connection, since each may buffer a whole body. Clients can open more connections.
+ */
 export const grpcStreamsMax = 128;
-/** Megabytes that one HTTP/2 session may hold of headers and frames in flight (Node's own default; grpc-js would lift it). */
+/** Maximum memory for an HTTP/2 session's headers and frames. This is Node's default, which grpc-js would disable. */
 export const grpcSessionMegabytesMax = 10;
-/** Bytes of a stream in one message: below the 4 MiB that clients take unless told otherwise, enough that a message's cost vanishes. */
+/**
+ * Payload size of a streamed message: below the clients' default limit of 4 MiB, and large enough to amortize the
+ * overhead.
+ */
 export const grpcMessageDataBytes: number = 256 * KiB;
-/** A gRPC connection that is silent is pinged after this, */
+/** Interval between keepalive pings on an idle gRPC connection. */
 export const grpcKeepaliveMs = 60_000;
-/** and dropped when no answer comes within this. */
+/** Time to wait for a keepalive acknowledgement before closing the connection. */
 export const grpcKeepaliveTimeoutMs = 20_000;
-/** A gRPC connection without a call is closed after this. */
+/** Time after which a gRPC connection without calls is closed. */
 export const grpcConnectionIdleMs: number = 10 * 60_000;
-/** Health watches at once over the door: load balancers hold one each. */
+/** Maximum concurrent health watches. Each load balancer holds one. */
 export const healthWatchesMax = 256;
-/** How often a watched health is looked at. */
+/** Interval between status checks for health watches. */
 export const healthWatchMs = 500;
-/** Trailers must fit the 16 KiB of headers that clients accept. */
+/** Maximum size of a gRPC status message. Trailers must fit in the 16 KiB of headers that clients accept. */
 export const statusMessageBytesMax: number = 1 * KiB;
-/** Certificates of authorities that a client may show with its own: nobody's way to a root is longer. */
+/** Maximum number of CA certificates read from a client's chain. Real chains are shorter. */
 export const authoritiesShownMax = 8;
 
-/** What somebody who listens to events may send: nothing but answers to pings. */
+/** Maximum WebSocket message size from an event subscriber, which only needs to respond to pings. */
 export const subscriberMessageBytesMax = 1_024;
-/** Events on their way to one client. What it hasn't taken waits in the state, where all events are. */
+/** Maximum bytes of events buffered for one client. Further events are read from the state as the client catches up. */
 export const eventBytesWaitingMax: number = 64 * KiB;
-/** A client that takes nothing for so long is cut off, and can go on from where it was. */
+/** Time after which a subscriber that does not read is disconnected. It can resume from its last position. */
 export const slowSubscriberMs = 30_000;
-/** A silent connection is looked after so often; who doesn't answer until the next time is gone. */
+/** Interval between pings to subscribers. A WebSocket that has not responded by the next ping is closed. */
 export const eventsPingMs = 30_000;
-/** What a subscriber may send between two pings. Frames pass no quota, and each costs CPU. This allows several pings a second. */
+/**
+ * Maximum bytes from a subscriber between two pings. Frames bypass quotas and cost CPU. This allows several client
+ * pings per second.
+ */
 export const subscriberBytesMax: number = 16 * KiB;
-/** RFC 6455 5.5: 125 bytes with the code. */
+/** Maximum size of a WebSocket close reason: 125 bytes minus the status code (RFC 6455, section 5.5). */
 export const closeReasonBytesMax = 123;

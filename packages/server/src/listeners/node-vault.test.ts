@@ -4,7 +4,7 @@ import type { DoorReply, DoorRequest } from '../request/door.ts';
 import { type HttpDoor, openHttpDoor } from './http/http-door.ts';
 import { testCertificate } from './test-certificate.fixture.ts';
 
-// The real npm client against the real door, over TLS; behind the door, one path that remembers what was written.
+// Tests the node-vault client against the HTTP listener over TLS, with a stub handler that stores one secret.
 let door: HttpDoor;
 let client: vault.client;
 let kept: { readonly [name: string]: unknown } | undefined;
@@ -71,12 +71,12 @@ test('patches with its own content type', async () => {
   expect((await client.read('secret/a')).data).toEqual({ value: 'y', other: 1 });
 });
 
-test('reads mounts at the top of the reply, and the seal status flat', async () => {
+test('reads top-level mount data and the seal status', async () => {
   expect(await client.mounts()).toHaveProperty(['secret/', 'type'], 'kv');
   expect(await client.status()).toMatchObject({ sealed: false, t: 3, n: 5 });
 });
 
-test('sees the text of a refusal', async () => {
+test('receives error messages', async () => {
   const stranger = vault({
     endpoint: `https://127.0.0.1:${door.port}`,
     token: 'hvs.other',

@@ -1,14 +1,14 @@
 import { bodyPiecesMax, pieceBytesMin } from './limits.ts';
 
 /**
- * The pieces that one body comes in. Each is a step of the program, whatever is in it: millions of single bytes would keep a node from
- * all else for seconds.
+ * Counts the chunks of a request body. Each has a fixed CPU cost, so millions of one-byte chunks would block a node for
+ * seconds.
  */
 export class Pieces {
   #count = 0;
   #bytes = 0;
 
-  /** Whether it came in more of them than any client makes of so much. */
+  /** Counts the next chunk and returns whether the body has too many chunks for its size. */
   areTooMany(next: Uint8Array): boolean {
     this.#count += 1;
     this.#bytes += next.length;

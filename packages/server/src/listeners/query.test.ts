@@ -11,7 +11,7 @@ test.each([
   expect(() => parseQuery(query)).toThrow(message);
 });
 
-test('a form is decoded, and a name given several times becomes a list', () => {
+test('decodes a form and collects repeated names into a list', () => {
   expect(parseQuery('a=1&b=x+y%26&a=2&c&&a=3&constructor=z')).toEqual({
     a: ['1', '2', '3'],
     b: 'x y&',

@@ -1,7 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { parametersMax } from './limits.ts';
 
-/** `application/x-www-form-urlencoded`, as queries and forms carry it. A name given several times becomes a list. */
+/** Parses a query or form in `application/x-www-form-urlencoded` format. A repeated name becomes a list. */
 export function parseQuery(query: string): { readonly [name: string]: string | readonly string[] } {
   const parameters: { [name: string]: string | string[] } = {};
   if (query === '') return parameters;

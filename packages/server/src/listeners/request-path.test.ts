@@ -3,7 +3,7 @@ import { segmentBytesMax } from './limits.ts';
 import { checkedPath, pathOfTarget } from './request-path.ts';
 import { pathBytesMax, segmentsMax } from '../limits.ts';
 
-describe('what could mean another path is refused', () => {
+describe('rejects ambiguous paths', () => {
   test.each([
     ['/v1/kv/data/../../sys/raw', 'path contains relative segments'],
     ['/v1/kv/./x', 'path contains relative segments'],
@@ -46,24 +46,24 @@ test.each([
   ['/v1/kv/data/.hidden/...', 'kv/data/.hidden/...'],
   ['/v1/kv/data/100%25', 'kv/data/100%'],
   ['/v1/', ''],
-])('%s is the path %s', (target, path) => {
+])('parses %s as %s', (target, path) => {
   expect(pathOfTarget(target)).toBe(path);
 });
 
-test.each(['/', '/v1', '/v2/x', '/ui/', '//v1/x'])('%s is not below /v1/', (target) => {
+test.each(['/', '/v1', '/v2/x', '/ui/', '//v1/x'])('%s is outside /v1/', (target) => {
   expect(pathOfTarget(target)).toBeUndefined();
 });
 
-describe('each length is allowed at its bound and refused one past it', () => {
+describe('accepts each length at its limit and rejects one more', () => {
   test('segments', () => {
     expect(checkedPath('a/'.repeat(segmentsMax))).toHaveLength(segmentsMax * 2 - 1);
     expect(() => checkedPath('a/'.repeat(segmentsMax + 1))).toThrow(`path has more than ${segmentsMax} segments`);
   });
-  test('bytes of a segment', () => {
+  test('segment size', () => {
     expect(checkedPath('é'.repeat(segmentBytesMax / 2))).toHaveLength(segmentBytesMax / 2);
     expect(() => checkedPath(`${'é'.repeat(segmentBytesMax / 2)}a`)).toThrow(`longer than ${segmentBytesMax} bytes`);
   });
-  test('bytes of a path', () => {
+  test('path size', () => {
     const long = `${`${'a'.repeat(500)}/`.repeat(8)}`;
     const rest = pathBytesMax - long.length;
     expect(checkedPath(long + 'b'.repeat(rest))).toHaveLength(pathBytesMax);

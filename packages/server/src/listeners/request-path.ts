@@ -3,8 +3,10 @@ import { segmentBytesMax } from './limits.ts';
 import { pathBytesMax, segmentsMax } from '../limits.ts';
 
 /**
- * The path of a request target after `/v1/`, decoded once (as Go's servers do: `%2F` is a slash) and checked. Undefined when the
- * target is not below `/v1/`. `target` is the raw one: a URL object would resolve dot segments before anyone saw them.
+ * Returns the validated path after `/v1/`, or undefined for other targets. As in Go, it is decoded once, so `%2F` is a
+ * slash.
+ *
+ * @param target - The raw request target. A URL object would resolve dot segments before they could be rejected.
  */
 export function pathOfTarget(target: string): string | undefined {
   if (!target.startsWith('/v1/')) return undefined;
@@ -22,12 +24,14 @@ function decoded(raw: string): string {
 }
 
 /**
- * A decoded path without slashes at its ends or twice in a row (Vault sends its clients on to that one). Refuses what could mean another path to somebody else: dot
- * segments however encoded, backslashes, control characters, text that is not in Unicode's normal form C; and what is too long.
+ * Removes leading, trailing and repeated slashes from a decoded path, giving the path that Vault would redirect to.
+ *
+ * @throws {LockstepError} `invalid-input` if the path is too long or ambiguous: dot segments in any encoding,
+ * backslashes, control characters, or text that is not in Unicode NFC.
  */
 export function checkedPath(path: string): string {
   if (path.includes('\\')) refuse('contains a backslash');
-  // Nearly all paths are nothing but this.
+  // Fast path: nearly all paths are printable ASCII.
   if (!/^[ -~]*$/.test(path)) checkCharacters(path);
   if (Buffer.byteLength(path) > pathBytesMax) refuse(`is longer than ${pathBytesMax} bytes`);
   const segments = path.split('/').filter((segment) => segment !== '');
@@ -43,12 +47,14 @@ export function checkedPath(path: string): string {
 function checkCharacters(path: string): void {
   // oxlint-disable-next-line no-control-regex -- refusing them is the purpose.
   if (/[\u0000-\u001f\u007f-\u009f]/.test(path)) refuse('contains a control character');
-  // As Vault does: what can't be seen, or turns the text around it, lets one name pass for another.
+  // Like Vault, reject invisible and bidirectional control characters, which let one name impersonate another.
   if (/[^\p{L}\p{M}\p{N}\p{P}\p{S} ]/u.test(path)) refuse('contains a character that can not be printed');
   if (!path.isWellFormed() || path !== path.normalize('NFC')) refuse('must be Unicode in normal form C');
 }
 
-/** `.` and `..`, also as somebody who decodes again, or cuts path parameters off (`..;x`), would see them. */
+/**
+ * Returns whether a segment is `.` or `..`, including after further decoding or removal of path parameters (`..;x`).
+ */
 function isDotSegment(segment: string): boolean {
   const first = segment.charCodeAt(0);
   return (first === 0x2e || first === 0x25) && /^(?:\.|%(?:25)*2e){1,2}(?:;.*|%(?:25)*3b.*)?$/i.test(segment);

@@ -21,7 +21,7 @@ afterEach(async () => {
   for (const close of opened.splice(0).toReversed()) await close();
 });
 
-/** The machine may have other things to do. */
+/** A generous timeout for busy machines. */
 const patience = { timeout: 10_000 };
 
 const callers: Callers = {
@@ -60,7 +60,7 @@ async function open(port: number): Promise<Socket> {
   return socket;
 }
 
-/** The status of the next answer, or `closed`. */
+/** Sends raw bytes and resolves with the response's status code, or `closed`. */
 function send(socket: Socket, bytes: string): Promise<string> {
   return new Promise((resolve) => {
     socket.once('data', (chunk) => resolve(chunk.toString('latin1').slice(9, 12)));
@@ -76,9 +76,9 @@ function post(bytes: number, token = ''): string {
   return `POST /v1/a HTTP/1.1\r\nHost: a\r\nX-Vault-Token: ${token}\r\nContent-Length: ${body.length}\r\n\r\n${body}`;
 }
 
-describe('strangers over HTTP', () => {
+describe('unauthenticated HTTP clients', () => {
   test.each([undefined, testCertificate])(
-    'who fill the door and say nothing make room for who comes next; who showed a living token stays',
+    'evicts idle connections at the limit and keeps authenticated ones',
     async (tls) => {
       const { port } = await httpDoor({ limits: { strangersMax: 3 }, tls });
       const come = async (): Promise<Socket> => {
@@ -99,7 +99,7 @@ describe('strangers over HTTP', () => {
     },
   );
 
-  test('who sends thousands of requests and waits for no answer is closed, and takes no place from others', async () => {
+  test('closes a connection that pipelines thousands of requests, without affecting others', async () => {
     const { promise, resolve } = Promise.withResolvers<void>();
     opened.push(resolve);
     const handle: typeof common.handle = async (request) => {
@@ -113,7 +113,7 @@ describe('strangers over HTTP', () => {
     expect(await send(await open(port), get())).toBe('200');
   });
 
-  test('a long body takes a token that lives', async () => {
+  test('requires a valid token for a large body', async () => {
     const { port } = await httpDoor();
     expect(await send(await open(port), post(strangerBodyBytesMax - 100))).toBe('200');
     expect(await send(await open(port), post(strangerBodyBytesMax))).toBe('413');
@@ -121,7 +121,7 @@ describe('strangers over HTTP', () => {
     expect(await send(await open(port), post(strangerBodyBytesMax, 'alive'))).toBe('200');
   });
 
-  test('who sends a body in crumbs is cut off, before or after it was refused', async () => {
+  test('closes a connection that sends too many tiny chunks, even after rejecting the request', async () => {
     const { port } = await httpDoor();
     const head = 'POST /v1/a HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n';
     const crumbs = (count: number): string => `\r\n2\r\n{}\r\n${'1\r\n \r\n'.repeat(count)}0\r\n\r\n`;
@@ -132,7 +132,7 @@ describe('strangers over HTTP', () => {
     await expect.poll(() => refused.resume().closed, patience).toBe(true);
   });
 
-  test('also one that this node hears of only now; a node that can not know says why', async () => {
+  test('catches up to verify a new token, and returns the error if that fails', async () => {
     let known = '';
     const isAlive: Callers['isAlive'] = (token) => token.revealText() === known;
     const catchUp = async (): Promise<void> => void (known = 'new');
@@ -145,7 +145,7 @@ describe('strangers over HTTP', () => {
   });
 });
 
-describe('strangers over gRPC', () => {
+describe('unauthenticated gRPC clients', () => {
   const headers = {
     ':method': 'POST',
     ':path': '/lockstep.sys.v1.SysService/Call',
@@ -157,7 +157,7 @@ describe('strangers over gRPC', () => {
     opened.push(() => made.destroy());
     return made;
   };
-  /** Sends the beginning of a message; tells the status that comes of it. */
+  /** Sends an incomplete message and resolves with the resulting gRPC status. */
   const begin = (on: ClientHttp2Session, bytes: number, token?: string, flag = 0): Promise<string> =>
     new Promise((resolve) => {
       const stream = on.request({ ...headers, ...(token === undefined ? {} : { 'x-vault-token': token }) });
@@ -170,14 +170,14 @@ describe('strangers over gRPC', () => {
       stream.write(Buffer.concat([length, Buffer.alloc(bytes)]));
     });
 
-  test('who hold more unfinished messages than all may have together are closed, the greediest first', async () => {
+  test('closes the largest consumer when incomplete messages exceed the memory limit', async () => {
     const { port } = await grpcDoor();
     const greedy = session(port);
     const modest = session(port);
     void begin(modest, 100);
     const each = strangerBodyBytesMax - 100;
     const closed = new Promise((resolve) => greedy.once('close', resolve));
-    // One connection has no more than 128 at once.
+    // A connection allows at most 128 concurrent streams.
     const others = Array.from({ length: 5 }, () => session(port));
     for (let held = 0; held < strangerHeldBytesMax; held += each)
       void begin(held < 128 * each ? greedy : (others[Math.floor(held / each / 128)] ?? greedy), each);
@@ -185,26 +185,26 @@ describe('strangers over gRPC', () => {
     expect(modest.closed).toBe(false);
   });
 
-  test('a long message takes a token that lives, and a compressed one is refused', async () => {
+  test('requires a valid token for a large message and rejects a compressed one', async () => {
     const { port } = await grpcDoor();
     expect(await begin(session(port), strangerBodyBytesMax + 1)).toBe('8');
     expect(await begin(session(port), strangerBodyBytesMax + 1, 'dead')).toBe('7');
     expect(await begin(session(port), 10, 'alive', 1)).toBe('12');
   });
 
-  test('who sends a message in crumbs is cut off', async () => {
+  test('closes a connection that sends too many tiny frames', async () => {
     const { port } = await grpcDoor();
     const crumbling = session(port);
     const stream = crumbling.request(headers).on('error', () => undefined);
     stream.write(Buffer.from([0, 0, 0, 255, 255]));
-    // One after the other, since what waits together is sent together.
+    // Write sequentially, because queued writes are merged into one frame.
     const sendMore = (): void => void (crumbling.destroyed || stream.write(Buffer.alloc(1), sendMore));
     sendMore();
     await new Promise((resolve) => crumbling.once('close', resolve));
     expect(await begin(session(port), strangerBodyBytesMax + 1)).toBe('8');
   });
 
-  test('connections are bounded as at the other door', async () => {
+  test('limits the number of connections', async () => {
     const { port } = await grpcDoor(2);
     const first = (await open(port)).resume();
     await open(port);
@@ -212,8 +212,8 @@ describe('strangers over gRPC', () => {
     await expect.poll(() => first.closed, patience).toBe(true);
   });
 
-  test('who watches health from one place takes no place from others', async (context) => {
-    if (process.platform !== 'linux') context.skip('only Linux has 127.0.0.2 without being told');
+  test('health watches from one network do not evict those from another', async (context) => {
+    if (process.platform !== 'linux') context.skip('only Linux has 127.0.0.2 by default');
     const { port } = await grpcDoor();
     const watch = (on: ClientHttp2Session): ClientHttp2Stream => {
       const stream = on.request({ ...headers, ':path': '/grpc.health.v1.Health/Watch' });

@@ -6,33 +6,33 @@ import { guardEntrance } from '@lockstep/core/peers/entrance';
 import { Newcomers } from '@lockstep/core/peers/newcomers';
 import { heldBytesMax, strangerHeldBytesMax } from './limits.ts';
 
-/** What a door has to know of tokens. */
+/** The token lookups that a listener needs to classify its connections. */
 export interface Callers {
-  /** Whether a token lives, by what this node has applied. Never throws. */
+  /** Returns whether the token is valid according to this node's applied state. Never throws. */
   readonly isAlive: (token: Secret) => boolean;
-  /** Resolves once this node has heard of the token, if anybody has; rejects with what any request would be refused with. */
+  /** Waits until this node knows the token, if it exists. Rejects if the node cannot serve requests. */
   readonly catchUp: (token: Secret, address: string) => Promise<void>;
 }
 
-/** Where nobody can have a token yet. */
+/** A token checker for listeners that run before any token exists. */
 export const noCallers: Callers = { isAlive: () => false, catchUp: () => Promise.resolve() };
 
-/** How much of the door's memory one request has; given back when it is disposed of. */
+/** The listener memory charged to one request. Disposing of the reservation releases it. */
 export interface Held extends Disposable {
-  /** Throws `rate-limited` where there is no more. */
+  /** Reserves more bytes. Throws `rate-limited` if the memory limit is reached. */
   readonly grow: (bytes: number) => void;
 }
 
 interface Visitor {
   readonly socket: Socket;
-  kind: 'stranger' | 'known' | 'gone';
+  kind: 'unauthenticated' | 'authenticated' | 'closed';
   heldBytes: number;
 }
 
 /**
- * Who is connected to a door, and what it holds of their requests. Whoever has shown no living token there is a stranger. Strangers
- * have a bounded number of connections, by network, and a bounded part of the memory: one who wants more than there is takes it from
- * those who have most, and never from the others.
+ * Tracks a listener's connections and the memory that their requests use. A connection is unauthenticated until it
+ * presents a valid token. Unauthenticated connections have separate count and memory limits. Exceeding these evicts the
+ * largest unauthenticated consumers, never an authenticated connection.
  */
 export class Visitors {
   readonly #callers: Callers;
@@ -40,7 +40,7 @@ export class Visitors {
   readonly #known: BoundedConnections<string>;
   readonly #newcomers = new Newcomers();
   readonly #visitors = new Map<string, Visitor>();
-  readonly #heldBytes = { stranger: 0, known: 0, gone: 0 };
+  readonly #heldBytes = { unauthenticated: 0, authenticated: 0, closed: 0 };
 
   constructor(callers: Callers, bounds: { readonly connectionsMax: number; readonly strangersMax: number }) {
     this.#callers = callers;
@@ -48,10 +48,10 @@ export class Visitors {
     this.#known = new BoundedConnections(bounds.connectionsMax);
   }
 
-  /** Of a server that listens on the network, with or without TLS. */
+  /** Starts tracking the connections of a TCP or TLS server. */
   watch(server: Server): void {
     guardEntrance(server, (socket) => {
-      // One that is made of another has been seen; one that is closed already has no address.
+      // A socket without an address is either closed or a wrapper around one that is already tracked.
       if (socket.remotePort === undefined) return true;
       if (!this.#newcomers.mayEnter(networkOf(socket))) return false;
       this.#admit(socket);
@@ -59,38 +59,43 @@ export class Visitors {
     });
   }
 
-  /** A request began there. */
+  /** Records activity on a connection, which makes its eviction less likely. */
   heard(remote: string): void {
     this.#strangers.heard(remote);
   }
 
   isKnown(remote: string): boolean {
-    return this.#visitors.get(remote)?.kind === 'known';
+    return this.#visitors.get(remote)?.kind === 'authenticated';
   }
 
-  /** Who shows a living token is no stranger from then on, as long as there is room for more than strangers. */
+  /**
+   * Returns whether the connection is authenticated or the token is valid. A valid token moves the connection to the
+   * authenticated pool, unless that is full.
+   */
   recognise(remote: string, token: Secret | undefined): boolean {
     const visitor = this.#visitors.get(remote);
-    if (visitor?.kind === 'known') return true;
-    if (token === undefined || visitor?.kind !== 'stranger' || !this.#callers.isAlive(token)) return false;
+    if (visitor?.kind === 'authenticated') return true;
+    if (token === undefined || visitor?.kind !== 'unauthenticated' || !this.#callers.isAlive(token)) return false;
     this.#newcomers.welcome(networkOf(visitor.socket));
     if (!this.#known.hasRoom) return true;
     this.#strangers.remove(remote);
     this.#known.add(visitor.socket, networkOf(visitor.socket));
-    this.#heldBytes.stranger -= visitor.heldBytes;
-    this.#heldBytes.known += visitor.heldBytes;
-    visitor.kind = 'known';
+    this.#heldBytes.unauthenticated -= visitor.heldBytes;
+    this.#heldBytes.authenticated += visitor.heldBytes;
+    visitor.kind = 'authenticated';
     return true;
   }
 
-  /** The same, where a token may be so new that this node hasn't heard of it. */
+  /**
+   * Like `authenticate`, but catches up with the cluster if the token is unknown, since it may have just been created.
+   */
   async recogniseSurely(remote: string, token: Secret | undefined): Promise<boolean> {
     if (token === undefined || this.recognise(remote, token)) return token !== undefined;
     await this.#callers.catchUp(token, this.#visitors.get(remote)?.socket.remoteAddress ?? '');
     return this.recognise(remote, token);
   }
 
-  /** Who can't be answered, or isn't worth it. */
+  /** Closes the connection without a response. */
   dismiss(remote: string): void {
     this.#visitors.get(remote)?.socket.destroy();
   }
@@ -100,7 +105,7 @@ export class Visitors {
     for (const { socket } of this.#visitors.values()) socket.destroy();
   }
 
-  /** For one request. */
+  /** Creates an empty memory reservation for one request. */
   hold(remote: string): Held {
     const visitor = this.#visitors.get(remote);
     let own = 0;
@@ -112,12 +117,12 @@ export class Visitors {
     };
     return {
       grow: (bytes) => {
-        if (visitor?.kind === 'known' && this.#heldBytes.known + bytes > heldBytesMax)
-          throw new LockstepError('rate-limited', `requests under way hold more than ${heldBytesMax} bytes`);
+        if (visitor?.kind === 'authenticated' && this.#heldBytes.authenticated + bytes > heldBytesMax)
+          throw new LockstepError('rate-limited', `requests in flight use more than ${heldBytesMax} bytes`);
         change(bytes);
-        while (this.#heldBytes.stranger > strangerHeldBytesMax) this.#closeGreediest();
-        // What it had sent already is not worth the work.
-        if (visitor?.kind === 'gone')
+        while (this.#heldBytes.unauthenticated > strangerHeldBytesMax) this.#closeGreediest();
+        // Do not process the buffered requests of a closed connection.
+        if (visitor?.kind === 'closed')
           throw new LockstepError('rate-limited', 'the connection had too much data in flight');
       },
       [Symbol.dispose]: () => change(-own),
@@ -126,7 +131,7 @@ export class Visitors {
 
   #admit(socket: Socket): void {
     const remote = remoteOf(socket);
-    const visitor: Visitor = { socket, kind: 'stranger', heldBytes: 0 };
+    const visitor: Visitor = { socket, kind: 'unauthenticated', heldBytes: 0 };
     this.#visitors.set(remote, visitor);
     this.#strangers.add(socket, networkOf(socket));
     socket.once('close', () => {
@@ -138,15 +143,15 @@ export class Visitors {
   #closeGreediest(): void {
     let greediest: Visitor | undefined;
     for (const visitor of this.#visitors.values())
-      if (visitor.kind === 'stranger' && visitor.heldBytes > (greediest?.heldBytes ?? 0)) greediest = visitor;
-    if (greediest === undefined) throw new Error('strangers hold bytes that none of them holds');
+      if (visitor.kind === 'unauthenticated' && visitor.heldBytes > (greediest?.heldBytes ?? 0)) greediest = visitor;
+    if (greediest === undefined) throw new Error('memory is charged to unauthenticated connections, but none of them holds any');
     this.#leave(greediest);
     greediest.socket.destroy();
   }
 
   #leave(visitor: Visitor): void {
     this.#heldBytes[visitor.kind] -= visitor.heldBytes;
-    visitor.kind = 'gone';
-    this.#heldBytes.gone += visitor.heldBytes;
+    visitor.kind = 'closed';
+    this.#heldBytes.closed += visitor.heldBytes;
   }
 }

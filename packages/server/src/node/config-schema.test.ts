@@ -13,13 +13,13 @@ afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
 test.each([
   [
-    'without its first quotation mark',
+    'without its opening quote',
     '{\n  "type": "awskms",\n  "secret_key": canary"\n}',
-    /something unexpected in line 3$/,
+    /unexpected token in line 3$/,
   ],
-  ['alone', 'canary', /something unexpected in line 1$/],
+  ['alone', 'canary', /unexpected token in line 1$/],
   ['without a comma after it', '{"secret_key": "canary" "region": "x"}', /at position 24 \(line 1 column 25\)$/],
-])('a configuration that is no JSON is refused by its line, and a secret %s is not quoted', (_what, text, says) => {
+])('reports the line of invalid JSON without quoting a secret %s', (_what, text, says) => {
   const file = join(directory, 'node.json');
   writeFileSync(file, text);
   expect(() => readStart(file)).toThrow(says);
@@ -62,7 +62,7 @@ test.each<readonly [string, unknown, RegExp]>([
     },
     /auto_join\.nodes must be at most 15/,
   ],
-])('a configuration with %s is refused', (_, value, why) => {
+])('rejects a configuration with %s', (_, value, why) => {
   expect(() => readAutoJoin(value)).toThrow(why);
 });
 

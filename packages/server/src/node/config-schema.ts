@@ -29,7 +29,7 @@ import {
 } from './listener-config.ts';
 import type { DiskConfig } from '../disk/node-disk.ts';
 
-/** Kubernetes sets the first two. The last names the folder of the pod's token. */
+/** Environment variables for running in a pod: the Kubernetes API server's address and the token directory. */
 const podVariables: readonly string[] = ['KUBERNETES_SERVICE_HOST', 'KUBERNETES_SERVICE_PORT', 'LOCKSTEP_POD_FILES'];
 
 /** Extracts `dev` and `data_dir`, on which the rules for other keys depend. */

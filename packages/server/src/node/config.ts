@@ -14,7 +14,7 @@ import type { DiskConfig } from '../disk/node-disk.ts';
 export interface Listener {
   readonly host: string;
   readonly port: number;
-  /** Undefined: plain text, which only a `dev` node on loopback may offer. */
+  /** PEM certificate and key. Undefined means plaintext, which is allowed only in `dev` mode on loopback. */
   readonly tls: { readonly certPem: string; readonly keyPem: string } | undefined;
   /** From `tls_min_version`. The gRPC listener always requires TLS 1.3. */
   readonly requiresTls13?: boolean;
@@ -28,15 +28,18 @@ export interface MemberConfig {
   readonly peerAddress: string;
   /** SHA-256 of the member's public key (SubjectPublicKeyInfo), hex. */
   readonly pin: string;
-  /** Where clients reach its HTTP door: `https://host:port`. */
+  /** URL of the member's HTTP listener: `https://host:port`. */
   readonly apiAddress: string;
-  /** host:port of its gRPC door; empty where nobody said. */
+  /** `host:port` of the member's gRPC listener, or empty if not configured. */
   readonly grpcAddress: string;
 }
 
-/** One node's configuration, checked. */
+/** A node's validated configuration. */
 export interface NodeConfig {
-  /** For a node inside a command, never from a file: requests without one of these tokens are denied, on public paths too. */
+  /**
+   * If set, requests without one of these tokens are denied, even on public paths. Used by nodes embedded in a CLI
+   * command; never read from a file.
+   */
   readonly onlyTokens?: readonly Secret[];
   readonly clusterId: string;
   readonly node: { readonly id: NodeId; readonly name: string };
@@ -50,44 +53,50 @@ export interface NodeConfig {
     readonly certPem: string;
     readonly keyPem: string;
   };
-  /** The founding members, this node included; or, for a node that joins, those that it hears from first. */
+  /** The initial members, including this node. For a joining node, the peers that it initially knows. */
   readonly members: readonly MemberConfig[];
   readonly isJoining: boolean;
-  /** Of the disk, where it was drawn before there was a log. */
+  /** Random id of this disk, if it was generated before the log was created. */
   readonly incarnation: number | undefined;
-  /** With whom it founds a cluster or joins one by itself; see docs/operations/membership.md. */
+  /** Settings for bootstrapping or joining a cluster automatically; see docs/operations/membership.md. */
   readonly gathering?: Gathering | undefined;
-  /** Started with the cluster's file: `sys/init` is refused, since whoever called it first would get the root token. */
+  /**
+   * Whether the node initializes from a cluster file. `sys/init` is then rejected, since its first caller would get the
+   * root token.
+   */
   readonly initialisesItself?: boolean;
-  /** By which it unseals itself; none where operators do it. */
+  /** Seals for auto-unseal. Empty if operators unseal the node manually. */
   readonly seals: readonly ConfiguredSeal[];
   readonly audit: readonly AuditDeviceConfig[];
-  /** Undefined: no device is enabled over the API. */
+  /** Restrictions on audit devices enabled through the API. If undefined, none can be enabled. */
   readonly auditBounds?: AuditBounds | undefined;
-  /** SHA-256 (hex) of a bearer token that reads `sys/metrics` on this node even while it is sealed; undefined: none does. */
+  /** SHA-256 (hex) of an optional bearer token that can read `sys/metrics` on this node even while it is sealed. */
   readonly metricsTokenHash: string | undefined;
-  /** The console for browsers, below /ui/. */
+  /** Whether to serve the web console under /ui/. */
   readonly hasConsole: boolean;
   readonly isDev: boolean;
-  /** What the environment tells a pod of where it runs. */
+  /** Environment variables that describe the node's Kubernetes pod. */
   readonly environment: { readonly [name: string]: string | undefined };
-  /** Undefined: nobody is told what requests do. */
+  /** Trace export settings. Undefined disables tracing. */
   readonly traces?: TracesConfig | undefined;
   /** See docs/engines/database-plugins.md. */
   readonly databasePlugins: readonly PluginFile[];
-  /** Where the files of the plugin catalog are; undefined: this node starts none of them. */
+  /** Directory of the plugin catalog's files. If undefined, this node starts no catalog plugins. */
   readonly pluginDirectory: string | undefined;
 }
 
-/** A node whose configuration does not say who it is: it keeps that in its data directory, once it has founded a cluster or joined one. */
+/**
+ * Configuration of a node without a static member list. The node stores its identity in its data directory when it
+ * bootstraps or joins a cluster.
+ */
 export interface KeptNodeConfig
   extends Omit<NodeConfig, 'clusterId' | 'node' | 'http' | 'grpc' | 'peer' | 'members' | 'isJoining' | 'incarnation'> {
   readonly name: string;
-  /** Without TLS of their own the doors use the node's certificate. */
+  /** Listeners without their own TLS settings use the node's certificate. */
   readonly http: KeptListener;
   readonly grpc: KeptListener;
   readonly peer: { readonly host: string; readonly port: number };
-  /** Where the others and the clients reach it. */
+  /** Addresses advertised to peers and clients. */
   readonly advertised: { readonly peer: string; readonly api: string; readonly grpc: string };
   readonly joinTokenFile: string | undefined;
 }
@@ -96,21 +105,25 @@ export interface KeptListener extends Omit<Listener, 'tls'> {
   readonly tls: Listener['tls'] | 'node-certificate';
 }
 
-/** A file of JSON; or what another file says of a node, already parsed. */
+/** The path of a JSON file, or a node configuration already parsed from another file. */
 export type ConfigSource = string | { readonly file: string; readonly content: unknown };
 
 export type StartConfig =
   | { readonly kind: 'configured'; readonly config: NodeConfig }
   | { readonly kind: 'kept'; readonly config: KeptNodeConfig };
 
-/** Reads the configuration of a node whose members are configured. */
+/** Reads the configuration of a node with a static member list. */
 export function readConfig(file: string): NodeConfig {
   const start = readStart(file);
   if (start.kind === 'configured') return start.config;
   throw new LockstepError('invalid-input', `${file}: members must be a list`);
 }
 
-/** Reads a node's configuration (JSON). Relative paths are relative to the file. Refuses unknown keys, naming them. `given` goes before it. */
+/**
+ * Reads a node's configuration. Relative paths are resolved against the file, and `overrides` take precedence.
+ *
+ * @throws {LockstepError} `invalid-input` naming the unknown key or invalid value.
+ */
 export function readStart(
   source: ConfigSource,
   given: { readonly joinTokenFile?: string | undefined } = {},

@@ -7,7 +7,7 @@ import type { Listener } from './config.ts';
 import { clusterName, type NodeContext } from './node-context.ts';
 import { requireCapability } from '../request/require-capability.ts';
 
-/** `sys/host-info`: those of Vault's fields that Node can measure. */
+/** Serves `sys/host-info` with the Vault fields that Node.js can measure. */
 export async function hostInfo(node: NodeContext, request: DoorRequest): Promise<DoorReply> {
   await requireCapability(node, request, ['read']);
   const [nowMs, processors, total, available] = [node.wallMs(), cpus(), totalmem(), freemem()];
@@ -42,7 +42,10 @@ async function diskUsage(path: string): Promise<JsonObject> {
   return { path, total: blocks * bsize, free, used, usedPercent: (100 * used) / (used + free) };
 }
 
-/** `sys/config/state/sanitized`. Each value is picked by name, so a secret that is added to the configuration cannot appear here. */
+/**
+ * Serves `sys/config/state/sanitized`. Values are selected explicitly, so a secret added to the configuration cannot
+ * leak here.
+ */
 export async function sanitizedConfig(node: NodeContext, request: DoorRequest): Promise<DoorReply> {
   await requireCapability(node, request, ['read']);
   const { config } = node;

@@ -15,12 +15,12 @@ const certificateFor = (hosts: readonly string[]): string =>
 const certPem = certificateFor(['node-1.example.com']);
 
 test.each([
-  ['one for its key and a host', { certPem, keyPem }, undefined],
-  ['one for another key', { certPem, keyPem: testCertificate.key }, 'does not match its private key'],
-  ['one without a name', { certPem: certificateFor([]), keyPem }, 'names no host'],
+  ['a valid certificate', { certPem, keyPem }, undefined],
+  ['a certificate for another key', { certPem, keyPem: testCertificate.key }, 'does not match its private key'],
+  ['a certificate without host names', { certPem: certificateFor([]), keyPem }, 'names no host'],
   ['no certificate', { certPem: keyPem, keyPem }, 'holds no certificate'],
   ['no key', { certPem, keyPem: certPem }, 'needs a private key'],
-])('a door with %s', (_what, tls, why) => {
+])('validates a listener with %s', (_what, tls, why) => {
   if (why === undefined) expect(whyUnusable(tls)).toBeUndefined();
   else expect(whyUnusable(tls)).toContain(why);
 });

@@ -7,7 +7,10 @@ interface DoorTls {
   readonly keyPem: string;
 }
 
-/** Why no client could ever use a door with this certificate. Its dates are looked at elsewhere: they change by themselves. */
+/**
+ * Returns the reason why a listener's certificate and key are unusable, if any. The validity period is checked
+ * separately.
+ */
 export function whyUnusable({ certPem, keyPem }: DoorTls): string | undefined {
   const certificate = parsed(() => new X509Certificate(certPem));
   if (certificate === undefined) return 'holds no certificate in PEM';
@@ -20,8 +23,8 @@ export function whyUnusable({ certPem, keyPem }: DoorTls): string | undefined {
 }
 
 /**
- * Logs which door's certificate clients refuse now. It is no reason to stay away: a node that doesn't start costs the cluster a vote while
- * its certificate is renewed.
+ * Logs listener certificates that are expired or not yet valid. The node starts anyway, so that the cluster keeps its
+ * voter during the renewal.
  */
 export function tellOfDates({ http, grpc }: Pick<NodeConfig, 'http' | 'grpc'>, log: Log, nowMs: number): void {
   for (const [door, { tls }] of Object.entries({ http, grpc })) {
@@ -37,7 +40,7 @@ function parsed<T>(parse: () => T): T | undefined {
   try {
     return parse();
   } catch {
-    // What it says is OpenSSL's words for "no".
+    // OpenSSL's error message adds no useful detail.
     return undefined;
   }
 }

@@ -1,8 +1,10 @@
-// How a node ends, for its supervisor: docs/operations/disk.md.
+// Exit codes for the node's supervisor; see docs/operations/disk.md.
 
-/** As sysexits' EX_DATAERR: what is on the disk is damaged. To start the node again would not help, so a supervisor should not. */
+/** EX_DATAERR from sysexits: data on disk is corrupt. The supervisor should not restart the node. */
 export const exitDamaged = 65;
-/** As sysexits' EX_IOERR: a write failed, and what is on the disk is no longer known. A supervisor starts the node again. */
+/**
+ * EX_IOERR from sysexits: a write failed, so the disk's contents are uncertain. The supervisor should restart the node.
+ */
 export const exitDiskFailed = 74;
-/** As sysexits' EX_CONFIG: the build is too old for its cluster. To start it again would not help. */
+/** EX_CONFIG from sysexits: the build is too old for its cluster. Restarting does not help. */
 export const exitOutdated = 78;

@@ -16,7 +16,7 @@ import { rootMounts } from '@lockstep/storage/mounts';
 import { encodeTransaction } from '../apply/transaction.ts';
 
 export interface FoundedCluster {
-  /** To be committed as a control entry: with it the cluster is initialized. */
+  /** The control entry that initializes the cluster when it commits. */
   readonly controlEntry: Uint8Array;
   readonly configuration: SealConfiguration;
   readonly rootKey: Secret;
@@ -24,11 +24,11 @@ export interface FoundedCluster {
   readonly rootToken: Secret;
 }
 
-/** Makes a new cluster's keys, shares and root token. Changes nothing until the control entry is committed. */
+/** Generates a new cluster's keys, key shares and root token. Has no effect until the control entry is committed. */
 export async function foundCluster(options: {
   readonly clusterId: string;
   readonly seals: readonly SealChoice[];
-  /** Drawn, unless given. */
+  /** The root token to use. Generated if omitted. */
   readonly rootToken?: Secret;
   readonly nowMs: number;
   readonly random: Random;
@@ -51,11 +51,11 @@ export async function foundCluster(options: {
     idempotency: undefined,
     restoredIndex: 0,
   });
-  // A barrier of its own, so that this node stays sealed until the entry is committed.
+  // Use a temporary barrier, so that this node stays sealed until the entry is committed.
   const barrier = new Barrier({ clusterId, random });
   barrier.unseal(configuration, rootKey.copy());
   const encoder = barrier.entryEncoder();
-  if (encoder === undefined) throw new LockstepError('internal', 'a fresh barrier did not open');
+  if (encoder === undefined) throw new LockstepError('internal', 'the new barrier failed to unseal');
   const sealed = encoder.encode(foundingPlace, nowMs, [founding]);
   barrier.seal();
   return {
@@ -67,14 +67,18 @@ export async function foundCluster(options: {
   };
 }
 
-/** Who may read what `sys/init` answers; everybody who sees it, unless given. */
+/**
+ * PGP keys that encrypt the secrets in the `sys/init` response. Without them, the secrets are returned in plaintext.
+ */
 export interface InitReaders {
-  /** One for each share, or none. */
+  /** One PGP key per share, or empty. */
   readonly shareKeys: readonly PgpKey[];
   readonly tokenKey: PgpKey | undefined;
 }
 
-/** What `sys/init` answers, in Vault's shape. This is the only time that the shares and the root token are shown. */
+/**
+ * Builds the `sys/init` response in Vault's format. This is the only time that the shares and root token are revealed.
+ */
 export async function initReply(founded: FoundedCluster, { shareKeys, tokenKey }: InitReaders): Promise<JsonObject> {
   const { hex: keys, base64 } = await showShares(founded.shares, shareKeys);
   const hasAutoSeal = founded.configuration.seals.some(({ kind }) => kind !== shamirKind);

@@ -10,8 +10,8 @@ import type { NodeContext } from './node-context.ts';
 import { commitControl } from '../features/seals/commit-control.ts';
 
 /**
- * As `sys/init`, for a cluster that begins by itself: with the root token given, and without shares. Does nothing where it is initialized.
- * Waits while this node leads nobody yet, or its seal can't be asked. Refuses where no seal opens by itself.
+ * Initializes the cluster with the given root token and no key shares, unless it is already initialized. Retries while
+ * no leader or seal is available. Throws `failed-precondition` if auto-unseal is not configured.
  */
 export async function initialiseByItself(node: NodeContext, rootToken: Secret): Promise<void> {
   const seals = node.keeper.autoSeals.map((seal): SealChoice => ({ kind: 'auto', seal }));
@@ -31,7 +31,7 @@ export async function initialiseByItself(node: NodeContext, rootToken: Secret): 
   }
 }
 
-/** `sys/init`, on any node: the keys exist nowhere before, and the cluster is initialized only when this is committed. */
+/** Serves `sys/init` on any node: generates the cluster's keys and returns once the initialization is committed. */
 export async function initialiseNode(
   node: NodeContext,
   seals: readonly SealChoice[],
@@ -55,7 +55,7 @@ async function found(
     signal: AbortSignal.timeout(requestDeadlineMs),
   });
   await commitControl(node, founded.controlEntry, 'the initialization');
-  // Another initialization came first: these keys open nothing.
+  // A concurrent initialization committed first, so these keys are useless.
   if (!node.keeper.hasAdopted(founded.configuration))
     throw new LockstepError('failed-precondition', 'Vault is already initialized');
   node.log.info('cluster-initialized', { seals: founded.configuration.seals.map(({ name }) => name).join(',') });

@@ -10,7 +10,7 @@ import { faultFields } from '../telemetry/log.ts';
 import { nodeCallers, nodeHandle, nodeRefused } from './node.ts';
 import type { NodeContext } from './node-context.ts';
 
-/** Opens both doors: from here on there are requests. `nowMs` is the clock by which gRPC counts deadlines. */
+/** Starts the HTTP and gRPC listeners. `nowMs` is the clock for gRPC deadlines. */
 export async function listen(
   node: NodeContext,
   opened: AsyncDisposableStack,
@@ -43,7 +43,7 @@ export async function listen(
     stateIndex,
   });
   const closing = [http.close];
-  // All at once: each waits for what is under way.
+  // Close the listeners concurrently, since each waits for its requests in flight.
   opened.defer(async () => void (await Promise.all(closing.map((close) => close()))));
   const isServing = (): boolean =>
     keeper.isInitialized &&

@@ -16,7 +16,7 @@ import type { SealKeeper } from '../apply/seal-keeper.ts';
 import type { SelfUnsealer } from '../features/seals/self-unsealer.ts';
 import type { Traces } from '../telemetry/tracing/traces.ts';
 
-/** What a node is made of, once it is open. */
+/** The components of a running node. */
 export interface NodeContext {
   readonly config: NodeConfig;
   readonly keeper: SealKeeper;
@@ -25,20 +25,20 @@ export interface NodeContext {
   readonly host: Host;
   readonly pendingWrites: PendingWrites;
   readonly metrics: Metrics;
-  /** Undefined where they are off. */
+  /** Undefined if tracing is disabled. */
   readonly traces: Traces | undefined;
   readonly log: Log;
   readonly wallMs: () => number;
-  /** Why this node's copy of the state can't be used now; undefined while it can. */
+  /** Returns the reason why this node's state is corrupt, or undefined if it is intact. */
   readonly stateDamage: () => string | undefined;
   readonly saver: SnapshotSaver;
   readonly restorer: Restorer;
-  /** Makes the state durable and compacts the log up to there. */
+  /** Syncs the state to disk and compacts the log up to the synced index. */
   readonly compact: () => Promise<LogIndex>;
   readonly subscriptions: Subscriptions;
 }
 
-/** Throws where this node can't read the state now. */
+/** Throws if the node is quarantined, not a member, corrupt, uninitialized or sealed. */
 export function requireState(node: Pick<NodeContext, 'consensus' | 'stateDamage' | 'keeper'>): void {
   const quarantine = node.consensus.quarantine();
   if (quarantine !== undefined) throw quarantinedError(quarantine);
@@ -48,7 +48,7 @@ export function requireState(node: Pick<NodeContext, 'consensus' | 'stateDamage'
   if (damage !== undefined) throw damagedState(damage);
   if (!node.keeper.isInitialized)
     throw new LockstepError('not-initialized', 'the cluster is not initialized yet: run lockstep init first');
-  // Vault's own words: clients match on them.
+  // Clients match this exact Vault message.
   if (node.keeper.isSealed) throw new LockstepError('sealed', 'Vault is sealed');
 }
 

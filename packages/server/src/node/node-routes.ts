@@ -17,7 +17,10 @@ import { requireCapability } from '../request/require-capability.ts';
 
 type NodeRoute = (node: NodeContext, request: DoorRequest) => DoorReply | Promise<DoorReply>;
 
-/** What a node answers by itself, sealed or not, without the replicated state. Bodies are flat, as Vault's clients expect. */
+/**
+ * Node-local routes, which bypass the engines and are dispatched even while sealed. Status bodies have no envelope, as
+ * Vault clients expect.
+ */
 const routes: { readonly [operationAndPath: string]: NodeRoute } = {
   'read sys/health': health,
   'read sys/seal-status': (node) => flat(200, sealStatus(node)),
@@ -47,7 +50,10 @@ function flat(status: number, body: JsonObject): DoorReply {
   return { kind: 'flat', status, body };
 }
 
-/** Unauthenticated; the same body at every status, since Go's client asks for 299 and reads the body. */
+/**
+ * Serves `sys/health` without authentication. The body is the same for every status, since Go's client requests 299 and
+ * reads the body.
+ */
 function health(node: NodeContext, request: DoorRequest): DoorReply {
   const isSealed = node.keeper.isSealed;
   const status = node.consensus.status();
@@ -98,7 +104,7 @@ function health(node: NodeContext, request: DoorRequest): DoorReply {
   });
 }
 
-/** Compacts this node's log now, up to what its state holds durably: a follower behind that needs a snapshot. */
+/** Compacts this node's log up to its durable state. A follower behind that index then needs a snapshot. */
 async function compact(node: NodeContext, request: DoorRequest): Promise<DoorReply> {
   await requireCapability(node, request, ['update', 'sudo']);
   const index = await node.compact();
@@ -123,13 +129,16 @@ function leader(node: NodeContext): JsonObject {
 
 const metricsFields = {
   format: textField({
-    description: 'prometheus, or json as Vault has it',
+    description: 'Output format: prometheus, or Vault-compatible json',
     default: 'prometheus',
     oneOf: ['prometheus', 'json'],
   }),
 } as const;
 
-/** Readable by the node's own metrics token even while it is sealed, and by any token whose policies allow it otherwise. */
+/**
+ * Serves `sys/metrics` to an authorized token, or to the node's configured metrics token, which also works while
+ * sealed.
+ */
 async function metrics(node: NodeContext, request: DoorRequest): Promise<DoorReply> {
   const hash = node.config.metricsTokenHash;
   const presented =

@@ -11,7 +11,7 @@ import { handleRequest } from '../request/request.ts';
 import type { RequestTrace } from '../telemetry/tracing/request-trace.ts';
 import { wrapSecondsOf } from '../features/wrapping/wrap-reply.ts';
 
-/** The one function behind both doors. */
+/** Creates the request handler that the HTTP and gRPC listeners share. */
 export function nodeHandle(node: NodeContext): (request: DoorRequest) => Promise<DoorReply> {
   let underWay = 0;
   return async (request) => {
@@ -41,11 +41,14 @@ export function nodeHandle(node: NodeContext): (request: DoorRequest) => Promise
 const tooMany: RefusedRequest['refusal'] = {
   kind: 'error',
   code: 'rate-limited',
-  messages: [`more than ${requestsUnderWayMax} requests are under way`],
+  messages: [`more than ${requestsUnderWayMax} requests are in flight`],
   retryAfterSeconds: 1,
 };
 
-/** Tells the doors strangers from others. That gives room and no right: every request is admitted by itself. */
+/**
+ * Creates the token checker for the listeners' resource limits. It grants no access: each request is authorized
+ * separately.
+ */
 export function nodeCallers(node: NodeContext): Callers {
   const { host } = node;
   return {
@@ -67,7 +70,7 @@ export function nodeCallers(node: NodeContext): Callers {
   };
 }
 
-/** What a door refuses by itself is audited and counted too. */
+/** Creates the callback that audits and counts the requests that a listener rejects. */
 export function nodeRefused(node: NodeContext): OnRefused {
   return async (refused) => {
     const { operation = 'unknown', door, refusal } = refused;
@@ -85,7 +88,10 @@ async function audited(
   return await inAudit(node, request, refusal, () => (audit.begun(request) ?? audit.begin(request)).refusal(refusal));
 }
 
-/** A sealed node has no key to audit with. Fail closed: a refusal that can't be audited tells the caller nothing but that. */
+/**
+ * Audits a rejection and returns it. Fails closed by returning the audit error if the write fails. A sealed node has no
+ * audit key, so it skips auditing.
+ */
 async function inAudit(
   node: NodeContext,
   request: Pick<DoorRequest, 'requestId'>,
@@ -108,7 +114,7 @@ async function answer(node: NodeContext, request: DoorRequest, trace: RequestTra
     refuseUnknownOptions(request);
     const local = nodeRoute(request);
     if (local !== undefined) {
-      // What opens a node is answered whatever its state is.
+      // Quotas need a readable state, but routes such as unseal must work without one.
       if (!node.keeper.isSealed && node.stateDamage() === undefined) takeFromQuotas(node.host, request);
       const reply = await local(node, request);
       await node.host.audit.begun(request)?.response(repliedBy(reply));

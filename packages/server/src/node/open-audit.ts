@@ -18,11 +18,11 @@ import { openNodeDevices } from '../features/audit/node-devices.ts';
 export interface OpenAudit {
   readonly audit: AuditedRequests;
   readonly auditRoutes: Engine;
-  /** Has the cluster remember the newest lines, once there is a host to record by. */
+  /** Starts recording the audit chain heads in the Raft log. Call it once the host exists. */
   readonly tellHeads: (host: Host) => void;
 }
 
-/** Opens the devices of this node's configuration, and then whatever the cluster has enabled. */
+/** Opens the node's configured audit devices. Devices enabled through the API are opened once the state is readable. */
 export async function openAudit(of: {
   readonly config: Pick<NodeConfig, 'audit' | 'auditBounds'>;
   readonly keeper: SealKeeper;

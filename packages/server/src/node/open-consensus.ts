@@ -30,7 +30,7 @@ interface ConsensusParts {
   readonly autopilot: AutopilotHost;
   readonly onHostAsked: NonNullable<NodeOptions['onHostAsked']>;
   readonly opened: OpenedLog;
-  /** What was opened for the driver, which closes it from its start on. */
+  /** Resources opened for the Raft driver, which takes ownership of them when it starts. */
   readonly begun: AsyncDisposableStack;
 }
 
@@ -41,7 +41,7 @@ export interface OpenConsensus {
   readonly pull: PullSnapshot;
 }
 
-/** Opens the log, which is begun where none is and `mayBegin`. */
+/** Opens the Raft log. Creates it if it does not exist and `canCreate` is true. */
 export async function openLog(parts: LogParts, mayBegin: boolean, begun: AsyncDisposableStack): Promise<OpenedLog> {
   const { config, onFatal, metrics, directory } = parts;
   const voters = config.isJoining ? [] : config.members.map((member) => member.id);
@@ -58,25 +58,25 @@ export async function openLog(parts: LogParts, mayBegin: boolean, begun: AsyncDi
   return log;
 }
 
-/** Whether there is a node besides this one, as the log says; as long as that knows of none at all, as this node was told. */
+/** Returns whether the cluster has other members, according to the log or, if the log lists none, the configuration. */
 export function hasOthers({ members, node }: NodeConfig, log: OpenedLog | undefined): boolean {
   const known = log === undefined ? [] : membersOf(log.stored.membership);
   return (known.length > 0 ? known : members.map(({ id }) => id)).some((id) => id !== node.id);
 }
 
-/** Opens the streams to the other nodes, and starts the driver on them and the log. */
+/** Opens the peer transport and starts the Raft driver. */
 export async function openConsensus(parts: ConsensusParts): Promise<OpenConsensus> {
   const { config, machine, restores, disk, autopilot, log, onFatal, wallMs, directory, opened, begun } = parts;
   const { stored, store, identity } = opened;
   await directory.stamp(identity);
-  // A lone node has nobody to fetch a state from: it refuses to start.
+  // A single node cannot fetch a newer state from a peer, so it fails to start if its state is behind.
   if (hasOthers(config, opened)) machine.reach(stored.snapshot.index);
   let events: PeerEvents | undefined;
   const { peers, pullSnapshot } = await openGrpcPeers({
     self: { node: config.node.id, clusterId: config.clusterId, incarnation: identity.incarnation },
     listen: { host: config.peer.host, port: config.peer.port },
     tls: config.peer,
-    // Until the driver runs nothing is expected, and Raft repeats what matters.
+    // Events before the driver starts are dropped. Raft retransmits what it needs.
     events: {
       onMessages: (from, messages) => events?.onMessages(from, messages),
       onDisconnected: (from) => events?.onDisconnected(from),
@@ -125,7 +125,7 @@ function definedOnly(fields: { readonly [name: string]: string | number | boolea
   return defined;
 }
 
-/** One of the real clock; what it returns stops it. */
+/** Schedules `run` on the real clock and returns a function that cancels it. */
 export function setTimer(ms: number, run: () => void): () => void {
   const timer = setTimeout(run, ms);
   return () => clearTimeout(timer);

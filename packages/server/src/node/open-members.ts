@@ -10,7 +10,10 @@ import type { NodeContext } from './node-context.ts';
 import { JoinContext, joinServerName } from '../features/cluster/join-context.ts';
 import { IdentityFolder } from './bootstrap/node-identity.ts';
 
-/** The authority that a founder made for its cluster, as long as its key is on this disk: until it is in the state. */
+/**
+ * Returns a function that reads the CA created at bootstrap. It yields undefined once the key has moved from the local
+ * disk to the replicated state.
+ */
 export function founderAuthorityOf(config: NodeConfig): () => ClusterCa | undefined {
   const folder = new IdentityFolder(config.dataDirectory);
   return () => {
@@ -23,7 +26,7 @@ export function founderAuthorityOf(config: NodeConfig): () => ClusterCa | undefi
   };
 }
 
-/** The certificate for who asks this node to be let into its cluster. */
+/** Returns an SNI resolver that selects the TLS context for joining nodes. */
 export function joinContextOf(node: NodeContext): (serverName: string) => Promise<SecureContext | undefined> {
   const { config, keeper, host, wallMs, log } = node;
   const folder = new IdentityFolder(config.dataDirectory);
@@ -33,7 +36,7 @@ export function joinContextOf(node: NodeContext): (serverName: string) => Promis
   return async (serverName) => {
     if (serverName !== joinServerName) return undefined;
     const made = await context.context();
-    // It is in the state, sealed: its copy in plain can go.
+    // The CA key is now stored encrypted in the state, so delete the plaintext copy.
     if (made !== undefined && folder.readAuthorityKey() !== undefined)
       await folder.forgetAuthorityKey().catch((error: unknown) => log.error('authority-key-kept', faultFields(error)));
     return made;

@@ -49,11 +49,11 @@ import { registerFeatures } from './register-features.ts';
 export interface OpenNode {
   readonly httpPort: number;
   readonly grpcPort: number;
-  /** Opens the audit's files anew; rejects where one can't be, which then goes on with what it had. */
+  /** Reopens the audit files. Rejects if one cannot be reopened; that device keeps its current file. */
   readonly reopenAudit: () => Promise<void>;
-  /** For who runs a node in his own process, and so has its disk and its keys: a snapshot that is looked into. */
+  /** Creates a root token for an embedding process, which already has the disk and keys. Used to inspect snapshots. */
   readonly createRootToken: () => Promise<Secret>;
-  /** Initializes the cluster with this root token, where nobody has. */
+  /** Initializes the cluster with this root token, unless it is already initialized. */
   readonly initialise: (rootToken: Secret) => Promise<void>;
   /** Transfers leadership, if this node has it. */
   readonly stepDown: () => Promise<void>;
@@ -61,8 +61,9 @@ export interface OpenNode {
 }
 
 /**
- * Opens one node, in the order in which each part may rely on the one before: disk, peers, consensus, doors. `world` is what the
- * machine around it says, where it shall say something else.
+ * Starts a node, opening its components in dependency order: disk, peers, consensus, listeners.
+ *
+ * @param system - Overrides for the clock and the free disk space.
  */
 export async function openNode(
   config: NodeConfig,
@@ -81,9 +82,9 @@ export async function openNode(
 }
 
 export interface World {
-  /** The machine's clock. */
+  /** Returns the wall-clock time in milliseconds. */
   readonly wallMs: () => number;
-  /** Bytes that this process may still write in a directory. */
+  /** Returns the disk space available to this process in a directory. */
   readonly freeBytes: (directory: string) => Promise<number>;
 }
 
@@ -92,7 +93,7 @@ interface NodeParts extends World {
   readonly log: Log;
   readonly onFatal: (error: unknown) => void;
   readonly metrics: Metrics;
-  /** What is closed again, the last first, when the node is closed or can't be opened. */
+  /** Resources to close, in reverse order, on shutdown or a failed start. */
   readonly opened: AsyncDisposableStack;
 }
 
@@ -101,12 +102,12 @@ async function openParts(parts: NodeParts): Promise<OpenNode> {
   const directory = await DataDirectory.open(config.dataDirectory);
   const begun = opened.use(new AsyncDisposableStack());
   const logParts = { ...parts, directory };
-  // First, where there is one: it knows whether a state that is damaged can come from another node.
-  const kept = directory.hasLog ? await openLog(logParts, false, begun) : undefined;
-  const isOneOfSeveral = hasOthers(config, kept);
+  // Open an existing log first: its membership shows whether a corrupt state can be fetched from a peer.
+  const existingLog = directory.hasLog ? await openLog(logParts, false, begun) : undefined;
+  const isOneOfSeveral = hasOthers(config, existingLog);
   if (!isOneOfSeveral) directory.requireState();
-  // What happens before consensus is there has nothing to wake yet.
-  const wake = { unsealed: (): void => {}, applyOn: (): void => {}, damaged: (): void => {}, differs: (): void => {} };
+  // These callbacks do nothing until consensus has started.
+  const wake = { unsealed: (): void => {}, resumeApply: (): void => {}, corrupt: (): void => {}, differs: (): void => {} };
   const own = await openMachine(parts, { directory, mayBeginAnew: isOneOfSeveral }, wake);
   const { state, keeper, unsealer, machine, snapshots } = own;
   const { dataDirectory, disk: diskConfig } = config;
@@ -125,15 +126,15 @@ async function openParts(parts: NodeParts): Promise<OpenNode> {
     restores: snapshots.restores,
     directory,
     disk,
-    opened: kept ?? (await openLog(logParts, directory.mayBegin(state), begun)),
+    opened: existingLog ?? (await openLog(logParts, directory.mayBegin(state), begun)),
     begun,
   });
   opened.defer(async () => {
     consensus.transferLeader();
     await consensus.close();
   });
-  wake.applyOn = () => consensus.resumeApply();
-  wake.damaged = () => consensus.refetchState();
+  wake.resumeApply = () => consensus.resumeApply();
+  wake.corrupt = () => consensus.refetchState();
   wake.unsealed = () => {
     machine.restoreTime();
     log.info('unsealed');
@@ -181,14 +182,14 @@ interface OwnParts {
   readonly machine: Machine;
 }
 
-/** The state, and all that consensus hands entries to. */
+/** Opens the state database and the components that apply committed entries. */
 async function openMachine(
   parts: NodeParts,
   { directory, mayBeginAnew }: { readonly directory: DataDirectory; readonly mayBeginAnew: boolean },
   wake: {
     readonly unsealed: () => void;
-    readonly applyOn: () => void;
-    readonly damaged: () => void;
+    readonly resumeApply: () => void;
+    readonly corrupt: () => void;
     readonly differs: () => void;
   },
 ): Promise<OwnParts> {
@@ -201,12 +202,12 @@ async function openMachine(
     values: () => barrier.values(),
     hashKey: () => barrier.stateHashKey(),
     onFatal,
-    onCaughtUp: () => wake.applyOn(),
-    // With others to ask, a state that is lost is not the end; a lone node must not throw away what may still be mended.
+    onCaughtUp: () => wake.resumeApply(),
+    // A node with peers can discard a corrupt state and fetch a new one. A single node must keep it for repair.
     mayBeginAnew,
     onDamaged: (why) => {
       log.error('state-damaged', { reason: why });
-      wake.damaged();
+      wake.corrupt();
     },
     onSnapshotFailure: (error) => log.error('snapshot-failed', faultFields(error)),
   });
@@ -222,7 +223,7 @@ async function openMachine(
   });
   const onRestored = (restored: PendingRestore): void => {
     machine.restored(restored);
-    wake.applyOn();
+    wake.resumeApply();
   };
   const snapshots = await openRestores({
     directory: directory.restoresDirectory,
@@ -342,7 +343,7 @@ function keepSynced({ state, consensus, opened }: Pick<DoorParts, 'state' | 'con
   opened.defer(() => clearInterval(syncing));
 }
 
-/** What the leader does by itself: it forgets what is over, and does what is due. */
+/** Starts the leader's background work: removing expired records and running scheduled jobs. */
 function leadersWork(of: Pick<DoorParts, 'keeper' | 'consensus' | 'log' | 'opened'> & { readonly host: Host }): {
   readonly sweeper: Sweeper;
   readonly due: DueWorker;

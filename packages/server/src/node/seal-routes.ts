@@ -14,11 +14,12 @@ import { unsealTryMs } from '../limits.ts';
 import { initFields, unsealFields } from '../request/describe/seal-fields.ts';
 import { requireCapability } from '../request/require-capability.ts';
 
-/** Unauthenticated, sealed or not. */
+/** Builds the response of `sys/seal-status`, which needs no token and works while sealed. */
 export function sealStatus(node: NodeContext): JsonObject {
   const { config, keeper } = node;
   const { threshold, shares, given, nonce } = keeper.progress;
-  // Before there is a cluster: what it would be sealed by, which tells clients which keys to ask for.
+  // Before initialization, report the configured seals, so that clients know whether to request unseal or recovery
+  // keys.
   const kinds = keeper.configuration?.seals.map(({ kind }) => kind) ?? config.seals.map(({ type }) => type);
   const autoKind = kinds.find((kind) => kind !== shamirKind);
   return {
@@ -63,7 +64,10 @@ export async function initialise(node: NodeContext, request: DoorRequest): Promi
 
 type InitValues = ReturnType<typeof parseFields<typeof initFields>>['values'];
 
-/** All seals that this node is configured with, and shares: alone, or, as Vault has it, as recovery keys beside them. */
+/**
+ * Selects the seals for initialization: Shamir shares alone, or all auto-unseal seals plus optional recovery shares, as
+ * in Vault.
+ */
 function sealsAsked({ keeper }: NodeContext, asked: InitValues): readonly SealChoice[] {
   const { autoSeals } = keeper;
   if (autoSeals.length === 0) {
@@ -97,7 +101,9 @@ export async function unseal(node: NodeContext, request: DoorRequest): Promise<J
   return sealStatus(node);
 }
 
-/** Seals this node only: it goes on storing and voting, and stays sealed until an operator opens it or it is started anew. */
+/**
+ * Seals only this node. It keeps storing entries and voting, and stays sealed until an operator unseals or restarts it.
+ */
 export async function seal(node: NodeContext, request: DoorRequest): Promise<DoorReply> {
   await requireCapability(node, request, ['update', 'sudo']);
   node.consensus.transferLeader();
@@ -106,7 +112,7 @@ export async function seal(node: NodeContext, request: DoorRequest): Promise<Doo
   return { kind: 'reply', requestId: request.requestId, reply: {} };
 }
 
-/** Leadership moves to another node, where this one leads. */
+/** Transfers leadership to another node if this node is the leader. */
 export async function stepDown(node: NodeContext, request: DoorRequest): Promise<DoorReply> {
   await requireCapability(node, request, ['update', 'sudo']);
   if (node.consensus.status().raft.role === 'leader') await handOver(node.consensus, undefined);

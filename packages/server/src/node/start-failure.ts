@@ -4,17 +4,17 @@ import { OutdatedBuild } from '../apply/outdated-build.ts';
 import { exitDamaged, exitDiskFailed, exitOutdated } from './exit-codes.ts';
 
 const whatToDo =
-  'the disk is full or fails: see that the data directory and the files of the audit can be written, and start the node again';
+  'the disk is full or failing: check that the data directory and audit files are writable, then start the node again';
 
-/** Why something did not start, for who started it: what is wrong in the world in a line, a fault of the program with its place. */
+/** Returns the message and exit code for a failed start. Operational errors get one line, and bugs a stack trace. */
 export function startFailure(error: unknown): { readonly message: string; readonly exitCode: number } {
   if (!(error instanceof Error)) return { message: String(error), exitCode: 1 };
-  // Before anything else: LevelDB writes when it opens, and an error of any kind may have a full disk for its cause.
+  // Check this first: LevelDB writes while opening, so a full disk can cause any type of error.
   if (isDiskFailure(error)) return { message: `${error.message}; ${whatToDo}`, exitCode: exitDiskFailed };
   if (error instanceof OutdatedBuild) return { message: error.message, exitCode: exitOutdated };
   if (error instanceof LockstepError)
     return { message: error.message, exitCode: error.code === 'damaged' ? exitDamaged : 1 };
-  // The system's own refusals (a port that is taken, a folder that can't be written) name the call.
+  // System errors, such as a port in use or an unwritable directory, have a `syscall` property.
   const isOfTheWorld = 'syscall' in error || error.message.startsWith('No address added');
   return { message: isOfTheWorld ? error.message : (error.stack ?? error.message), exitCode: 1 };
 }

@@ -1,9 +1,11 @@
-/** One press of Ctrl-C reaches a process more than once: by the terminal, and by each program that passes it on. */
+/**
+ * Window in which repeated signals are ignored. One Ctrl-C arrives from the terminal and from each parent that forwards
+ * it.
+ */
 const samePressMs = 1_000;
 
 /**
- * Calls `stop` at the first SIGINT or SIGTERM, with its name. A later one, which is no echo of the first, means that somebody doesn't
- * want to wait: then `hurry`.
+ * Calls `stop` on the first SIGINT or SIGTERM, and `forceStop` on any that arrives more than `duplicateSignalMs` later.
  */
 export function onStopSignals(of: {
   readonly stop: (signal: string) => void;
@@ -21,5 +23,5 @@ export function onStopSignals(of: {
   }
 }
 
-/** As shells have it: 128 and the signal's number, of SIGINT. */
+/** Exit code after a forced stop: 128 plus the number of SIGINT, by shell convention. */
 export const exitHurried = 130;

@@ -8,8 +8,8 @@ import { abandonRetryMs, requestDeadlineMs } from '../limits.ts';
 import type { Host } from './host.ts';
 
 /**
- * Nobody was given what this lease stands for: the leader takes it back at once. Resolves when that is recorded; where it can't be, the lease
- * ends by itself.
+ * Ends a lease whose credential was never delivered, so that the leader revokes it immediately. If this cannot be
+ * recorded, the lease still expires normally.
  */
 export async function abandonLease(host: Host, lease: Lease): Promise<void> {
   const deadline = performance.now() + requestDeadlineMs;
@@ -17,7 +17,7 @@ export async function abandonLease(host: Host, lease: Lease): Promise<void> {
     try {
       return await recordAbandoned(host, lease, deadline);
     } catch (error) {
-      // A node that was paused has no leader at first.
+      // A node that was paused may not know the leader yet.
       if (!(error instanceof LockstepError) || performance.now() > deadline) throw error;
       await setTimeout(abandonRetryMs, undefined, { ref: false });
     }
@@ -31,7 +31,7 @@ async function recordAbandoned(host: Host, lease: Lease, deadline: number): Prom
   };
   await record({ type: 'leaseRevocationsStarted', ids: [lease.id] }, []);
   if (readLease(host.state(host.mounts.lease), lease.id) !== undefined) return;
-  // It was taken back while this node was still at it, and so too soon: it is leased once more, to be taken back again.
+  // The lease was revoked while this node was still creating the credential. Recreate it so that revocation runs again.
   const expiresMs = await host.confirmRead(deadline);
   await record({ type: 'leaseCreated', ...lease, expiresMs, isRevoking: true }, [
     { kind: 'absent', mount: host.mounts.lease, key: leaseKey(lease.id) },

@@ -19,7 +19,7 @@ import type { HostExpect } from '../apply/transaction.ts';
 import { noWrappingToken } from './no-wrapping-token.ts';
 import { canonicalize } from './canonicalize.ts';
 
-/** A request that may go ahead: who asks, for which route, with which checked fields, and what that relied on. */
+/** An authorized request with its caller, route, validated fields and the expectations that authorization relied on. */
 export interface Admitted {
   readonly caller: Caller | undefined;
   readonly token: Token | undefined;
@@ -30,18 +30,18 @@ export interface Admitted {
   readonly call: Call;
   readonly unknownFields: readonly string[];
   readonly expects: readonly HostExpect[];
-  /** Of the state that it is decided by. */
+  /** Log index of the last restore at admission, or 0. */
   readonly restoredIndex: number;
-  /** That the mounts are as they were: what is given out is named by its mount's path. */
+  /** Expects an unchanged mount table, because the ids of issued leases contain the mount path. */
   readonly mountsUnchanged: HostExpect;
 }
 
 /**
- * May this request go ahead? In this order, so that nobody learns more than their policies allow: token, policy for the path,
- * then whether the path exists, then its fields.
+ * Authenticates, authorizes, routes and validates a request. Errors are reported in the order token, policy, route,
+ * fields, so a caller learns nothing that its policies do not allow.
  */
 export function admit(host: Host, request: DoorRequest, now: TimeMs, deadline: number): Admitted {
-  // Before anything is read: a state that is restored meanwhile is another one.
+  // Capture this before reading any state, so that a concurrent restore invalidates the request.
   const { restoredIndex } = host;
   const asker = askerOf(host, request, now);
   const token = asker?.token;
@@ -98,7 +98,10 @@ export function admit(host: Host, request: DoorRequest, now: TimeMs, deadline: n
   };
 }
 
-/** In Vault's words: clients take "unsupported path" to mean that a server lacks a feature. `lookup` is undefined outside any mount. */
+/**
+ * Builds a routing error with Vault's wording, because clients detect missing features by "unsupported path". `lookup`
+ * is undefined if no mount matches.
+ */
 function noRoute({ operation, path }: DoorRequest, lookup: RouteLookup<unknown>['kind'] | undefined): LockstepError {
   if (lookup === undefined)
     return new LockstepError('not-found', `no handler for route "${path}". route entry not found.`);
@@ -109,12 +112,12 @@ function noRoute({ operation, path }: DoorRequest, lookup: RouteLookup<unknown>[
 
 function strangerRefusal({ token, operation, path, data }: DoorRequest): LockstepError {
   if (token === undefined) return new LockstepError('denied', 'missing client token');
-  // There the caller's token is what is asked for, unless the body names another.
+  // For an unwrap, the caller's token is the wrapping token unless the body supplies one.
   const isUnwrapped = operation === 'write' && path === 'sys/wrapping/unwrap' && (data['token'] ?? '') === '';
   return isUnwrapped ? noWrappingToken() : new LockstepError('denied', 'permission denied');
 }
 
-/** The certificate is looked at only where somebody wants it. */
+/** Describes the request's origin. Client certificates are read lazily. */
 function originOf({ remoteAddress, clientCertificate, clientAuthorities, requestId }: DoorRequest): CallOrigin {
   return {
     address: remoteAddress,
@@ -132,7 +135,7 @@ type Parsed =
   | { readonly kind: 'ok'; readonly values: { readonly [name: string]: unknown }; readonly unknown: readonly string[] }
   | { readonly kind: 'refused'; readonly error: LockstepError };
 
-// Bad fields are told only to those who may use the path; so the refusal waits for the policy's answer.
+// Returns validation errors instead of throwing them, because only authorized callers may see them.
 function parseFieldsAfterPolicy(
   route: Route<Uint8Array>,
   body: DoorRequest['data'],
@@ -146,7 +149,7 @@ function parseFieldsAfterPolicy(
   }
 }
 
-/** One of these is enough. */
+/** Returns the capabilities of which the caller needs at least one. */
 function neededCapabilities(route: Route<Uint8Array>, call: Call, fields: object | undefined): readonly Capability[] {
   if (route.operation !== 'write') return [route.operation];
   if (route.exists === undefined) return ['update'];
@@ -165,7 +168,7 @@ function callerOf({ token, acl, identity }: Asker, target: PolicyPath): Caller {
       return pathChecks(acl, target).every((check) => check.acl.allowsSudo(check.path));
     },
     entityId: token.entityId,
-    // Few roles have templates.
+    // Computed lazily, because few roles use identity templates.
     get identity() {
       return identity === undefined ? nobody : templateIdentity(identity);
     },

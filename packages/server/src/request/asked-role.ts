@@ -5,14 +5,14 @@ import { defaultRoleOf } from '@lockstep/auth/jwt/config';
 import type { DoorRequest } from './door.ts';
 import type { Host } from './host.ts';
 
-/** Counts a request towards the quota that is about it, or refuses it with `rate-limited`. */
+/** Counts a request against its rate limit quota. Throws `rate-limited` if the quota is exceeded. */
 export function takeFromQuotas(host: Host, request: DoorRequest): void {
   const { path, remoteAddress } = request;
   const role = (): string => askedRole(host, request);
   host.rateLimits.take(host.state(host.mounts.system), { path, remoteAddress, role });
 }
 
-/** The role that a login names; empty where it names none, and for what is no login. */
+/** Returns the role of a login request, or an empty string if there is none. */
 function askedRole(host: Host, { path, data }: Pick<DoorRequest, 'path' | 'data'>): string {
   const mount = mountAt(host.state(host.mounts.system), path);
   if (mount?.class !== 'auth' || path !== `${mount.view.path}login`) return '';

@@ -19,37 +19,40 @@ import type { DoorReply, DoorRequest, RefusedRequest } from './door.ts';
 import type { SealKeeper } from '../apply/seal-keeper.ts';
 import { type Denial, Denials } from './denials.ts';
 
-/** What an audit line says of a request besides the request: who asked, and which mount it reached. */
+/** The caller and mount to include in a request's audit line. */
 export interface AuditedAs {
   readonly caller: AuditedCaller | undefined;
   readonly mount: { readonly engine: { readonly kind: string }; readonly view: { readonly path: string } } | undefined;
 }
 
-/** What a request asks, whether it came by a door or is autopilot's own. */
+/** The audited fields of a request from a listener or from autopilot. */
 export type AskedOf = Pick<DoorRequest, 'requestId' | 'operation' | 'path' | 'data' | 'remoteAddress' | 'token'> & {
   readonly door: DoorRequest['door'] | 'autopilot';
   readonly headerValues?: DoorRequest['headerValues'];
 };
 
-/** One request's two audit lines: before the work, and before the answer. Each resolves once a sink holds its line. */
+/**
+ * Writes a request's two audit lines: one before handling and one before responding. Each call resolves once a sink has
+ * the line.
+ */
 export interface AuditedRequestLines {
   readonly request: (as: AuditedAs) => Promise<void>;
   readonly response: (reply: Reply) => Promise<void>;
-  /** A refusal at any point; also of a request that was never admitted. */
+  /** Audits an error at any stage, even before admission. */
   readonly refusal: (refusal: DoorReply & { readonly kind: 'error' }) => Promise<void>;
 }
 
-/** Where the lines of a node go. */
+/** The audit devices that a node writes to. */
 export type AuditLines = Pick<Devices, 'record' | 'failures' | 'waitingCount' | 'reopen' | 'close'>;
 
-/** The audit of one node. */
+/** Writes the audit lines for a node's requests and responses. */
 export class AuditedRequests {
   readonly #lines: AuditLines;
   readonly #keeper: SealKeeper;
   readonly #shownHeaders: () => readonly AuditHeaderConfig[];
-  /** Those that wrote their first line, of requests that a node answers by itself. */
+  /** Audit writers of node-local requests whose request line is written. */
   readonly #begun = new WeakMap<DoorRequest, AuditedRequestLines>();
-  /** Whose token is known, also where the request goes no further. */
+  /** Authenticated callers by request, including requests that are later denied. */
   readonly #callers = new WeakMap<object, AuditedCaller>();
   readonly #strangers: StrangersTally;
   readonly denials: Denials;
@@ -58,7 +61,7 @@ export class AuditedRequests {
   constructor(parts: {
     readonly lines: AuditLines;
     readonly keeper: SealKeeper;
-    /** Headers of requests that operators want to see. */
+    /** Returns the request headers that are configured for auditing. */
     readonly shownHeaders?: () => readonly AuditHeaderConfig[];
   }) {
     this.#lines = parts.lines;
@@ -80,23 +83,23 @@ export class AuditedRequests {
     return this.#lines.waitingCount;
   }
 
-  /** Lines that a device did not take, since the start. */
+  /** Number of failed writes to audit devices since process start. */
   get sinkFailures(): { readonly request: number; readonly response: number } {
     return this.#lines.failures;
   }
 
-  /** What stands in the audit for this text. */
+  /** Returns the HMAC that represents `text` in the audit log. */
   fingerprintOf(text: string): string {
-    // Not remembered: anybody may ask for anything.
+    // Bypass the cache, because the input is client-controlled.
     return this.#currentFingerprints().ofBytes(Buffer.from(text));
   }
 
-  /** To be told as soon as a token is known: a refusal's line then says whose request it was. */
+  /** Records the caller as soon as it is authenticated, so that a later error is attributed to it. */
   identified(request: DoorRequest, caller: AuditedCaller): void {
     this.#callers.set(request, caller);
   }
 
-  /** The id by which it can be learnt why a request was refused. */
+  /** Returns an id with which an operator can look up why the request was denied. */
   denialOf(request: DoorRequest, refused: Pick<Denial, 'atMs' | 'path' | 'anyOf' | 'needsSudo' | 'broken'>): string {
     const caller = this.#callers.get(request);
     const { accessor = '', displayName = '', policies = [] } = caller ?? {};
@@ -108,7 +111,7 @@ export class AuditedRequests {
     const asked = new Map<LineForm, string>();
     let headers: readonly AuditedHeader[] | undefined;
     let fingerprints: Fingerprints | undefined;
-    // Those of the beginning, so that the request that seals this node gets its second line too.
+    // Retain the HMAC key, so that a request that seals this node can still write its response line.
     const current = (): Fingerprints => (fingerprints ??= this.#currentFingerprints());
     const part = (as: AuditedAs | undefined, form: LineForm): string => {
       const known = asked.get(form);
@@ -127,7 +130,7 @@ export class AuditedRequests {
       request: async (as) => await this.#lines.record('request', (form) => part(as, form)),
       response: async (reply) => await this.#lines.record('response', (form) => line(answered(reply), form)),
       refusal: async (refusal) => {
-        // Where the first line was written, the second one belongs to it.
+        // A request line must always be followed by a response line.
         const isLone = asked.size === 0 && !this.#callers.has(request);
         if (isLone && !this.#strangers.hasLine(request.remoteAddress)) return;
         await this.#recordRefusal(refusal, (form) => line(refusedWith(refusal), form));
@@ -135,19 +138,19 @@ export class AuditedRequests {
     };
   }
 
-  /** The first line of a request that the node answers by itself, once it is known who asks. */
+  /** Writes the request line of a node-local request, after authentication. */
   async beginLocal(request: DoorRequest, caller: AuditedCaller | undefined): Promise<void> {
     const lines = this.begin(request);
     await lines.request({ caller, mount: undefined });
     this.#begun.set(request, lines);
   }
 
-  /** The lines that `beginLocal` began. */
+  /** Returns the audit writer that `beginLocal` created for the request. */
   begun(request: DoorRequest): AuditedRequestLines | undefined {
     return this.#begun.get(request);
   }
 
-  /** The one line of a request that a door refused by itself. */
+  /** Writes the single audit line of a request that a listener rejected. */
   async refusedAtDoor({ refusal, ...request }: RefusedRequest): Promise<void> {
     if (!this.#strangers.hasLine(request.remoteAddress)) return;
     const fingerprints = this.#currentFingerprints();
@@ -165,7 +168,10 @@ export class AuditedRequests {
     await this.#recordRefusal(refusal, () => line);
   }
 
-  /** Opens the devices' targets anew, after a tool moved a file away. Those that can't be opened keep what they had; then it rejects. */
+  /**
+   * Reopens the devices after log rotation. Rejects if one fails to open, in which case that device keeps its old
+   * target.
+   */
   async reopen(): Promise<void> {
     await this.#lines.reopen();
   }
@@ -179,7 +185,7 @@ export class AuditedRequests {
     try {
       await this.#lines.record('response', membersIn);
     } catch (cause) {
-      // What the trail says of a response, that the work may be done, is too careful here.
+      // The default audit error says that the request may have taken effect, which is wrong for a rejected request.
       if (!errorTable[refusal.code].refused) throw cause;
       throw new LockstepError(
         'unavailable',
@@ -192,7 +198,7 @@ export class AuditedRequests {
   #currentFingerprints(): Fingerprints {
     const { state } = this.#keeper.barrier;
     if (state.state === 'sealed') throw new LockstepError('sealed', 'Vault is sealed');
-    // The key is the first version's for ever, so that a value is found again after a rotation.
+    // The HMAC key always derives from the first key version, so values remain searchable after a rotation.
     if (this.#fingerprints?.keyring !== state.keyring)
       this.#fingerprints = { keyring: state.keyring, of: new Fingerprints(state.keyring.lastingKey('audit')) };
     return this.#fingerprints.of;

@@ -5,12 +5,12 @@ import type { TemplateAlias, TemplateIdentity } from '@lockstep/contract/identit
 import { policyKey } from '@lockstep/policy/keys';
 import { readPolicies } from '@lockstep/policy/read-policy';
 
-/** Distinct sets of policies whose ACLs are kept compiled: far more than a cluster has roles, small enough to forget nothing soon. */
+/** Maximum distinct policy sets with a cached ACL. Far more than a cluster has roles. */
 const aclsMax = 1_000;
-/** The sum of `Acl.size` over the cache. An ACL takes up to about twenty times its size in memory. */
+/** Maximum sum of `Acl.size` over the cache. An ACL takes up to about twenty times its size in memory. */
 const cachedSizeMax = 12 * 1024 * 1024;
 
-/** Entities whose ACLs are kept for one set of policies: those that are busy. */
+/** Maximum entities with a cached expanded ACL, per policy set. */
 const filledInMax = 1_000;
 
 interface Compiled {
@@ -18,7 +18,7 @@ interface Compiled {
   readonly acl: Acl;
 }
 
-/** Somebody, as he was when a request came, with the versions of what that was read from. */
+/** An identity as read for a request, with the versions of its state keys. */
 export interface KnownIdentity {
   readonly identity: Identity;
   readonly versions: readonly number[];
@@ -27,17 +27,17 @@ export interface KnownIdentity {
 
 export interface FilledIn {
   readonly acl: Acl;
-  /** Some template asks how a login method knows him, and so changes with what a login says. */
+  /** True if a template reads the entity's aliases, so that a login can change the ACL. */
   readonly goesByAliases: boolean;
 }
 
-/** Compiles the ACL of some policies, and remembers it for as long as none of them changes. */
+/** Compiles policy sets into ACLs and caches each until one of its policies changes. */
 export class AclCache {
   readonly #filledIn = new WeakMap<Acl, Map<string, FilledIn & { readonly stamp: string }>>();
   readonly #compiled = new Map<string, Compiled>();
   #size = 0;
 
-  /** The same with its templates filled in for somebody, remembered for as long as he is the same. */
+  /** Expands an ACL's templates for an identity. The result is cached until the identity changes. */
   filledIn(general: Acl, { identity, versions, aliasVersions }: KnownIdentity): FilledIn {
     const byEntity = this.#filledIn.get(general) ?? new Map<string, FilledIn & { readonly stamp: string }>();
     this.#filledIn.set(general, byEntity);
@@ -84,7 +84,7 @@ export class AclCache {
   }
 }
 
-/** As policies' templates read it. Tells when one reads the aliases. */
+/** Converts an identity for policy templates. Calls `onAliasesRead` when a template reads the aliases. */
 export function templateIdentity(
   { entity, aliases, groups }: Identity,
   aliasesRead: () => void = () => undefined,
@@ -111,7 +111,7 @@ export function templateIdentity(
   };
 }
 
-/** The state keys that a token's rights were read from. */
+/** Returns the state keys of the named policies, except the built-in `root`. */
 export function policyKeysOf(names: readonly string[]): readonly string[] {
   return names.filter((name) => name !== 'root').map(policyKey);
 }

@@ -18,19 +18,19 @@ import { operatorRoutes } from './operator-routes.ts';
 import { canonicalizePath } from './canonicalize.ts';
 
 const pathFields = {
-  paths: listField({ description: 'Paths to tell the capabilities on', default: [] }),
+  paths: listField({ description: 'Paths to check', default: [] }),
   path: aliasField('paths', listField({ description: 'Deprecated: use paths', default: [] })),
 };
 type Paths = { readonly paths: readonly string[]; readonly path: readonly string[] };
 
 /**
- * What a token may do, and why a request was refused. These routes read what the host reads for every request and record nothing, so
- * they are the host's own.
+ * Returns the routes that report a token's capabilities and explain denials. They belong to the host because they read
+ * its authorization state. They record no facts.
  */
 export function capabilityRoutes(host: Host): Engine {
   return defineEngine<never>({
     kind: 'capabilities',
-    description: 'what a token may do',
+    description: 'token capabilities',
     facts: { encode: () => Buffer.alloc(0), decode: neverRecorded },
     routes: [...capabilitiesOn(host), ...insights(host), ...describeRoutes(host), ...operatorRoutes(host)],
     apply: neverRecorded,
@@ -44,7 +44,7 @@ function capabilitiesOn(host: Host): readonly Route<never>[] {
     route({
       operation: 'write',
       path: 'capabilities-self',
-      summary: 'What the calling token may do on the given paths',
+      summary: 'Read the capabilities of the calling token on the given paths',
       fields: {
         ...pathFields,
         token: textField({ description: "Unused, as in Vault; Go's client sends it", max: batchTokenLengthMax }),
@@ -54,8 +54,8 @@ function capabilitiesOn(host: Host): readonly Route<never>[] {
     route({
       operation: 'write',
       path: 'capabilities',
-      summary: 'What a given token may do on the given paths',
-      fields: { ...pathFields, token: textField({ description: 'The token to ask about', required: true }) },
+      summary: 'Read the capabilities of a token on the given paths',
+      fields: { ...pathFields, token: textField({ description: 'Token to check', required: true }) },
       handle: async (call, fields) => {
         const token = tokenPresented(host, Secret.fromText(fields.token), call.now);
         if (token === undefined) throw new LockstepError('invalid-input', 'invalid token');
@@ -65,7 +65,7 @@ function capabilitiesOn(host: Host): readonly Route<never>[] {
     route({
       operation: 'write',
       path: 'capabilities-accessor',
-      summary: 'What the token of an accessor may do on the given paths',
+      summary: 'Read the capabilities of a token on the given paths, by accessor',
       fields: { ...pathFields, accessor: textField({ description: "The token's accessor", default: '' }) },
       handle: async (call, fields) => {
         if (fields.accessor === '') throw new LockstepError('invalid-input', 'missing accessor');
@@ -82,7 +82,7 @@ function insights(host: Host): readonly Route<never>[] {
     route({
       operation: 'read',
       path: 'internal/ui/resultant-acl',
-      summary: 'All that the calling token may do, as consoles ask for it',
+      summary: 'Read the effective ACL of the calling token',
       fields: {},
       handle: async (call) => {
         const acl = rightsOf(host, callingToken(host, call))?.acl;
@@ -94,10 +94,10 @@ function insights(host: Host): readonly Route<never>[] {
     route({
       operation: 'write',
       path: 'policies/explain',
-      summary: 'Why a request was refused, and the smallest rule that would allow it',
+      summary: 'Explain a denied request and suggest the narrowest rule that allows it',
       needsSudo: true,
       fields: {
-        id: textField({ description: 'The id in the refusal', required: true, max: denialIdLengthMax }),
+        id: textField({ description: 'Denial id from the error message', required: true, max: denialIdLengthMax }),
       },
       handle: (call, fields) => ({ reply: { data: explainDenial(host, fields.id, call) } }),
     }),
@@ -114,7 +114,7 @@ function callingToken(host: Host, call: Call): Token {
   return found;
 }
 
-/** Where one path is asked about, its capabilities stand there under that name too, for older clients. */
+/** Returns capabilities by path. For older clients, a single path's result is also returned as `capabilities`. */
 async function answer(host: Host, token: Token, { paths, path }: Paths): Promise<Reply> {
   const asked = paths.length > 0 ? paths : path;
   if (asked.length === 0) throw new LockstepError('invalid-input', 'paths must be supplied');

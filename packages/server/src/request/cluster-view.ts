@@ -4,14 +4,14 @@ import { tokenMountRecord } from '@lockstep/engine-system/built-in-mounts';
 import { classOf, readMountTable } from '@lockstep/engine-system/mount-table';
 import type { Host } from './host.ts';
 
-/** What engines may know of what is around their mount. */
+/** Returns the read-only cluster information that engines may access. */
 export function clusterView(
   host: Pick<Host, 'state' | 'mounts' | 'rollback'>,
   consensus: Pick<Consensus, 'status'>,
 ): ClusterView {
   return {
     address: () => {
-      // Of the same member on every node, or what one signs another would not know.
+      // Every node must pick the same member, or tokens signed by one node would fail verification on another.
       const [first] = [...consensus.status().members].sort((a, b) => a.node - b.node);
       return first?.apiAddress ?? '';
     },

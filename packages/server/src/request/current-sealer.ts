@@ -4,7 +4,7 @@ import type { KeyUse } from '@lockstep/seal/keyring';
 import { RecordSealer } from '@lockstep/seal/record-sealer';
 import type { SealKeeper } from '../apply/seal-keeper.ts';
 
-/** Seals what callers carry with them, and only this cluster can read: by the keyring in force, whichever that is. */
+/** Encrypts values that clients hold but only this cluster may read, using the current keyring. */
 export class CurrentSealer {
   readonly #keeper: SealKeeper;
   readonly #use: KeyUse;
@@ -19,7 +19,7 @@ export class CurrentSealer {
     return this.#current().startBatch().seal(this.#use, plaintext);
   }
 
-  /** Throws for what was not sealed here, or for another use. */
+  /** Decrypts a value. Throws if it was encrypted by another cluster or for another key use. */
   open(sealed: Uint8Array): Buffer {
     return this.#current().open(this.#use, sealed);
   }

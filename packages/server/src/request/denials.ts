@@ -4,24 +4,26 @@ import { bool, message, repeatedText, text, uint } from '@lockstep/contract/wire
 import type { SealKeeper } from '../apply/seal-keeper.ts';
 import { CurrentSealer } from './current-sealer.ts';
 
-/** Who was refused what, for lack of which rights. */
+/** A denied request: its caller, its path and the capabilities it required. */
 export interface Denial {
-  /** The cluster's time. */
+  /** Log time of the denial. */
   readonly atMs: number;
   readonly accessor: string;
   readonly displayName: string;
-  /** Empty where they were too many to keep: those of the token then hold. */
+  /**
+   * The caller's policies. Empty if they did not fit in the id, in which case the token's current policies are used.
+   */
   readonly policies: readonly string[];
-  /** As policies see it. Empty where it was too long to keep. */
+  /** The path checked against policies. Empty if it did not fit in the id. */
   readonly path: string;
-  /** One of these would have been enough. */
+  /** Capabilities of which any one would have allowed the request. */
   readonly anyOf: readonly Capability[];
   readonly needsSudo: boolean;
-  /** What the request's parameters broke; empty where they were not the reason. Their values are not kept. */
+  /** The violated parameter constraint, if any. Parameter values are never included. */
   readonly broken: string;
 }
 
-// Ids live as long as somebody looks into an error: a node of another build opens them all the same.
+// This format must stay compatible: a node with a different build may decode the id.
 const denial = message({
   atMs: uint(1),
   accessor: text(2),
@@ -33,14 +35,14 @@ const denial = message({
   broken: text(8),
 });
 
-/** Bytes of a path, and of all policies' names, that an id keeps. With both full it still fits into the status of a gRPC call. */
+/** Maximum bytes of the path and of the policy names in a denial id, so that it fits in a gRPC status message. */
 const pathBytesKept = 320;
 const policyBytesKept = 192;
 const nameBytesKept = 64;
-/** Characters of an id, with room for what a later version adds. */
+/** Maximum characters in a denial id, with room for future fields. */
 export const denialIdLengthMax = 2048;
 
-/** Makes the ids that refusals carry. Only an unsealed node of the cluster can open one: to the caller it says nothing. */
+/** Creates and decodes the encrypted ids in permission errors. Only an unsealed node of this cluster can read them. */
 export class Denials {
   readonly #sealer: CurrentSealer;
 
@@ -59,7 +61,7 @@ export class Denials {
     return this.#sealer.seal(denial.encode(kept)).toString('base64url');
   }
 
-  /** Refuses with `invalid-input` what no node of this cluster has made. */
+  /** Decrypts a denial id. Throws `invalid-input` if this cluster did not issue it. */
   open(id: string): Denial {
     try {
       const opened = denial.decode(this.#sealer.open(Buffer.from(id.trim(), 'base64url')));

@@ -10,12 +10,12 @@ import { rightsOf } from './gate.ts';
 import type { Host } from './host.ts';
 import { canonicalizePath } from './canonicalize.ts';
 
-/** Why the request of an id was refused, asked again of the policies as they are now. */
+/** Explains the denial with the given id by re-evaluating the request against the current policies. */
 export function explainDenial(host: Host, id: string, call: Pick<Call, 'now'>): JsonObject {
   const denial = host.audit.denials.open(id);
-  // Any answer would be about another path.
+  // Without the original path, an explanation would be misleading.
   if (denial.path === '')
-    throw new LockstepError('failed-precondition', 'the path was too long to be kept in this id: the audit has it');
+    throw new LockstepError('failed-precondition', 'the path was too long to be stored in this id; see the audit log');
   const token = tokenOfAccessor(host.state(host.mounts.token), denial.accessor, call.now);
   const rights = token === undefined ? undefined : rightsOf(host, token);
   const isNobody = token !== undefined && rights === undefined;
@@ -30,7 +30,7 @@ export function explainDenial(host: Host, id: string, call: Pick<Call, 'now'>): 
   );
   return {
     allowed_now: found.isAllowed && !isNobody,
-    reason: isNobody ? 'whoever the token belongs to is gone or disabled' : found.reason,
+    reason: isNobody ? 'the entity of this token is deleted or disabled' : found.reason,
     path: denial.path,
     needed_capabilities: [...denial.anyOf, ...(denial.needsSudo ? ['sudo'] : [])],
     missing_capabilities: found.missing,

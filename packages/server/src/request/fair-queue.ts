@@ -1,4 +1,4 @@
-/** What waits for its turn, by network: each network has its turn, whatever the others have waiting, and is served in the order in which it asked. */
+/** A queue that serves client networks in round-robin order, and each network's items in FIFO order. */
 export class FairQueue<T> {
   readonly #networks = new Map<string, T[]>();
   #size = 0;
@@ -25,7 +25,7 @@ export class FairQueue<T> {
     return undefined;
   }
 
-  /** The newest of the network that has most waiting. */
+  /** Removes and returns the newest item of the network with the longest queue. */
   giveWay(): T | undefined {
     let greediest: readonly [string, T[]] | undefined;
     for (const entry of this.#networks) if (entry[1].length > (greediest?.[1].length ?? 0)) greediest = entry;

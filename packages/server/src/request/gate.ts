@@ -15,22 +15,26 @@ import { oldIdentity, type OldToken } from './old-identity.ts';
 import { type KnownIdentity, policyKeysOf } from './caller-acl.ts';
 import type { Host } from './host.ts';
 
-/** Who asks, what they may, and what must still hold for that when the request's changes are applied. */
+/**
+ * An authenticated caller: its token, its permissions and the expectations that must still hold when its transaction is
+ * applied.
+ */
 export interface Asker extends Rights {
   readonly token: Token;
 }
 
 export interface Rights {
   readonly acl: Acl;
-  /** Names of all policies that count. */
+  /** Names of all effective policies, from the token and its identity. */
   readonly policies: readonly string[];
   readonly identity: Identity | undefined;
   readonly expects: readonly HostExpect[];
 }
 
 /**
- * The one gate: every request comes through it, except those that a sealed node answers. Undefined without a token that is alive and may be
- * used from there; who it was is not told.
+ * Authenticates a request. All requests pass through here, except those that a sealed node serves.
+ *
+ * @returns Undefined if the token is missing, invalid or bound to other addresses. The reason is not disclosed.
  */
 export function askerOf(host: Host, request: DoorRequest, now: TimeMs): Asker | undefined {
   if (request.token === undefined) return undefined;
@@ -42,7 +46,7 @@ export function askerOf(host: Host, request: DoorRequest, now: TimeMs): Asker | 
   return rights === undefined ? undefined : { token, ...rights };
 }
 
-/** The token of that text, of either kind, if it is alive. */
+/** Returns the service or batch token for a presented secret, if it is valid. */
 export function tokenPresented(host: Host, presented: Secret, nowMs: number): Token | undefined {
   const state = host.state(host.mounts.token);
   const token = openBatchToken(host.tokens, state, { presented, nowMs }) ?? authenticate(state, presented, nowMs);
@@ -52,26 +56,35 @@ export function tokenPresented(host: Host, presented: Secret, nowMs: number): To
   return lineageOf(state, token).some(isOver) ? undefined : token;
 }
 
-/** With a method all that logged in by it is over at once, though its tokens are revoked one after the other. */
+/**
+ * Returns true if the token's auth method is disabled. That invalidates the token immediately, before the sweeper
+ * revokes it.
+ */
 function isOfDisabledMethod(host: Host, { loginMount }: Token): boolean {
   if (loginMount === '') return false;
   return readMountTable(host.state(host.mounts.system)).byId.get(loginMount)?.isClosing !== false;
 }
 
-/** That the token is alive still. A batch token has no record: its time, and what made it, say so. */
+/**
+ * Builds the expectations that a token is still valid. A batch token has no record, so its expiry and parent are
+ * checked instead.
+ */
 function aliveExpected(token: Token): readonly HostExpect[] {
   if (!isBatch(token)) return [{ kind: 'token-alive', tokenId: token.id }];
   const parent: readonly HostExpect[] = token.parentId === '' ? [] : [{ kind: 'token-alive', tokenId: token.parentId }];
   return [{ kind: 'before', timeMs: token.expiresMs }, ...parent];
 }
 
-/** What a token may do, by its own policies and by who it belongs to. Undefined where that one is gone or disabled. */
+/**
+ * Resolves a token's permissions from its policies and identity. Returns undefined if its entity is deleted or
+ * disabled.
+ */
 export function rightsOf(host: Host, token: Token): Rights | undefined {
   const rights = grantsOf(host, token);
   return rights === undefined ? undefined : { ...rights, expects: [...aliveExpected(token), ...rights.expects] };
 }
 
-/** The same for a token's policies and entity alone, whether or not the token still exists. */
+/** Resolves permissions from policies and an entity alone, without requiring that the token still exists. */
 export function grantsOf(host: Host, token: Pick<OldToken, 'policies' | 'entityId' | 'oldEntity'>): Rights | undefined {
   const whose = identityOfToken(host, token);
   if (whose === 'nobody') return undefined;
@@ -96,7 +109,7 @@ function withOldEntity(host: Host, general: Acl, entity: OldToken['oldEntity']):
   return general.of(oldIdentity(entity, (path) => byPath.get(path)?.accessor));
 }
 
-/** Who a token belongs to. `nobody`: an entity that is gone or disabled, so the token may do nothing. */
+/** Returns the token's identity, undefined if it has no entity, or `nobody` if the entity is deleted or disabled. */
 function identityOfToken(host: Host, { entityId }: Pick<Token, 'entityId'>): KnownIdentity | 'nobody' | undefined {
   if (entityId === '') return undefined;
   const state = host.state(host.mounts.identity);
@@ -136,7 +149,7 @@ function expected(mount: MountId, key: string, version: number): HostExpect {
   return { kind: 'unchanged', mount, key, version };
 }
 
-/** What somebody may do by who he is and which groups he is in. */
+/** Returns the sorted policy names of an entity and its groups. */
 export function policiesOfIdentity(identity: Identity | undefined): readonly string[] {
   if (identity === undefined) return [];
   return [...new Set([identity.entity, ...identity.groups].flatMap(({ policies }) => policies))].sort();

@@ -24,7 +24,7 @@ import type { Admitted } from './admit.ts';
 import { policiesOfIdentity, readIdentity } from './gate.ts';
 import type { Host } from './host.ts';
 
-/** What the host records for a decision that logs somebody in or leases something, and what it adds to the reply. */
+/** The token or lease issued for a decision, and the facts and expectations that the host adds for it. */
 export interface Grants {
   readonly facts: readonly FactRecord[];
   readonly expects: readonly HostExpect[];
@@ -34,6 +34,7 @@ export interface Grants {
 
 const nothing: Grants = { facts: [], expects: [], lease: undefined, login: undefined };
 
+/** Builds the token or lease that a decision requests, with the facts and expectations that record it. */
 export function grantsOf(
   host: Host,
   of: { readonly request: DoorRequest; readonly admitted: Admitted; readonly decision: Decision<Uint8Array> },
@@ -77,7 +78,7 @@ function tokenRecord(host: Host, { fact }: { readonly fact: Uint8Array }): FactR
   return { mount: host.mounts.token, factVersion: host.factVersion, fact };
 }
 
-/** Who it is that has logged in, with what has to be recorded for that. */
+/** Finds or creates the entity for a login, and returns the facts and expectations to record. */
 export function entityOf(
   host: Host,
   { call, mount }: { readonly call: Call; readonly mount: { readonly view: MountView } },
@@ -102,7 +103,7 @@ export function entityOf(
   };
 }
 
-/** A batch token is stored nowhere, so a repeat of the request could not take it back. */
+/** Rejects an idempotency key for a batch token. The token is not stored, so a retry could not revoke it. */
 function requireRepeatable(request: DoorRequest, token: LoginToken | undefined): void {
   if (token !== undefined && token.record === undefined && request.idempotencyKey !== undefined)
     throw new LockstepError(
@@ -140,7 +141,7 @@ function leaseOf(
   grant: LeaseGrant,
 ): Lease {
   const { call, mount, token } = admitted;
-  if (token === undefined) throw new Error(`${request.path} leases something to nobody`);
+  if (token === undefined) throw new Error(`${request.path} issued a lease without a caller token`);
   const { ttlSeconds, maxTtlSeconds } = grant;
   const ttl = grantTtl(mount.view, {
     ttlSeconds,
@@ -148,11 +149,11 @@ function leaseOf(
     explicitMaxTtlSeconds: maxTtlSeconds,
     ageSeconds: 0,
   });
-  // A batch token is no record that could end: its leases end with what made it, or by themselves.
+  // A batch token has no record to revoke, so its leases end with its parent or at its expiry.
   const latestMs = isBatch(token) ? token.expiresMs : 0;
   const longestMs = call.now + ttl.seconds * 1_000;
   const expiresMs = latestMs === 0 ? longestMs : Math.min(latestMs, longestMs);
-  if (ttl.seconds === 0) throw new LockstepError('failed-precondition', 'the mount allows leases no time to live');
+  if (ttl.seconds === 0) throw new LockstepError('failed-precondition', 'the mount does not allow a lease TTL above zero');
   return {
     id: `${request.path}/${drawName(call.random)}`,
     mount: mount.view.id,
@@ -169,7 +170,10 @@ function leaseOf(
   };
 }
 
-/** Of the quotas that bound leases: of this mount, and of all. Two requests can't take the last place together. */
+/**
+ * Enforces the mount's and the global lease count quotas. The returned expectations stop concurrent requests from
+ * exceeding them.
+ */
 function requireRoom(host: Host, { id, path }: MountView): readonly HostExpect[] {
   const quotas = readQuotas(host.state(host.mounts.system)).filter(
     (quota) => quota.kind === 'lease-count' && (quota.path === '' || quota.path === path),
@@ -188,21 +192,21 @@ function leaseRecords(host: Host, made: Lease): readonly FactRecord[] {
   return [record, ...held(host, made.tokenId)];
 }
 
-/** Something depends on the token from now on: when it ends, that is looked for. */
+/** Marks a token as having dependents, so that the sweeper cleans them up when the token ends. */
 function held(host: Host, tokenId: string): readonly FactRecord[] {
   if (isBatch({ id: tokenId })) return [];
   if (host.state(host.mounts.token).get(heldKey(tokenId)) !== undefined) return [];
   return [tokenRecord(host, { fact: tokenFacts.encode({ type: 'tokenDependentAdded', id: tokenId }) })];
 }
 
-/** Of a cubbyhole that is written to. */
+/** Marks the caller's token as having dependents if the request writes to its cubbyhole. */
 function heldBy(host: Host, { route, caller }: Admitted): readonly FactRecord[] {
   return route.operation === 'write' && caller !== undefined && !isBatch({ id: caller.tokenId })
     ? held(host, caller.tokenId)
     : [];
 }
 
-/** The reply with what the host adds: the token of a login, the lease of what ends by itself. */
+/** Adds the issued token or lease to a reply. */
 export function withGrants(reply: Reply, { lease, login }: Pick<Grants, 'lease' | 'login'>): Reply {
   if (lease === undefined && login === undefined) return reply;
   const warnings = [...(reply.warnings ?? []), ...(login?.warnings ?? [])];
@@ -216,7 +220,7 @@ export function withGrants(reply: Reply, { lease, login }: Pick<Grants, 'lease' 
   };
 }
 
-/** What a request with the same idempotency key was given before, to be taken back by the one that repeats it. */
+/** Builds the facts that revoke the tokens and leases of an earlier request with the same idempotency key. */
 export function supersededFacts(
   host: Host,
   results: readonly (JsonObject | undefined)[] | undefined,
@@ -261,7 +265,9 @@ export function requireReplaceable(
   });
 }
 
-/** Whether an outcome gave somebody a token or a lease: then it is never told again, but replaced. */
+/**
+ * Returns true if the results include a token or lease. A retry replaces such credentials instead of replaying them.
+ */
 export function gaveCredentials(results: readonly (JsonObject | undefined)[]): boolean {
   return results.some((result) => result?.['issuedTokenId'] !== undefined || result?.['leaseId'] !== undefined);
 }

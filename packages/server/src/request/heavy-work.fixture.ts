@@ -1,4 +1,4 @@
-/** Keeps a worker busy for so many milliseconds. */
+/** Blocks the worker thread for `ms` milliseconds. */
 export function last(ms: number): void {
   const until = performance.now() + ms;
   while (performance.now() < until);

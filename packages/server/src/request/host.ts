@@ -45,7 +45,7 @@ export interface HostParts {
   readonly kept: KeptThings;
   readonly keeper: SealKeeper;
   readonly environment: Call['environment'];
-  /** What handlers draw from. */
+  /** Source of random bytes for handlers. */
   readonly random: Call['random'];
   readonly clusterId: string;
   /** Called once, at the end of the host's construction. */
@@ -53,14 +53,14 @@ export interface HostParts {
   readonly logFault: (error: unknown, request: Pick<DoorRequest, 'requestId'>) => void;
 }
 
-/** What the requests of a node share: the state to read, the one road to change it, and the audit. */
+/** The services that all requests on a node share: state reads, transaction recording and auditing. */
 export class Host {
   readonly audit: AuditedRequests;
   readonly acls: AclCache = new AclCache();
   /** Requests in flight that have spent a token use, so that a later failure does not spend another. */
   readonly chargedRequests: WeakSet<DoorRequest> = new WeakSet();
   readonly rateLimits: RateLimits = new RateLimits(() => performance.now());
-  /** Whose requests it serves, and the mounts that it has from its beginning. */
+  /** The namespace that this host serves. */
   readonly namespace: NamespaceId = rootNamespace;
   readonly mounts: FixedMounts = rootMounts;
   readonly strangersTurns: StrangersTurns = new StrangersTurns();
@@ -91,12 +91,17 @@ export class Host {
     return this.#parts.state.restored?.timeMs ?? 0;
   }
 
-  /** Where in the log this node's state was last restored from a snapshot; 0 where it never was. */
+  /** Log index of the last snapshot restore, or 0 if there was none. */
   get restoredIndex(): number {
     return this.#parts.state.restored?.index ?? 0;
   }
 
-  /** Resolves with the leader's time once this node's state holds every write acknowledged before the call. */
+  /**
+   * Waits until the local state includes every write acknowledged before this call (Raft ReadIndex).
+   *
+   * @param deadline - Milliseconds on the `performance.now()` clock.
+   * @returns The leader's log time.
+   */
   async confirmRead(deadline: number): Promise<TimeMs> {
     const { consensus, pendingWrites } = this.#parts;
     const timeMs = await pendingWrites.waits.until<number>(
@@ -117,7 +122,7 @@ export class Host {
     return TimeMs(timeMs);
   }
 
-  /** Hands a transaction to the leader and waits until this node has applied it. */
+  /** Proposes an encoded transaction to the leader and waits until this node has applied it. */
   record(
     transaction: Uint8Array,
     deadline: number,
@@ -132,16 +137,20 @@ export class Host {
           (outcome) => {
             if (outcome.kind === 'refused') reject(refusedError(outcome.reason, consensus));
             else if (outcome.kind === 'unknown')
-              resolve({ kind: 'unknown', reason: 'the leader was lost before it answered' });
+              resolve({ kind: 'unknown', reason: 'the leader was lost before it responded' });
             else pendingWrites.wait(outcome, resolve);
           },
           asked,
         ),
-      (resolve) => resolve({ kind: 'unknown', reason: 'the deadline passed while it was on its way' }),
+      (resolve) => resolve({ kind: 'unknown', reason: 'the deadline passed while it was in flight' }),
     );
   }
 
-  /** In the middle of a request, or on the host's own behalf: what must be known to all before it goes on. Throws where it was not applied. */
+  /**
+   * Records facts in their own transaction, for background work or an intermediate step of a request.
+   *
+   * @throws {LockstepError} `contended` on a conflict, or `outcome-unknown` if the result is uncertain.
+   */
   async recordFacts(
     of: { readonly facts: readonly FactRecord[]; readonly expects: readonly HostExpect[] },
     deadline: number,
@@ -159,7 +168,7 @@ export class Host {
     );
   }
 
-  /** Whether expectations hold in this node's state as it is now. */
+  /** Returns true if all expectations hold in the current local state. */
   holds(expects: readonly HostExpect[], now: TimeMs): boolean {
     const points = {
       get: (mount: MountId, key: string) => this.state(mount).get(key),
@@ -168,20 +177,20 @@ export class Host {
     return expects.every((expect) => holds(points, expect, now));
   }
 
-  /** Has a lease taken back at once, by the leader, though nobody waits for that. */
+  /** Asks the leader to revoke a lease immediately, without waiting for the result. */
   endLater(lease: Lease): void {
     abandonLease(this, lease).catch((error: unknown) =>
       this.#parts.logFault(error, { requestId: `lease ${lease.id}` }),
     );
   }
 
-  /** Whether engines may change other systems; see `apply/outside-calls.ts`. */
+  /** Returns true if engines may change external systems. See `apply/external-calls.ts`. */
   mayCallOutside(): boolean {
     const { clusterId } = this.#parts;
     return mayCallOutside(this.state(hostMount), { rollbackIndex: this.rollback.index, clusterId });
   }
 
-  /** What handlers draw from. */
+  /** Source of random bytes for handlers. */
   get random(): Call['random'] {
     return this.#parts.random;
   }
@@ -190,7 +199,7 @@ export class Host {
     return this.#parts.clusterId;
   }
 
-  /** The fact version in force, which all members speak. */
+  /** The active fact version, which all members support. */
   get factVersion(): number {
     return readFactVersion(this.state(this.mounts.system));
   }
@@ -202,10 +211,10 @@ export class Host {
     readonly now: TimeMs;
     readonly from: CallOrigin | undefined;
     readonly signal: AbortSignal;
-    /** On the monotonic clock. Slow work is given up then. */
+    /** Deadline for slow tasks, in milliseconds on the monotonic clock. */
     readonly deadline: number;
     readonly body?: Uint8Array | undefined;
-    /** Where he is who asks without a token. */
+    /** The client's address, if the request is unauthenticated. */
     readonly strangerAt?: string | undefined;
   }): Call {
     const { signal, strangerAt } = parts;
@@ -236,7 +245,10 @@ export class Host {
     };
   }
 
-  /** The queue can hold minutes of work, and a request's signal aborts only when its client disconnects. */
+  /**
+   * Runs a slow task under the request's deadline. The queue can hold minutes of work, and `signal` aborts only on a
+   * disconnect.
+   */
   #runSlow<R>(work: Work, client: string, signal: AbortSignal, deadline: number): Promise<R> {
     const { offload, pendingWrites } = this.#parts;
     const late = new AbortController();
@@ -251,13 +263,15 @@ export class Host {
     );
   }
 
-  /** For what the host itself has an engine do. */
+  /** Creates a call without a caller, for work that the host starts, such as a revocation. */
   ownCall(view: MountView, now: TimeMs, signal: AbortSignal, from?: CallOrigin): Call {
     const deadline = performance.now() + dueDeadlineMs;
     return this.callFor({ mount: { view }, now, signal, deadline, caller: undefined, presentedToken: undefined, from });
   }
 
-  /** What the host itself records with a request: the use of a token that allows only so many. */
+  /**
+   * Returns the facts and expectations that consume one use of a limited-use token. Both are empty for other tokens.
+   */
   tokenUse(token: Token | undefined): {
     readonly facts: readonly FactRecord[];
     readonly expects: readonly HostExpect[];
@@ -270,7 +284,7 @@ export class Host {
     };
   }
 
-  /** The reply that an error becomes. Faults of the program are logged, and tell the caller nothing but that. */
+  /** Converts an error to a response. Unexpected errors are logged, and the client sees only the request id. */
   refusalOf(error: unknown, request: Pick<DoorRequest, 'requestId'>): DoorReply & { readonly kind: 'error' } {
     if (!(error instanceof LockstepError)) {
       this.#parts.logFault(error, request);
@@ -312,7 +326,7 @@ function refusedError(reason: RefusedReason, consensus: Pick<Consensus, 'status'
         "this node's write queue is full; nothing was changed, try again shortly",
       );
     case 'too-large':
-      return new LockstepError('too-large', 'the change is larger than one entry of the log may be');
+      return new LockstepError('too-large', 'the change exceeds the maximum size of a log entry');
     case 'disk-full':
       return diskFullError(consensus.status());
     default:

@@ -15,7 +15,10 @@ interface Job {
 /** `residentBytes` is the memory that the process holds after the job. */
 export type IsolatedResponse = OffloadAnswer & { readonly residentBytes: number };
 
-/** A process that retains more is replaced, so that one job's garbage does not count against the next job. */
+/**
+ * Maximum memory retained after a job. A larger process is replaced, so that one job's garbage does not count against
+ * the next.
+ */
 const retainedBytesMax = 0.75 * isolatedMebibytesMax * 2 ** 20;
 
 /**

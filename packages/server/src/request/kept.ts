@@ -1,7 +1,7 @@
 import type { Call, Kept } from '@lockstep/contract/engine';
 import type { MountId } from '@lockstep/contract/ids';
 
-/** What engines keep on this node between calls: connections to databases, keys that were fetched. */
+/** Per-mount cache of resources that engines reuse between calls, such as database connections and fetched keys. */
 export class KeptThings {
   readonly #byMount = new Map<MountId, Map<string, Kept>>();
   readonly #onFault: (error: unknown) => void;
@@ -15,7 +15,7 @@ export class KeptThings {
       const things = this.#byMount.get(mount) ?? new Map<string, Kept>();
       this.#byMount.set(mount, things);
       const known = things.get(name);
-      // By its name the caller knows its type, as with any cache.
+      // The cast is safe because a caller always uses one name for one type.
       if (known !== undefined) return known as ReturnType<typeof make>;
       const made = make();
       things.set(name, made);
@@ -23,7 +23,7 @@ export class KeptThings {
     };
   }
 
-  /** Closes what those mounts keep that are not there any more, or everything. */
+  /** Closes the resources of the mounts that match `isRemoved`, or of all mounts by default. */
   async close(isGone: (mount: MountId) => boolean = () => true): Promise<void> {
     const gone = [...this.#byMount.keys()].filter(isGone);
     const things = gone.flatMap((mount) => [...(this.#byMount.get(mount)?.values() ?? [])]);

@@ -1,6 +1,9 @@
 import { LockstepError } from '@lockstep/contract/errors';
 
-/** The same for a token that was unwrapped, has expired, or never was. */
+/**
+ * Returns the error for a wrapping token that is used, expired or unknown. The cases are indistinguishable to the
+ * client.
+ */
 export function noWrappingToken(): LockstepError {
   return new LockstepError('invalid-input', 'wrapping token is not valid or does not exist');
 }

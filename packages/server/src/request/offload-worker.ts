@@ -1,4 +1,4 @@
-// The inside of a worker thread: one synchronous call for each message.
+// Entry point of a worker thread. Runs one call per message.
 import { parentPort } from 'node:worker_threads';
 import { type ExportCall, runExport } from './run-export.ts';
 

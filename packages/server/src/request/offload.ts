@@ -16,7 +16,7 @@ export interface Work {
 interface Job {
   readonly work: Work;
   readonly isSlow?: true;
-  /** Whether nobody waits for it any more. */
+  /** Returns true if the caller is no longer waiting. */
   readonly isForNobody: () => boolean;
   readonly resolve: (result: unknown) => void;
   readonly reject: (error: Error) => void;
@@ -25,9 +25,9 @@ interface Job {
 export type OffloadAnswer = { readonly result: unknown } | { readonly error: string };
 
 /**
- * Runs heavy work as synchronous calls in worker threads, so that neither the event loop nor the log's fsync (which shares
- * Node's thread pool with asynchronous crypto) waits for it. Bounded: a full queue refuses with `rate-limited`. Passwords that strangers
- * guess are such work: where they and others wait, they get every second turn, and each of their networks its share of those.
+ * Runs CPU-intensive tasks in worker threads, so that they block neither the event loop nor the log's fsync, which
+ * shares Node's thread pool with asynchronous crypto. A full queue rejects with `rate-limited`. Under contention,
+ * unauthenticated tasks such as password checks get every second slot, shared round-robin between client networks.
  */
 export class Offload {
   readonly #queue: Job[] = [];
@@ -42,7 +42,7 @@ export class Offload {
     return this.#queue.length + this.#ofStrangers.size + this.#slow.size + this.#isolated.waitingCount;
   }
 
-  /** `stranger` is who asks where he has shown no token. */
+  /** Runs a task in a worker thread. Pass `client` only for an unauthenticated request. */
   run<R>(work: Work, stranger?: Stranger): Promise<R> {
     if (stranger === undefined && this.#queue.length >= offloadQueueMax)
       return Promise.reject(tooMany(offloadQueueMax));
@@ -57,7 +57,10 @@ export class Offload {
     });
   }
 
-  /** Slow work never occupies more than one worker. Clients take turns, and a full queue refuses the one with the most tasks. */
+  /**
+   * Runs a slow task. Such tasks share one worker in round-robin order, and a full queue rejects the client with the
+   * most tasks.
+   */
   runSlow<R>(work: Work, client: string, signal: AbortSignal): Promise<R> {
     if (work.isIsolated === true) return this.#isolated.run(work, client, signal);
     return new Promise<R>((resolve, reject) => {

@@ -3,7 +3,7 @@ import { isObject } from '@lockstep/contract/fields';
 import type { TemplateAlias, TemplateEntity, TemplateIdentity } from '@lockstep/contract/identity-template';
 
 export interface OldToken extends Token {
-  /** Only on a token of the old Vault that has an entity there. */
+  /** Set only if the old Vault issued the token and the token has an entity. */
   readonly oldEntity?: OldEntity | 'unreadable';
 }
 
@@ -28,8 +28,9 @@ export function oldEntityFrom(about: Fields): OldEntity {
 }
 
 /**
- * Each alias is found by its old accessor, and by that of the mount at the same path here, which the importer writes into policies.
- * Groups are unknown: a token may not read its own.
+ * Converts an entity of the old Vault for policy templates. Each alias matches both its old accessor and that of the
+ * local mount at the same path, which the importer writes into policies. Groups are omitted because a token cannot read
+ * its own groups.
  */
 export function oldIdentity(
   entity: OldEntity | 'unreadable',
@@ -56,5 +57,5 @@ export function textIn(about: Fields, name: string): string {
   return typeof value === 'string' ? value : '';
 }
 
-/** The id of every honoured token of the old Vault starts with this. */
+/** Id prefix of tokens issued by the old Vault. */
 export const oldTokenPrefix = 'batch/old/';

@@ -14,7 +14,7 @@ const counters = [
   { path: 'entities', name: 'entities', mount: 'identity', prefix: entityPrefix },
 ] as const;
 
-/** Routes below `sys/` that exporters, consoles and operators' scripts call. They change nothing. */
+/** Returns read-only `sys/` routes that metrics exporters, consoles and operator scripts call. */
 export function operatorRoutes(host: Host): readonly Route<never>[] {
   return [
     ...counters.map(({ path, name, mount, prefix }) =>

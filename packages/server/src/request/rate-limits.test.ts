@@ -14,7 +14,7 @@ const quota: Quota = {
   role: '',
 };
 
-/** Whether each of these requests is let in, at its second and from its address. */
+/** Returns whether each request is allowed, given its time and address. */
 function letIn(change: Partial<Quota>, requests: readonly (readonly [second: number, from: string, role?: string])[]) {
   const stored = storedQuotasCodec.encode({ quotas: [{ ...quota, ...change }] });
   let nowMs = 0;
@@ -31,24 +31,24 @@ function letIn(change: Partial<Quota>, requests: readonly (readonly [second: num
   });
 }
 
-test('who goes past it is let in again when the interval is over', () => {
+test('allows requests again after the interval', () => {
   const asked = [0, 1, 2, 59, 60].map((second) => [second, '10.0.0.1'] as const);
   expect(letIn({}, asked)).toEqual([true, true, false, false, true]);
 });
 
-test('who is blocked and goes on asking is not blocked for longer', () => {
+test('further requests do not extend a block', () => {
   const asked = [0, 1, 2, 150, 290, 302].map((second) => [second, '10.0.0.1'] as const);
   expect(letIn({ blockSeconds: 300 }, asked)).toEqual([true, true, false, false, false, true]);
 });
 
-test('addresses count for themselves, and those of one IPv6 network, which anybody has by the billion, together', () => {
+test('counts IPv4 clients by address and IPv6 clients by network', () => {
   const four = ['10.0.0.1', '10.0.0.2', '10.0.0.1', '10.0.0.1'].map((from) => [0, from] as const);
   expect(letIn({}, four)).toEqual([true, true, true, false]);
   const six = ['2001:db8::1', '2001:db8::2', '2001:db8::3', '2001:db8:0:1::1'].map((from) => [0, from] as const);
   expect(letIn({}, six)).toEqual([true, true, false, true]);
 });
 
-test('a role is the same however a login spells it', () => {
+test('matches roles case-insensitively', () => {
   const asked = ['web', 'WEB', 'Web', 'other'].map((role) => [0, '10.0.0.1', role] as const);
   expect(letIn({ role: 'web' }, asked)).toEqual([true, true, false, true]);
 });

@@ -14,7 +14,7 @@ interface Window {
   isBlocked: boolean;
 }
 
-/** What each address has asked of this node, for the quotas that bound it. Kept in memory: a restart forgives. */
+/** Enforces rate limit quotas per client address on this node. Counters are in memory and reset on restart. */
 export class RateLimits {
   readonly #windows = new Map<string, Window>();
   readonly #nowMs: () => number;
@@ -23,7 +23,7 @@ export class RateLimits {
     this.#nowMs = nowMs;
   }
 
-  /** Counts a request, or refuses it with `rate-limited`. */
+  /** Counts a request against the matching configured quota. Throws `rate-limited` if it is exceeded. */
   take(
     system: Pick<ReadableState, 'get'>,
     { path, remoteAddress, role }: Pick<DoorRequest, 'path' | 'remoteAddress'> & { readonly role: () => string },
@@ -33,27 +33,27 @@ export class RateLimits {
     this.count(quota, { path, remoteAddress });
   }
 
-  /** The same for a quota that no operator has set. */
+  /** Counts a request against the given quota, which may be built in. Throws `rate-limited` if it is exceeded. */
   count(quota: RateQuota, { path, remoteAddress }: Pick<DoorRequest, 'path' | 'remoteAddress'>): void {
     const window = this.#windowOf(quota, networkOf({ remoteAddress }));
     window.used += 1;
     if (window.used * 1_000 <= Math.max(1_000, quota.milliRate)) return;
-    // Once: who goes on asking is not refused for longer.
+    // Start the block only once, so that further requests do not extend it.
     if (quota.blockSeconds > 0 && !window.isBlocked) window.endsMs = this.#nowMs() + quota.blockSeconds * 1_000;
     window.isBlocked = true;
     throw new LockstepError('rate-limited', `request path "${path}": rate limit quota exceeded`);
   }
 
   #windowOf(quota: RateQuota, address: string): Window {
-    // One that was changed begins anew.
+    // The key includes the quota's settings, so changing them starts a new window.
     const name = [quota.name, quota.milliRate, quota.intervalSeconds, address].join('\n');
     const now = this.#nowMs();
     const known = this.#windows.get(name);
     if (known !== undefined && known.endsMs > now) return known;
-    // The oldest gives way: who asks from many addresses has a window for each in any case.
+    // Evict the oldest window. A client with enough addresses to force this has a separate allowance for each anyway.
     const [oldest] = this.#windows.keys();
     if (this.#windows.size >= countedAddressesMax && oldest !== undefined) this.#windows.delete(oldest);
-    // Less than one request in an interval is one in a longer interval.
+    // A rate below one request per interval becomes one request per longer interval.
     const stretch = Math.max(1, 1_000 / quota.milliRate);
     const window = { endsMs: now + quota.intervalSeconds * 1_000 * stretch, used: 0, isBlocked: false };
     this.#windows.delete(name);

@@ -21,7 +21,7 @@ export async function renewLogin(
   const { call, token, seconds } = of;
   const mount = mountedEngine(host.state(host.mounts.system), token.loginMount);
   if (mount?.engine.renew === undefined)
-    throw new LockstepError('failed-precondition', 'the auth method that issued this token is gone, or renews nothing');
+    throw new LockstepError('failed-precondition', 'the auth method that issued this token was disabled or does not support renewal');
   const decision = await mount.engine.renew(host.ownCall(mount.view, call.now, call.signal, call.from), {
     payload: token.loginPayload,
     issuedMs: TimeMs(token.createdMs),

@@ -4,7 +4,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { DoorReply } from './door.ts';
 
-/** Vault's rule for both doors: reading nothing, or listing nothing, is `not-found` without a message. */
+/** Returns whether a read or list has no result, which Vault reports as `not-found` without a message. */
 export function isNothing(operation: Operation, reply: Reply): boolean {
   if (!isReading(operation)) return false;
   const { raw, auth, warnings, wrapped } = reply;
@@ -14,7 +14,7 @@ export function isNothing(operation: Operation, reply: Reply): boolean {
   return operation === 'list' && Array.isArray(keys) && keys.length === 0;
 }
 
-/** Vault's `auth` object. */
+/** Builds the `auth` object of a Vault response. */
 export function authShape(auth: AuthReply): JsonObject {
   return {
     client_token: auth.clientToken,
@@ -22,7 +22,7 @@ export function authShape(auth: AuthReply): JsonObject {
     policies: auth.policies,
     token_policies: auth.tokenPolicies ?? auth.policies,
     ...(auth.identityPolicies === undefined ? {} : { identity_policies: auth.identityPolicies }),
-    // Clients tell null from an empty object.
+    // Clients distinguish null from an empty object.
     metadata: Object.keys(auth.metadata).length === 0 ? null : auth.metadata,
     lease_duration: auth.leaseDurationSeconds,
     renewable: auth.isRenewable,
@@ -34,7 +34,7 @@ export function authShape(auth: AuthReply): JsonObject {
   };
 }
 
-/** Vault's `wrap_info`. */
+/** Builds the `wrap_info` object of a Vault response. */
 export function wrapShape(wrapped: NonNullable<Reply['wrapped']>): JsonObject {
   return {
     token: wrapped.token,
@@ -48,7 +48,10 @@ export function wrapShape(wrapped: NonNullable<Reply['wrapped']>): JsonObject {
 
 export type ErrorReply = Extract<DoorReply, { kind: 'error' }>;
 
-/** What a caller sees of whatever was thrown: refusals as they are, faults of the program as `internal`, without their text. */
+/**
+ * Converts a thrown value to an error response. Anything but a `LockstepError` becomes `internal`, with its message
+ * hidden.
+ */
 export function errorReplyOf(fault: unknown): ErrorReply {
   if (!(fault instanceof LockstepError)) return { kind: 'error', code: 'internal', messages: ['internal error'] };
   return {
@@ -60,7 +63,9 @@ export function errorReplyOf(fault: unknown): ErrorReply {
   };
 }
 
-/** Every member is always there: clients tell replies apart by which are null. */
+/**
+ * Builds Vault's response envelope. Every field is present, because clients distinguish responses by which are null.
+ */
 export function envelopeOf(answer: Extract<DoorReply, { kind: 'reply' }>): JsonObject {
   const { data, auth, warnings, wrapped, refreshSeconds = 0 } = answer.reply;
   return {

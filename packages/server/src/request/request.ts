@@ -77,7 +77,7 @@ interface Attempt {
   readonly request: DoorRequest;
   readonly admitted: Admitted;
   readonly deadline: number;
-  /** Starts at 1. */
+  /** Attempt number, starting at 1. */
   readonly number: number;
   readonly trace: RequestTrace | undefined;
 }
@@ -147,12 +147,12 @@ async function requireRepeater({ request, number }: Attempt): Promise<void> {
   if (number > 1)
     throw new LockstepError(
       'contended',
-      'a request with this idempotency key was applied while this one was under way; nothing was changed by this one, repeat it to take its place',
+      'a request with this idempotency key was applied concurrently; nothing was changed by this one, retry to replace the earlier result',
     );
   // A busy or paused node reads the request before it notices that the client has disconnected.
   await setTimeout(repeaterLeavesMs);
   if (request.signal.aborted)
-    throw new LockstepError('deadline-exceeded', 'the caller has gone; nothing was changed by this request');
+    throw new LockstepError('deadline-exceeded', 'the client has disconnected; nothing was changed by this request');
 }
 
 /** An idempotency key allows one live credential. A retry can't revoke a credential that is not stored. */
@@ -189,7 +189,7 @@ function replyOf(decision: Decision<Uint8Array>, results: readonly FactResult[])
   return typeof decision.reply === 'function' ? decision.reply(results) : decision.reply;
 }
 
-/** The record under the request's idempotency key, if it has one. */
+/** The state key, version and stored outcome for a request's idempotency key. */
 interface Once {
   readonly key: string;
   readonly version: number;
@@ -208,14 +208,14 @@ function onceOf(host: Host, request: DoorRequest, admitted: Admitted): Once | un
   return { key, ...recallOutcome(host.state(hostMount), key, admitted.call.now) };
 }
 
-// Don't run the handler again: the state has changed since the first request.
+// Rebuilds the first request's reply. Running the handler again would be wrong, because the state has changed since.
 function replayed(outcome: RememberedOutcome): Reply {
   if (outcome.reply !== undefined) return JSON.parse(outcome.reply);
   const first = outcome.results[0];
   if (outcome.isFromResult) return first === undefined ? {} : { data: first };
   throw new LockstepError(
     'failed-precondition',
-    'an earlier request with this idempotency key was applied, and its reply held a secret that is not kept; look the result up, or use a new key',
+    'an earlier request with this idempotency key was applied, and its reply contained a secret that is not stored; look the result up, or use a new key',
   );
 }
 
@@ -223,7 +223,7 @@ interface Decided {
   readonly admitted: Admitted;
   readonly decision: Decision<Uint8Array>;
   readonly once: Once | undefined;
-  /** What the host adds to the transaction. */
+  /** Facts and expectations that the host adds to the engine's decision. */
   readonly own: {
     readonly facts: readonly FactRecord[];
     readonly expects: readonly HostExpect[];
@@ -256,7 +256,9 @@ function transactionOf({ admitted, decision, once, own }: Decided): Buffer {
   });
 }
 
-/** Stores the reply only if it has no secret and doesn't depend on apply's results. */
+/**
+ * Builds the idempotency record. It includes the reply only if that has no secret and does not depend on apply results.
+ */
 function rememberedOf(
   once: Once,
   made: { readonly admitted: Admitted; readonly decision: Decision<Uint8Array> },
@@ -275,7 +277,7 @@ function rememberedOf(
   if (reply !== undefined && reply.length > rememberedReplyBytesMax) {
     throw new LockstepError(
       'too-large',
-      `the reply to this request is too large to be remembered under an idempotency key (at most ${rememberedReplyBytesMax} bytes)`,
+      `the reply to this request is too large to store under an idempotency key (at most ${rememberedReplyBytesMax} bytes)`,
     );
   }
   return { key: once.key, reply, isFromResult: typeof decision.reply === 'function', supersedesVersion: once.version };

@@ -10,11 +10,11 @@ import type { DoorRequest } from './door.ts';
 import type { Host } from './host.ts';
 import { type CanonicalTarget, literalTarget } from './canonicalize.ts';
 
-/** What a request needs, and the policies of its caller. */
+/** The capabilities that a request requires, and the caller's ACL. */
 export interface NeededRights {
   readonly acl: Acl;
   readonly now: TimeMs;
-  /** One of these is enough. */
+  /** Capabilities of which the caller needs at least one. */
   readonly anyOf: readonly Capability[];
   readonly needsSudo: boolean;
   /** Defaults to the request's own path, with no declared fields. */
@@ -23,7 +23,10 @@ export interface NeededRights {
   readonly canWrap?: boolean;
 }
 
-/** Throws `denied` unless the policies allow it, with an id by which whoever may can learn why. */
+/**
+ * Throws `denied` unless the caller's policies allow the request. The error includes an id for `lockstep policy
+ * explain`.
+ */
 export function requireAllowed(host: Host, request: DoorRequest, needed: NeededRights): void {
   withWorkBudgetSync(() => checkPolicies(host, request, needed));
 }

@@ -16,8 +16,11 @@ export interface AuthContext {
 }
 
 /**
- * For what a node answers by itself but not to everyone: throws `denied` unless the token's policies allow it. Then the request's
- * audit line is written, and a token with a bounded number of uses has spent one. Answers the cluster's time.
+ * Authorizes a request that the node handles outside the request pipeline. On success, writes the request's audit entry
+ * and consumes one use of a limited-use token.
+ *
+ * @returns The cluster time.
+ * @throws {LockstepError} `denied` unless the token's policies allow the request; `sealed` if the node is sealed.
  */
 export async function requireCapability(
   node: AuthContext,

@@ -16,7 +16,7 @@ import type { Host } from './host.ts';
 import { engineFor } from '../apply/mount-engines.ts';
 import type { FixedMount } from './host-features.ts';
 
-/** Where a request's path leads. */
+/** The mount, engine and route table that serve a request path. */
 export interface ResolvedMount {
   readonly view: MountView;
   readonly engine: Engine;
@@ -32,7 +32,7 @@ function routesOf(engine: Engine): RouteTable<Uint8Array> {
   return known;
 }
 
-/** Longest path first; undefined where nothing is mounted. */
+/** Returns the mount with the longest matching path, or undefined if there is none. */
 export function resolveMount(host: Host, operation: Operation, path: string): ResolvedMount | undefined {
   const asked = `${path}/`;
   const candidates = host.features.mounts.filter((mount) => asked.startsWith(mount.path));
@@ -46,7 +46,7 @@ export function resolveMount(host: Host, operation: Operation, path: string): Re
   return engine === undefined ? undefined : resolved(mount.view, engine, path);
 }
 
-/** Every mount there is, with its engine: a path may have several, of which the first that knows a route answers. */
+/** Lists all mounts with their engines. Engines that share a path appear in routing order. */
 export function mountsOf(host: Host): readonly { readonly path: string; readonly engine: Engine }[] {
   const mounted = readMountTable(host.state(host.mounts.system)).mounts.map((mount) => ({
     path: mount.path,
@@ -74,7 +74,10 @@ function resolved(view: MountView, engine: Engine, path: string): ResolvedMount 
   return { view, engine, routes: routesOf(engine), relativePath: path.slice(view.path.length) };
 }
 
-/** An engine at work on a mount without a request: open, closing, or left (`leftMs`); undefined once the mount is gone. */
+/**
+ * Returns a mount and its engine by id, even if it is closing or recently unmounted (`leftMs`). Returns undefined after
+ * its removal.
+ */
 export function mountedEngine(
   system: Pick<ReadableState, 'get'>,
   id: string,
@@ -84,7 +87,10 @@ export function mountedEngine(
   return mount === undefined || engine === undefined ? undefined : { ...mount, engine };
 }
 
-/** Whom a key wakes that fell due: of the mounts that every cluster has, the one of those that share an id which knows such keys. */
+/**
+ * Returns the engine that runs a mount's scheduled jobs. Among built-in engines that share an id, it is the one that
+ * implements `due`.
+ */
 export function engineWoken(
   host: Host,
   id: string,

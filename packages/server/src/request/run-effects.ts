@@ -8,8 +8,8 @@ import type { Host } from './host.ts';
 import { type Asked, requireAlive } from './tell.ts';
 
 /**
- * Does what a decision wants done on other systems, now that its facts and its lease are recorded. Nobody is given a credential that
- * doesn't live: in the end, token and lease are looked at again. Where anything fails the lease ends at once.
+ * Runs a decision's effects on external systems after its facts and lease are recorded. Then revalidates the token and
+ * the lease, so that no client receives a revoked credential. Any failure revokes the lease.
  */
 export async function runEffects(
   host: Host,
@@ -22,7 +22,8 @@ export async function runEffects(
   const call: Call = { ...admitted.call, lease: made, signal };
   try {
     const reply = await settleEffects(host, { call, decision: of.decision, deadline });
-    // Whoever is only told that it is done may have ended his own token by it: unmounting what he logged in by does.
+    // Skip the check for an empty reply: the effect may have revoked the caller's own token, for example by disabling
+    // its auth method.
     const isGiven = lease !== undefined || [reply.data, reply.auth, reply.raw].some((part) => part !== undefined);
     if (isGiven) await requireAlive(host, of, lease?.id);
     return reply;
@@ -32,7 +33,7 @@ export async function runEffects(
   }
 }
 
-/** Runs effect after effect, each recorded before the next, and answers what the last says. */
+/** Runs a chain of effects, recording each step's facts before the next step. Returns the last reply. */
 export async function settleEffects(
   host: Host,
   of: { readonly call: Call; readonly decision: Decision<Uint8Array>; readonly deadline: number },
@@ -43,7 +44,7 @@ export async function settleEffects(
   let reply: Reply = typeof decision.reply === 'function' ? {} : decision.reply;
   for (let step = 1; decision.effect !== undefined; step++) {
     if (step > effectStepsMax) throw new Error(`an effect of ${mount} has more than ${effectStepsMax} steps`);
-    // A node that was paused finds out only now.
+    // The process may have been paused past the deadline.
     if (performance.now() > of.deadline)
       throw new LockstepError('deadline-exceeded', 'the request timed out; anything it created is being revoked');
     decision = await decision.effect(of.call);

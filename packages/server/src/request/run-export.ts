@@ -7,7 +7,7 @@ export interface ExportCall {
   readonly argument: unknown;
 }
 
-/** Never rejects: an error is returned as its message. */
+/** Imports a module and calls the named export. Never rejects: an error is returned as its message. */
 export async function runExport(call: ExportCall): Promise<OffloadAnswer> {
   try {
     const loaded: { readonly [name: string]: (argument: unknown) => unknown } = await import(call.module);

@@ -6,8 +6,8 @@ import { StrangersTurns } from './strangers-turns.ts';
 
 const { signal } = new AbortController();
 
-describe('a queue by networks', () => {
-  test('serves each in its turn, however much another has waiting', () => {
+describe('RoundRobinQueue', () => {
+  test('serves networks in turn regardless of their backlog', () => {
     const queue = new FairQueue<string>();
     for (const item of ['a1', 'a2', 'a3']) queue.add('a', item);
     queue.add('b', 'b1');
@@ -15,7 +15,7 @@ describe('a queue by networks', () => {
     expect(queue.size).toBe(0);
   });
 
-  test('takes room from who has most', () => {
+  test('evicts from the network with the longest queue', () => {
     const queue = new FairQueue<string>();
     for (const item of ['a1', 'b1', 'b2', 'c1']) queue.add(item.slice(0, 1), item);
     expect(queue.giveWay()).toBe('b2');
@@ -24,8 +24,8 @@ describe('a queue by networks', () => {
   });
 });
 
-describe('work for strangers', () => {
-  /** As a signature by a long key does, after a look at the state. */
+describe('UnauthenticatedQueue', () => {
+  /** Simulates a state read followed by a slow signature. */
   async function slowWork(done: () => void): Promise<void> {
     await Promise.resolve();
     const until = performance.now() + 10;
@@ -33,7 +33,7 @@ describe('work for strangers', () => {
     done();
   }
 
-  test('leaves the event loop to others, however much came at once', async () => {
+  test('yields to the event loop during a burst', async () => {
     const turns = new StrangersTurns();
     let done = 0;
     const all = Array.from({ length: 20 }, () =>
@@ -49,7 +49,7 @@ describe('work for strangers', () => {
     expect(most).toBeLessThanOrEqual(2);
   });
 
-  test('is not begun for who has gone', async () => {
+  test('skips the work of a disconnected client', async () => {
     const turns = new StrangersTurns();
     const begun = turns.run({ address: '192.0.2.1', signal: AbortSignal.abort() }, () => Promise.resolve('begun'));
     await expect(begun).rejects.toMatchObject({ code: 'deadline-exceeded' });
@@ -57,10 +57,10 @@ describe('work for strangers', () => {
   });
 });
 
-describe('heavy work', () => {
-  const work = { module: new URL('heavy-work.fixture.ts', import.meta.url), exportName: 'last', argument: 20 };
+describe('WorkerPool', () => {
+  const work = { module: new URL('heavy-work.fixture.ts', import.meta.url), exportName: 'busyWait', argument: 20 };
 
-  test('of somebody with a token, and of another network, does not wait for all that a crowd asked for', async () => {
+  test('a flood from one network does not starve authenticated clients or other networks', async () => {
     const offload = new Offload();
     const order: string[] = [];
     const ask = async (who: string, address?: string): Promise<void> => {

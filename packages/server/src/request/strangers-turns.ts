@@ -3,22 +3,22 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { strangersTurnMs } from '../limits.ts';
 import { FairQueue } from './fair-queue.ts';
 
-/** Whose work it is: where the caller is, and whether he still is. */
+/** An unauthenticated client's address, and a signal that aborts when it disconnects. */
 export interface Stranger {
   readonly address: string;
   readonly signal: AbortSignal;
 }
 
 /**
- * What a node does for callers without a token. Anybody may ask for it, and some of it costs milliseconds, as a signature by a long RSA
- * key does: so only a little is begun in each turn of the event loop, and consensus and everybody else come between.
+ * Schedules the handlers of unauthenticated requests. Some take milliseconds of CPU time, such as RSA signatures, so
+ * they get only a short time slice per event loop turn and cannot starve consensus or other requests.
  */
 export class StrangersTurns {
   readonly #waiting = new FairQueue<() => void>();
   #turnStartMs = 0;
   #isTurning = false;
 
-  /** Refuses, without having begun, where the caller has gone meanwhile. */
+  /** Queues `work`. Rejects without running it if the client has disconnected by its turn. */
   run<T>({ address, signal }: Stranger, work: () => Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       this.#waiting.add(networkOf({ remoteAddress: address }), () => {
@@ -43,7 +43,8 @@ export class StrangersTurns {
       return;
     }
     begin();
-    // Once all has run that waits for nothing but itself: Node empties the queue of microtasks before it takes the next tick.
+    // Measure the time after the task's promise continuations have run: Node drains the microtask queue before the next
+    // tick.
     queueMicrotask(() => process.nextTick(this.#goOn));
   };
 
@@ -54,5 +55,5 @@ export class StrangersTurns {
 }
 
 export function callerGone(): LockstepError {
-  return new LockstepError('deadline-exceeded', 'the caller has gone; nothing was changed by this request');
+  return new LockstepError('deadline-exceeded', 'the client has disconnected; nothing was changed by this request');
 }

@@ -1,17 +1,17 @@
-/** One event, as subscribers are told of it. */
+/** An event as delivered to subscribers. */
 export interface ToldEvent {
-  /** Its place: whoever has seen it goes on after it. */
+  /** Position in the event history. A subscriber can resume after this ID. */
   readonly id: string;
-  /** The cluster, as Vault spells its own. */
+  /** Identifier of the originating cluster, in Vault's format. */
   readonly source: string;
   readonly timeMs: number;
-  /** As in `kv-v2/data-write`. */
+  /** Event type, such as `kv-v2/data-write`. */
   readonly type: string;
   readonly mountPath: string;
   readonly mountAccessor: string;
-  /** With the mounts' in front, as all paths of the API. */
+  /** Full API path, including the mount path. */
   readonly path: string;
-  /** Where that can be read which it is about. */
+  /** API path from which the affected object can be read. */
   readonly dataPath: string;
   readonly metadata: { readonly [name: string]: string };
 }

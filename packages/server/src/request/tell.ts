@@ -17,8 +17,8 @@ export interface Asked {
 }
 
 /**
- * Makes the answer ready for its caller: wrapped where that was asked for, and in the audit. If that took long, since the node was paused or a
- * disk hung, it is looked at again: nobody is told of what is over by then. What was leased and is not told of is taken back.
+ * Wraps the reply if requested and writes its audit line. After a slow request (a paused node, a stalled disk), also
+ * checks that the issued credentials are still valid. Any failure revokes the undelivered lease.
  */
 export async function tell(
   host: Host,
@@ -40,7 +40,10 @@ export async function tell(
   }
 }
 
-/** Refuses where the time is over, the caller has gone, or its token or the lease no longer lives. */
+/**
+ * Throws if the deadline has passed, the client has disconnected, or the caller's token or the lease is no longer
+ * valid.
+ */
 export async function requireAlive(
   host: Host,
   { request, admitted, deadline }: Asked,
@@ -57,10 +60,12 @@ export async function requireAlive(
   if (leaseId === undefined) return;
   const kept = readLease(host.state(host.mounts.lease), leaseId);
   if (kept === undefined || kept.isRevoking || kept.expiresMs <= now)
-    throw new LockstepError('failed-precondition', 'the lease was revoked while the request was under way');
+    throw new LockstepError('failed-precondition', 'the lease was revoked while the request was in flight');
 }
 
-/** Of tokens that an answer gives. The caller's own may have ended: who logs in needs none. */
+/**
+ * Throws if a token in the reply is no longer valid. The caller's own token is not checked, because a login needs none.
+ */
 async function requireTokensAlive(
   host: Host,
   { deadline }: Asked,
@@ -70,5 +75,5 @@ async function requireTokensAlive(
   if (tokens.length === 0) return;
   const now = await host.confirmRead(deadline);
   if (tokens.some((token) => tokenPresented(host, Secret.fromText(token), now) === undefined))
-    throw new LockstepError('failed-precondition', 'the token was revoked while the request was under way');
+    throw new LockstepError('failed-precondition', 'the token was revoked while the request was in flight');
 }

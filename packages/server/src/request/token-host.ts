@@ -9,7 +9,7 @@ import { entityOf } from './grants.ts';
 import { policiesOfIdentity, readIdentity } from './gate.ts';
 import type { Host } from './host.ts';
 
-/** What the tokens' engine needs of this node. */
+/** Creates the node services that the token engine depends on. */
 export function tokenHostOf(host: Host, keeper: SealKeeper): TokenHost {
   const sealer = new CurrentSealer(keeper, 'token');
   return {
@@ -28,7 +28,7 @@ export function tokenHostOf(host: Host, keeper: SealKeeper): TokenHost {
         return sealer.open(sealed);
       } catch (error) {
         if (error instanceof LockstepError && error.code === 'sealed') throw error;
-        // Anything that a stranger sends comes here.
+        // The input is untrusted, so a decryption failure only means an invalid token.
         return undefined;
       }
     },

@@ -55,7 +55,7 @@ export async function chargeFailure(
       await spendUse(host, token, progress.deadline);
     return error;
   } catch (cause) {
-    // Clients recognize a wrapping token that a concurrent request used by the original message.
+    // Keep the original error: clients match its message to detect a wrapping token that was already used.
     return request.path === 'sys/wrapping/unwrap' ? error : cause;
   }
 }

@@ -13,31 +13,31 @@ function thrownBy(work: () => unknown): unknown {
   } catch (error) {
     return error;
   }
-  return expect.unreachable('it throws');
+  return expect.unreachable('expected an error');
 }
 
-describe('what the log tells of a fault', () => {
+describe('error log fields', () => {
   test.each<[what: string, error: unknown]>([
-    ['an error of any words', new Error(canary, { cause: new Error(canary, { cause: canary }) })],
-    ['words that look like places', new Error(`x\n    at ${canary} (file:///${canary}.ts:1:1)`)],
-    ['a parser that quotes what it read', thrownBy(() => JSON.parse(`{"password": ${canary}`))],
-    ['Node, which shows the value that it refuses', thrownBy(() => new TextDecoder(canary))],
-    ['a number that is none', thrownBy(() => BigInt(canary))],
-    ['several errors at once', new AggregateError([new Error(canary)], canary)],
-    ['a text', canary],
-    ['an object', { canary }],
-    ['a name and a code', Object.assign(new Error('x'), { name: `${canary} x`, code: `${canary} x` })],
-  ])('holds no secret of %s', (_what, error) => {
+    ['an arbitrary error message', new Error(canary, { cause: new Error(canary, { cause: canary }) })],
+    ['a message that resembles a stack frame', new Error(`x\n    at ${canary} (file:///${canary}.ts:1:1)`)],
+    ['a parse error that quotes its input', thrownBy(() => JSON.parse(`{"password": ${canary}`))],
+    ['a Node.js error that quotes its argument', thrownBy(() => new TextDecoder(canary))],
+    ['a BigInt conversion error', thrownBy(() => BigInt(canary))],
+    ['an AggregateError', new AggregateError([new Error(canary)], canary)],
+    ['a thrown string', canary],
+    ['a thrown object', { canary }],
+    ['an error name and code', Object.assign(new Error('x'), { name: `${canary} x`, code: `${canary} x` })],
+  ])('omit secrets in %s', (_what, error) => {
     expect(JSON.stringify(faultFields(error))).not.toContain('canary');
   });
 
-  test('names the kind and the place', () => {
+  test('include the error type and stack', () => {
     const { error, stack } = faultFields(thrownBy(() => JSON.parse('{')));
     expect(error).toBe('SyntaxError');
     expect(stack).toMatch(/^ {4}at JSON\.parse \(<anonymous>\)\n {4}at .*log\.test\.ts:\d+:\d+/);
   });
 
-  test('has the words of refusals, of the system and of consensus, which hold none', () => {
+  test('include the messages of Lockstep, system and consensus errors', () => {
     const system = Object.assign(new Error('write EPIPE'), { code: 'EPIPE', syscall: 'write' });
     const refusal = new LockstepError('unavailable', 'it is away', { cause: new TypeError(canary, { cause: system }) });
     expect(faultFields(refusal)).toMatchObject({ error: 'it is away', cause: 'TypeError: write EPIPE' });

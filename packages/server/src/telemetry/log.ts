@@ -3,7 +3,7 @@ import { pino } from 'pino';
 
 export type LogFields = { readonly [name: string]: string | number | boolean };
 
-/** One line of JSON on standard error for each decision that an operator may need at 3 a.m. Fields hold no secret. */
+/** The operational log: one JSON line per event on standard error. Fields must not contain secrets. */
 export interface Log {
   readonly info: (event: string, fields?: LogFields) => void;
   readonly error: (event: string, fields?: LogFields) => void;
@@ -31,15 +31,15 @@ export function openLog(options: {
 }
 
 /**
- * What a fault may say in the log: its kind, its place, and its words only where they hold no secret. Parsers, drivers and Node itself
- * quote what they were given.
+ * Returns log fields with an error's type, stack and causes. The message is included only if it is known to contain no
+ * secret, because parsers, drivers and Node.js quote their input.
  */
 export function faultFields(error: unknown): LogFields {
   const causes = error instanceof Error ? causesOf(error.cause) : '';
   return { error: wordsOf(error), stack: placeOf(error), ...(causes === '' ? {} : { cause: causes }) };
 }
 
-/** A chain of causes may be a ring. */
+/** Maximum number of causes logged, since the chain may be circular. */
 const causesMax = 4;
 
 function causesOf(first: unknown): string {
@@ -58,7 +58,10 @@ function wordsOf(error: unknown): string {
 
 const plainName = /^[A-Za-z0-9_]{1,64}$/;
 
-/** Our refusals hold no secret, the system's errors name a call and a path, LevelDB's a file; and consensus knows none. */
+/**
+ * Returns whether the message is known to contain no secret. This holds for Lockstep, system call, LevelDB, assertion
+ * and consensus errors.
+ */
 function hasSafeWords(error: Error): boolean {
   return (
     error instanceof LockstepError ||
@@ -69,11 +72,11 @@ function hasSafeWords(error: Error): boolean {
   );
 }
 
-/** The lines of the stack that are places: what stands before them is the message, which may have lines as well. */
+/** Returns an error's stack frames without the message, which may span several lines. */
 function placeOf(error: unknown): string {
   if (!(error instanceof Error)) return '';
   const { stack = '', message } = error;
-  // A message may have lines that look like places.
+  // Skip the message first, because its lines may resemble stack frames.
   const lines = stack.slice(Math.max(0, stack.indexOf(message)) + message.length).split('\n');
   const words = lines.findLastIndex((line) => !place.test(line));
   return lines.slice(words + 1).join('\n');

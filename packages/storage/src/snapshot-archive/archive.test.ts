@@ -18,7 +18,7 @@ async function collected(data: AsyncIterable<Uint8Array>): Promise<Buffer> {
 }
 
 test.each([0, 1, 511, 512, 65_023, 65_535, 200_000])(
-  'a file of %i bytes comes out as it went in, and its archive is as long as it says',
+  'round-trips a file of %i bytes and predicts the archive size',
   async (size) => {
     const file = randomBytes(size);
     const { bytes, chunks } = archived({ bytes: size, chunks: pieces(file, 70_001) });
@@ -30,7 +30,7 @@ test.each([0, 1, 511, 512, 65_023, 65_535, 200_000])(
   },
 );
 
-test('tar reads the archive, and the sums in it hold', async () => {
+test('tar extracts the archive and its checksums match', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'lockstep-archive-'));
   const { chunks } = archived({ bytes: 100_000, chunks: pieces(randomBytes(100_000), 4_096) });
   writeFileSync(join(folder, 'a.snapshot'), await collected(chunks));
@@ -44,15 +44,15 @@ test('tar reads the archive, and the sums in it hold', async () => {
 
 test.each([
   [
-    'an archive that is cut',
+    'a truncated archive',
     async () => (await collected(archived({ bytes: 9, chunks: pieces(randomBytes(9), 9) }).chunks)).subarray(0, 900),
   ],
-  ['an archive of something else', () => gzipSync(Buffer.alloc(10_240))],
+  ['an archive without a snapshot', () => gzipSync(Buffer.alloc(10_240))],
   [
-    'a large file beside none of ours',
+    'an oversized unrelated entry',
     () => gzipSync(Buffer.concat([Buffer.from('a'), Buffer.alloc(123), Buffer.from('77777777777'), Buffer.alloc(377)])),
   ],
-])('%s is refused', async (_, make) => {
+])('rejects %s', async (_, make) => {
   await expect(collected(unarchived(pieces(await make(), 100)))).rejects.toMatchObject({ code: 'invalid-input' });
 });
 
@@ -63,12 +63,12 @@ test.each([
   ['endless padding', [ours, Buffer.alloc(2 ** 22)], /expands/],
   ['endless entries', [ours, ...Array.from({ length: 2 ** 13 }, () => header('a', '0'))], /expands/],
   ['a huge state of zeros', [header('state.lockstep', '77777777777'), Buffer.alloc(2 ** 22)], /expands/],
-  ['a negative size', [header('state.lockstep', '-1000'), Buffer.alloc(2048)], /no snapshot/],
-])('an archive with %s is refused', async (_, parts, message) => {
+  ['a negative size', [header('state.lockstep', '-1000'), Buffer.alloc(2048)], /not a Lockstep snapshot/],
+])('rejects an archive with %s', async (_, parts, message) => {
   await expect(collected(unarchived(pieces(gzipSync(Buffer.concat(parts)), 1000)))).rejects.toThrow(message);
 });
 
-test('an archive that was compressed again is accepted', async () => {
+test('accepts a recompressed archive', async () => {
   const file = randomBytes(2 ** 21);
   const archive = gzipSync(Buffer.concat([header('state.lockstep', file.length.toString(8)), file]));
   expect((await collected(unarchived(pieces(archive, 70_000)))).equals(file)).toBe(true);

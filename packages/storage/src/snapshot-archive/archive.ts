@@ -4,14 +4,15 @@ import { crc32, createGunzip } from 'node:zlib';
 import { LockstepError } from '@lockstep/contract/errors';
 import { archiveGrowthBytesMax, archiveRatioMax } from './limits.ts';
 
-// What Vault's clients take for a snapshot: a gzipped tar with a file SHA256SUMS.sealed that is not empty. The saved file lies in it as it
-// is. Sealed bytes can't be compressed, so they are stored (RFC 1951, 3.2.4): that costs no work, and the length is known beforehand.
+// Vault clients expect a snapshot to be a gzipped tar with a non-empty SHA256SUMS.sealed. This module wraps the
+// snapshot file in such an archive. Ciphertext does not compress, so it uses stored blocks (RFC 1951, section 3.2.4),
+// which are cheap and make the length known in advance.
 
 const fileName = 'state.lockstep';
 const [sumsName, sealedName] = ['SHA256SUMS', 'SHA256SUMS.sealed'];
 const tarBlock = 512;
 const storedBytesMax = 65_535;
-/** Longest of what lies beside the saved file in an archive that is read. */
+/** Maximum size of an archive entry other than the snapshot file. */
 const besideBytesMax = 1024 * 1024;
 const gzipHead = Buffer.from([0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 255]);
 
@@ -20,7 +21,7 @@ interface Sized {
   readonly chunks: AsyncIterable<Uint8Array>;
 }
 
-/** The saved file as such an archive, with its whole length. */
+/** Wraps a snapshot file in a Vault-compatible archive, and returns the stream and its total size. */
 export function archived(saved: Sized): Sized {
   const sums = tarBlock + padded(sumsLine(Buffer.alloc(32)).length);
   const tar = tarBlock + padded(saved.bytes) + 2 * sums + 2 * tarBlock;
@@ -45,7 +46,7 @@ async function* tarOf({ bytes, chunks }: Sized): AsyncGenerator<Uint8Array> {
   }
   yield Buffer.alloc(padded(bytes) - bytes);
   const line = sumsLine(hash.digest());
-  // The saved file is sealed by itself, its own hash included: clients only look whether this one came.
+  // The snapshot file is already authenticated and checksummed. Clients only check that SHA256SUMS.sealed is present.
   for (const name of [sumsName, sealedName]) {
     yield tarHeader(name, line.length);
     yield Buffer.concat([line, Buffer.alloc(padded(line.length) - line.length)]);
@@ -53,7 +54,7 @@ async function* tarOf({ bytes, chunks }: Sized): AsyncGenerator<Uint8Array> {
   yield Buffer.alloc(2 * tarBlock);
 }
 
-/** A file's header in the format ustar (POSIX.1-2017, pax); sizes from 8 GiB on in base 256, as GNU's tar writes them. */
+/** Builds a ustar header (POSIX.1-2017, pax). Sizes of 8 GiB or more use GNU tar's base-256 encoding. */
 function tarHeader(name: string, bytes: number): Buffer {
   const header = Buffer.alloc(tarBlock);
   const octal = (value: number, at: number, digits: number): void => {
@@ -81,7 +82,7 @@ function tarHeader(name: string, bytes: number): Buffer {
   return header;
 }
 
-/** A gzip file (RFC 1952) of stored blocks. */
+/** Encodes data as gzip (RFC 1952) with uncompressed blocks. */
 async function* stored(data: AsyncIterable<Uint8Array>, total: number): AsyncGenerator<Uint8Array> {
   yield gzipHead;
   let sum = 0;
@@ -113,7 +114,10 @@ async function* stored(data: AsyncIterable<Uint8Array>, total: number): AsyncGen
   yield end;
 }
 
-/** The saved file in such an archive, or the data itself where it is none. Refuses with `invalid-input` an archive without one. */
+/**
+ * Yields the snapshot file from an archive, or the input unchanged if it is not gzip. Throws `invalid-input` if the
+ * archive is corrupt or has no snapshot.
+ */
 export async function* unarchived(data: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   const pieces = data[Symbol.asyncIterator]();
   let start = Buffer.alloc(0);
@@ -146,7 +150,7 @@ async function* unzipped(data: AsyncIterable<Uint8Array>): AsyncGenerator<Buffer
   } catch (cause) {
     if (cause instanceof LockstepError) throw cause;
     const isCut = cause instanceof Error && 'code' in cause && cause.code === 'Z_BUF_ERROR';
-    const why = isCut ? 'the file is cut short' : 'the file is damaged: its archive is broken';
+    const why = isCut ? 'the file is truncated' : 'the file is corrupt: its archive cannot be decompressed';
     throw new LockstepError('invalid-input', why, { cause });
   } finally {
     from.destroy();
@@ -193,5 +197,5 @@ function entryOf(header: Buffer): { readonly isFile: boolean; bytes: number; pad
 }
 
 function noSnapshot(): LockstepError {
-  return new LockstepError('invalid-input', `the archive has no ${fileName}: it is no snapshot of Lockstep's`);
+  return new LockstepError('invalid-input', `the archive has no ${fileName}: it is not a Lockstep snapshot`);
 }

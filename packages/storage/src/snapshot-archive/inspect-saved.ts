@@ -4,23 +4,26 @@ import { unarchived } from './archive.ts';
 import { SavedFileParser } from './saved-file.ts';
 import type { SavedSnapshot } from '@lockstep/contract/log.generated';
 
-/** What a saved snapshot's file tells without a key. */
+/** Snapshot file metadata that is readable without a key. */
 export interface InspectedSnapshot extends SavedSnapshot {
-  /** The file's own hash, in hexadecimal. */
+  /** Hex SHA-256 checksum that identifies the file. */
   readonly fileId: string;
   readonly fileBytes: number;
-  /** What unseals a cluster that it was restored to by force: each of these by itself. */
+  /** Types of the snapshot's seals. Any one of them can unseal a cluster after a forced restore. */
   readonly sealKinds: readonly string[];
   readonly unsealShares: number;
   readonly unsealThreshold: number;
 }
 
-/** Reads a file to its end and checks every checksum. Refuses with `invalid-input` what is no whole saved snapshot. Needs no node. */
+/**
+ * Reads a snapshot file offline, verifies its checksums and returns its metadata. Throws `invalid-input` if the file is
+ * malformed or truncated.
+ */
 export async function inspectSaved(path: string): Promise<InspectedSnapshot> {
   return await inspectStream(createReadStream(path));
 }
 
-/** The same for one that comes from elsewhere. */
+/** Verifies a snapshot stream's checksums and returns its metadata, like `inspectSnapshotFile`. */
 export async function inspectStream(file: AsyncIterable<Uint8Array>): Promise<InspectedSnapshot> {
   const parser = new SavedFileParser({ onHead: () => undefined });
   let fileBytes = 0;

@@ -1,20 +1,23 @@
 const KiB = 1024;
 
-/** What a saved snapshot says of itself: names, numbers, and a seal configuration, whose keyring of 4,096 versions has 180 KiB. */
+/** Maximum size of a snapshot file's header. It includes the keyring, which takes 180 KiB with 4,096 key versions. */
 export const savedHeadBytesMax: number = 512 * KiB;
 
-/** Plaintext in one sealed chunk: a millisecond of the loop to seal or open. */
+/** Plaintext bytes per encrypted chunk. One chunk blocks the event loop for about a millisecond. */
 export const savedChunkBytes: number = 256 * KiB;
 
-/** Snapshots that are saved from one node at once: each reads the disk as fast as it can. */
+/** Maximum concurrent snapshot saves per node, because each reads the disk at full speed. */
 export const savesAtOnceMax = 2;
 
-/** How often a save looks whether a snapshot that is being taken for a follower is done, */
+/** Interval at which a save retries while another snapshot is being taken for a follower. */
 export const takeRetryMs = 250;
-/** and for how long. */
+/** Maximum time that a save waits to take its snapshot. */
 export const takeDeadlineMs = 60_000;
 
-/** How much larger an archive may get when it is decompressed. Ciphertext doesn't compress; only the head and tar's padding do. */
+/**
+ * Fixed allowance for an archive's growth on decompression. Only the header and tar padding compress; ciphertext does
+ * not.
+ */
 export const archiveGrowthBytesMax: number = 2048 * KiB;
-/** The same for the framing of chunks, which grows with the file. */
+/** Maximum decompression ratio of an archive. Allows for chunk framing, which grows with the file. */
 export const archiveRatioMax = 2;

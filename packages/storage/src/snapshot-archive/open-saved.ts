@@ -7,9 +7,11 @@ import { chunkPlace, SavedFileParser } from './saved-file.ts';
 import type { SavedSnapshot } from '@lockstep/contract/log.generated';
 
 /**
- * Writes the snapshot that a saved file holds into `target`, where nothing is before all of it was checked: the file's hash, each
- * chunk's seal, and the snapshot's own structure and hash. Refuses with `failed-precondition` what these keys don't open, and with
- * `invalid-input` a file that is damaged.
+ * Decrypts a saved snapshot into `target`. The target is created only after verifying the file's checksum, each chunk's
+ * authentication tag, and the inner snapshot's structure and hash.
+ *
+ * @throws {LockstepError} `failed-precondition` if the keys do not decrypt the file, or `invalid-input` if it is
+ * corrupt.
  */
 export async function openSaved(from: {
   readonly path: string;
@@ -64,7 +66,7 @@ function openChunk(sealer: RecordSealer, place: Uint8Array, sealed: Uint8Array):
     if (!(cause instanceof LockstepError)) throw cause;
     throw new LockstepError(
       'failed-precondition',
-      'the file is not sealed by keys of this cluster, or somebody changed it: test it in a new cluster before you restore it by force',
+      'the file is not encrypted with this cluster\'s keys, or was modified: test it in a new cluster before you restore it by force',
       { cause },
     );
   }
@@ -74,7 +76,7 @@ async function writeAll(target: FileHandle, data: Uint8Array): Promise<void> {
   for (let at = 0; at < data.length; ) at += (await target.write(data, at)).bytesWritten;
 }
 
-/** Checks a snapshot to its end. */
+/** Verifies a snapshot by reading all of its records, and returns its header. */
 async function readThrough(path: string, id: string): Promise<SnapshotHeader> {
   const reader = await SnapshotReader.open(path, id);
   try {

@@ -22,7 +22,7 @@ const saved = (bytes: number): SavedSnapshot => ({
   versionOffset: 0,
 });
 
-/** A file whose chunks hold nothing that opens: the parser doesn't look. */
+/** Builds a file with dummy ciphertext, which the parser does not decrypt. */
 function fileOf(bytes: number, change: (parts: Buffer[]) => void = () => undefined): Buffer {
   const parts = [savedHead(saved(bytes))];
   for (let left = bytes; left > 0 || parts.length === 1; left -= savedChunkBytes) {
@@ -45,7 +45,7 @@ function parsed(file: Uint8Array, pieceBytes = 10_000): ReturnType<SavedFilePars
       chunks.push(`${number} ${sealed[0]} ${sealed.length}${isLast ? ' last' : ''}`),
   });
   for (let at = 0; at < file.length; at += pieceBytes) {
-    // A buffer that is used again for the next piece, as streams do.
+    // Overwrite the buffer afterwards, to simulate a stream that reuses it.
     const piece = Buffer.from(file.subarray(at, at + pieceBytes));
     parser.push(piece);
     piece.fill(0);
@@ -53,15 +53,15 @@ function parsed(file: Uint8Array, pieceBytes = 10_000): ReturnType<SavedFilePars
   return { ...parser.finish(), chunks };
 }
 
-describe('a file is refused', () => {
+describe('rejects a snapshot file', () => {
   const small = fileOf(100);
 
-  test('when it is cut anywhere', () => {
+  test('that is truncated at any offset', () => {
     for (let length = 0; length < small.length; length++)
-      expect(() => parsed(small.subarray(0, length)), `cut at ${length}`).toThrow(/cut short|no saved snapshot/);
+      expect(() => parsed(small.subarray(0, length)), `cut at ${length}`).toThrow(/truncated|not a saved snapshot/);
   });
 
-  test('when any of its bits is flipped', () => {
+  test('with a flipped bit in any byte', () => {
     for (let at = 0; at < small.length; at++) {
       const flipped = Buffer.from(small);
       flipped[at] = (flipped[at] ?? 0) ^ (1 << (at % 8));
@@ -69,41 +69,41 @@ describe('a file is refused', () => {
     }
   });
 
-  test('when more follows its end', () => {
+  test('with trailing bytes', () => {
     expect(() => parsed(Buffer.concat([small, Buffer.from([0])]))).toThrow('the file has bytes after its end');
   });
 
-  test('when it is of a newer format', () => {
+  test('with a newer format version', () => {
     const newer = Buffer.from(small);
     newer[4] = 2;
     expect(() => parsed(newer)).toThrow('the file has format 2; this version reads format 1');
   });
 
-  test('when it is something else, as soon as that can be seen', () => {
+  test('as soon as the magic bytes differ', () => {
     const parser = new SavedFileParser({ onHead: () => undefined });
-    expect(() => parser.push(Buffer.from('PK'))).toThrow('the file is no saved snapshot');
+    expect(() => parser.push(Buffer.from('PK'))).toThrow('the file is not a saved snapshot');
   });
 
-  test('when its head is larger than a head may be', () => {
+  test('with an oversized header', () => {
     const file = Buffer.from(small);
     file.writeUInt32BE(savedHeadBytesMax + 1, 5);
-    expect(() => parsed(file)).toThrow(/head of 524289 bytes, at most 524288/);
+    expect(() => parsed(file)).toThrow(/header of 524289 bytes, at most 524288/);
     file.writeUInt32BE(savedHeadBytesMax, 5);
-    expect(() => parsed(file)).toThrow('the file is cut short');
+    expect(() => parsed(file)).toThrow('the file is truncated');
   });
 
   test.each([
-    ['a chunk too few', (parts: Buffer[]) => void parts.splice(1, 1)],
-    ['a chunk too many', (parts: Buffer[]) => void parts.splice(2, 0, parts[1] ?? expect.unreachable())],
-    ['chunks in another order', (parts: Buffer[]) => void parts.splice(1, 2, parts[2]!, parts[1]!)],
-  ])('when it has %s, whatever its hash says', (_what, change) => {
+    ['a missing chunk', (parts: Buffer[]) => void parts.splice(1, 1)],
+    ['an extra chunk', (parts: Buffer[]) => void parts.splice(2, 0, parts[1] ?? expect.unreachable())],
+    ['reordered chunks', (parts: Buffer[]) => void parts.splice(1, 2, parts[2]!, parts[1]!)],
+  ])('with %s despite a valid checksum', (_what, change) => {
     expect(() => parsed(fileOf(savedChunkBytes + 5, change))).toThrow(/^the file has /);
   });
 });
 
-describe('a file', () => {
+describe('a snapshot file', () => {
   test.each([1, 100, savedChunkBytes, savedChunkBytes + 1, 3 * savedChunkBytes])(
-    'of %d bytes is as long as was foretold',
+    'with %d bytes of content has the predicted size',
     (bytes) => {
       const file = fileOf(bytes);
       expect(file.length).toBe(savedFileBytes(savedHead(saved(bytes)).length, bytes));
@@ -111,7 +111,7 @@ describe('a file', () => {
     },
   );
 
-  test('is read alike in pieces of any size, and its id is its hash', () => {
+  test('parses identically for any read size, and its id is its hash', () => {
     const file = fileOf(2 * savedChunkBytes + 7);
     const whole = parsed(file, file.length);
     expect(whole.id).toBe(file.subarray(-32).toString('hex'));
@@ -128,7 +128,7 @@ describe('a file', () => {
     );
   });
 
-  test('has no two chunks bound to the same place', () => {
+  test('has distinct associated data for every chunk', () => {
     const heads = [sha256(Buffer.from('a')), sha256(Buffer.from('b'))];
     const places = heads.flatMap((head) =>
       [0, 1, 2 ** 33].flatMap((number) =>

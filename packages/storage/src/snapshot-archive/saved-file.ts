@@ -5,13 +5,13 @@ import { type SavedSnapshot, savedSnapshotCodec } from '@lockstep/contract/log.g
 import { recordOverheadBytes } from '@lockstep/seal/aead';
 import { savedChunkBytes, savedHeadBytesMax } from './limits.ts';
 
-// file  := head chunk* 0:u32 sha256(32) of all before it
-// head  := "LKOS" format:u8 length:u32 SavedSnapshot            (protos/lockstep/log/v1/saved.proto)
-// chunk := length:u32 sealed                                    256 KiB of the snapshot inside, the last with what is left
+// Format of a saved snapshot file, in order:
+// - Header: "LKOS", format (u8), length (u32), and a SavedSnapshot (protos/lockstep/log/v1/saved.proto).
+// - Chunks: length (u32), then 256 KiB of the snapshot, encrypted. The last chunk may be shorter.
+// - Trailer: zero (u32), then the SHA-256 of all preceding bytes, which is also the file's id.
 //
-// Each chunk is sealed for the use `snapshot`, bound to the head's hash, its number, and whether it is the last. So nothing of the
-// state is in plain, names included; the hash finds what broke on the way without a key, and the seal what somebody changed.
-// A file's id is that hash.
+// Each chunk is encrypted with the `snapshot` key and bound to the header's hash, its number and a last-chunk flag. No
+// state keys or values are in plaintext. The hash detects corruption without a key, and the AEAD detects tampering.
 
 const magic = Buffer.from('LKOS');
 const format = 1;
@@ -29,18 +29,18 @@ export function savedHead(saved: SavedSnapshot): Buffer {
   return head;
 }
 
-/** How long the whole file is. */
+/** Returns the total size of a snapshot file in bytes. */
 export function savedFileBytes(headBytes: number, snapshotBytes: number): number {
   const chunks = chunksOf(snapshotBytes);
   return headBytes + chunks * (4 + recordOverheadBytes) + snapshotBytes + trailerBytes;
 }
 
-/** How many chunks hold so many bytes. */
+/** Returns the number of chunks needed for a snapshot of the given size. */
 export function chunksOf(snapshotBytes: number): number {
   return Math.max(1, Math.ceil(snapshotBytes / savedChunkBytes));
 }
 
-/** What chunk `number` (from 0) of the file with this head is bound to. */
+/** Builds the AEAD associated data that binds a chunk to its file header and zero-based position. */
 export function chunkPlace(headHash: Uint8Array, number: number, isLast: boolean): Buffer {
   const place = Buffer.alloc(hashBytes + 9);
   place.set(headHash);
@@ -53,10 +53,10 @@ export function sha256(data: Uint8Array): Buffer {
   return createHash('sha256').update(data).digest();
 }
 
-/** What a parser of the file tells, in order: the head, each sealed chunk, and the id once everything was checked. */
+/** Parser callbacks, invoked for the header and then for each encrypted chunk in order. */
 export interface SavedFileEvents {
   readonly onHead: (saved: SavedSnapshot, headHash: Buffer) => void;
-  /** A copy is needed to keep it. */
+  /** Receives an encrypted chunk. The buffer is valid only during the call. */
   readonly onChunk?: (sealed: Uint8Array, chunk: { readonly number: number; readonly isLast: boolean }) => void;
 }
 
@@ -69,16 +69,16 @@ type Step =
   | { readonly wants: 'nothing'; readonly id: string };
 
 /**
- * Reads a saved snapshot as it comes, in pieces of any size, holding no more than one chunk. Refuses with `invalid-input` what is
- * no whole file: another kind, a newer format, cut, changed, or with more after its end. What it gives out before `finish` has
- * returned may be damaged.
+ * Streaming parser for saved snapshot files that buffers at most one chunk. Throws `invalid-input` for an unknown
+ * format, truncation, a checksum mismatch or trailing bytes. Data passed to the callbacks is unverified until `finish`
+ * returns.
  */
 export class SavedFileParser {
   readonly #events: SavedFileEvents;
   readonly #hash: Hash = createHash('sha256');
   #step: Step = { wants: 'start' };
   #start: Buffer = Buffer.alloc(0);
-  /** What came and was not taken yet, in pieces. */
+  /** Input that has not been parsed yet. */
   #waiting: Buffer[] = [];
   #waitingBytes = 0;
   #saved: SavedSnapshot | undefined;
@@ -93,18 +93,18 @@ export class SavedFileParser {
     this.#waiting.push(Buffer.from(data.buffer, data.byteOffset, data.length));
     this.#waitingBytes += data.length;
     for (let taken = this.#take(); taken !== undefined; taken = this.#take()) this.#took(taken);
-    // What was given is the caller's again after this.
+    // Copy the remainder, because the caller may reuse its buffer.
     const last = this.#waiting.pop();
     if (last !== undefined) this.#waiting.push(Buffer.from(last));
   }
 
-  /** The file's id: the hash at its end, in hexadecimal. */
+  /** Returns the header and the file's id, its hex checksum. Throws `invalid-input` if the file is truncated. */
   finish(): { readonly id: string; readonly saved: SavedSnapshot } {
-    if (this.#step.wants !== 'nothing' || this.#saved === undefined) throw bad('is cut short');
+    if (this.#step.wants !== 'nothing' || this.#saved === undefined) throw bad('is truncated');
     return { id: this.#step.id, saved: this.#saved };
   }
 
-  /** The next piece, if all of it is there. */
+  /** Removes and returns the next field, or undefined if it has not fully arrived. */
   #take(): Buffer | undefined {
     const wanted = this.#wantedBytes();
     if (wanted === undefined) {
@@ -142,11 +142,11 @@ export class SavedFileParser {
     }
   }
 
-  /** What is no such file need not be waited for. */
+  /** Rejects wrong magic bytes without waiting for more input. */
   #refuseEarly(): void {
     if (this.#step.wants !== 'start') return;
     const known = Buffer.concat(this.#waiting).subarray(0, magic.length);
-    if (!known.equals(magic.subarray(0, known.length))) throw bad('is no saved snapshot');
+    if (!known.equals(magic.subarray(0, known.length))) throw bad('is not a saved snapshot');
   }
 
   #took(taken: Buffer): void {
@@ -183,24 +183,24 @@ export class SavedFileParser {
   }
 
   #refuseOther(start: Buffer): void {
-    if (!start.subarray(0, magic.length).equals(magic)) throw bad('is no saved snapshot');
+    if (!start.subarray(0, magic.length).equals(magic)) throw bad('is not a saved snapshot');
     if (start[4] !== format) throw bad(`has format ${start[4]}; this version reads format ${format}`);
     const length = start.readUInt32BE(5);
     if (length > savedHeadBytesMax)
-      throw bad(`has a head of ${length} bytes, at most ${savedHeadBytesMax} are allowed`);
+      throw bad(`has a header of ${length} bytes, at most ${savedHeadBytesMax} are allowed`);
   }
 
   #begin(length: number): void {
     const expected = chunksOf(this.#saved?.bytes ?? 0);
     if (length === 0) {
-      if (this.#chunks !== expected) throw bad(`has ${this.#chunks} chunks, its head says ${expected}`);
+      if (this.#chunks !== expected) throw bad(`has ${this.#chunks} chunks, but its header declares ${expected}`);
       this.#step = { wants: 'hash' };
       return;
     }
-    if (this.#chunks === expected) throw bad(`has more than the ${expected} chunks that its head says`);
+    if (this.#chunks === expected) throw bad(`has more than the ${expected} chunks that its header declares`);
     const isLast = this.#chunks === expected - 1;
     const plain = isLast ? (this.#saved?.bytes ?? 0) - this.#plainBytes : savedChunkBytes;
-    if (length !== plain + recordOverheadBytes) throw bad(`has a chunk of ${length} bytes where another size is due`);
+    if (length !== plain + recordOverheadBytes) throw bad(`has a chunk with an unexpected size of ${length} bytes`);
     this.#step = { wants: 'chunk', bytes: length };
   }
 
@@ -215,7 +215,7 @@ export class SavedFileParser {
 
 function savedOf(body: Buffer): SavedSnapshot {
   try {
-    // A copy: the seal's bytes are kept.
+    // Copy the buffer, because the decoded `seal` field keeps a reference to it.
     return savedSnapshotCodec.decode(Buffer.from(body));
   } catch (cause) {
     if (!(cause instanceof WireError)) throw cause;

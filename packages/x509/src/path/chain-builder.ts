@@ -10,7 +10,7 @@ export type Chain = readonly PathCertificate[];
 
 export interface ChainRequest {
   readonly leaf: PathCertificate;
-  /** Untrusted, in any order. */
+  /** Untrusted intermediate certificates, in any order. */
   readonly intermediates: readonly PathCertificate[];
   /** The extended key usage that every certificate must allow, as a DER object identifier. */
   readonly purpose: Buffer;
@@ -18,7 +18,7 @@ export interface ChainRequest {
   readonly nowMs: number;
 }
 
-/** 2.5.29.37.0 */
+/** The anyExtendedKeyUsage OID (2.5.29.37.0) as hex DER. */
 const anyPurpose = '0604551d2500';
 
 /**
@@ -75,7 +75,7 @@ export class ChainBuilder {
     });
   }
 
-  /** RFC 5280 §6.1.3 (b) and (c). */
+  /** Checks a certificate's names against its issuers' name constraints (RFC 5280 §6.1.3 (b) and (c)). */
   #hasPermittedNames(certificate: PathCertificate, issuers: Chain): boolean {
     const isLeaf = certificate === this.#leaf;
     if (certificate.isSelfIssued && !isLeaf) return true;
@@ -106,12 +106,12 @@ function namesIssuer(
   );
 }
 
-/** Detects loops (RFC 4158 §2.4.2). */
+/** Reports whether two certificates have the same subject and key. Used to detect path loops (RFC 4158 §2.4.2). */
 function isSameCa(a: PathCertificate, b: PathCertificate): boolean {
   return a.subjectName === b.subjectName && Buffer.compare(a.publicKey.spki, b.publicKey.spki) === 0;
 }
 
-/** RFC 5280 §6.1.4 (l) and (m). `issuers` starts with the leaf's issuer. */
+/** Checks path length constraints (RFC 5280 §6.1.4 (l) and (m)). `issuers` starts with the leaf's issuer. */
 function satisfiesPathLengths(issuers: Chain): boolean {
   return issuers.every(
     ({ pathLength = Infinity }, index) => issuers.slice(0, index).filter((ca) => !ca.isSelfIssued).length <= pathLength,

@@ -65,12 +65,15 @@ const isHost = (text: string): boolean => text.length <= hostnameLengthMax && /^
 const matchesHost = (host: string, base: string): boolean =>
   base === '' || (base.startsWith('.') ? host.endsWith(base) : host === base);
 
-/** `*.example.com` stands for `pay.example.com`, although it is not within that subtree. */
+/**
+ * Reports whether a wildcard matches `base`. For example, `*.example.com` matches `pay.example.com` without being in
+ * its subtree.
+ */
 function wildcardCovers({ form, value }: GeneralName, base: string): boolean {
   return form === forms.dns && value.startsWith('*.') && base.slice(base.indexOf('.') + 1) === value.slice(2);
 }
 
-/** `network` is an address followed by its mask. */
+/** Reports whether `address` is in `network`, which is encoded as an address followed by its mask. */
 function isInNetwork(address: string, network: string): boolean {
   if (network.length !== 2 * address.length) return false;
   for (let i = 0; i < address.length; i++)
@@ -109,7 +112,7 @@ export function readNameConstraints(from: DerReader): Subtrees {
 function readSubtree(from: DerReader): GeneralName {
   const subtree = from.enter(0x30);
   const base = readGeneralName(subtree);
-  // RFC 5280 forbids a minimum and a maximum.
+  // RFC 5280 does not allow a subtree's `minimum` and `maximum` fields.
   subtree.finish();
   if (base.form === forms.ip && ![8, 32].includes(base.value.length)) from.refuse('an IP range must be 8 or 32 bytes');
   return base;

@@ -15,7 +15,7 @@ import type { PolicyExtensions } from './policies.ts';
 /** A certificate with the fields that path validation needs. Key identifiers and DER object identifiers are in hex. */
 export interface PathCertificate extends ParsedCertificate {
   readonly fingerprint: string;
-  /** Both as `canonicalName` returns them. */
+  /** Subject and issuer names in the form that `canonicalName` returns. */
   readonly subjectName: string;
   readonly issuerName: string;
   readonly isSelfIssued: boolean;
@@ -46,7 +46,7 @@ export function parsePathCertificate(der: Uint8Array, field: string): PathCertif
   const [subjectName, issuerName] = [canonicalName(parsed.subject), canonicalName(parsed.issuer)];
   const usage = extensions.take(oids.keyUsage, (from) => from.next(0x03).content[1] ?? 0) ?? 0xff;
   const authorityKeyId = extensions.take(oids.authorityKeyIdentifier, (from) => from.enter(0x30).optional(0x80));
-  // `parseCertificate` has read its content.
+  // Mark basicConstraints as processed. `parseCertificate` has already read it.
   extensions.take(oids.basicConstraints, (from) => from.next(0x30));
   const fields = {
     fingerprint: hash('sha256', der),
@@ -65,7 +65,7 @@ export function parsePathCertificate(der: Uint8Array, field: string): PathCertif
   return { ...parsed, ...fields, hasUnknownCriticalExtension: extensions.hasCritical };
 }
 
-/** RFC 5280 §4.1.1.2 and §4.1.2.1. */
+/** Checks the version and that the inner and outer signature algorithms match (RFC 5280 §4.1.1.2 and §4.1.2.1). */
 function requireConsistentHeader({ tbs, algorithm, extensions }: ParsedCertificate, field: string): void {
   const reader = new DerReader(tbs, field).enter(0x30);
   const version = 1 + (reader.peek === 0xa0 ? readCount(reader.enter(0xa0), 0x02) : 0);

@@ -7,7 +7,7 @@ export interface PolicyExtensions {
   readonly inhibitAnyPolicy: number;
 }
 
-/** 2.5.29.32.0 */
+/** The anyPolicy OID (2.5.29.32.0) as hex DER. */
 const anyPolicy = '0604551d2000';
 
 /**
@@ -38,13 +38,13 @@ export function satisfiesPolicies(
   return requireExplicitPolicy > 0 || expected.size > 0;
 }
 
-/** §6.1.3 (d) and (e). */
+/** Returns the policies that remain valid after processing one certificate (RFC 5280 §6.1.3 (d) and (e)). */
 function matchPolicies(expected: ReadonlySet<string>, asserted: ReadonlySet<string>, allowsAny: boolean): Set<string> {
   const matched = [...asserted].filter((id) => id !== anyPolicy && (expected.has(id) || expected.has(anyPolicy)));
   return new Set(allowsAny && asserted.has(anyPolicy) ? [...matched, ...expected] : matched);
 }
 
-/** §6.1.4 (b). Changes `valid` in place. */
+/** Applies policy mappings to `valid` in place (RFC 5280 §6.1.4 (b)). */
 function mapPolicies(valid: Set<string>, mappings: PolicyExtensions['mappings'], allowsMapping: boolean): void {
   const applicable = mappings.filter(({ from }) => valid.has(from) || valid.has(anyPolicy));
   for (const { from } of applicable) valid.delete(from);

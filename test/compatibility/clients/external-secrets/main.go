@@ -42,7 +42,7 @@ func main() {
 	}
 	// The provider would use the root token instead of logging in.
 	must(os.Unsetenv("VAULT_TOKEN"))
-	// It needs a kubeconfig to start, but sends nothing to Kubernetes here.
+	// The provider needs a kubeconfig to start, but sends no requests to Kubernetes here.
 	must(os.WriteFile("kubeconfig", []byte(`{"current-context": "c", "contexts": [{"name": "c", "context": {"cluster": "c"}}],
 		"clusters": [{"name": "c", "cluster": {"server": "http://127.0.0.1:1"}}]}`), 0o600))
 	must(os.Setenv("KUBECONFIG", "kubeconfig"))

@@ -44,7 +44,7 @@ func main() {
 	}
 }
 
-// As go.mod pins it.
+// Returns the version of the Vault API module that go.mod pins.
 func version() string {
 	if info, ok := debug.ReadBuildInfo(); ok {
 		for _, used := range info.Deps {
@@ -79,7 +79,7 @@ func kv(client *api.Client) error {
 	if err != nil {
 		return err
 	}
-	return expect(nil, secret.Data["user"] == "a" && secret.VersionMetadata.Version == 2, "another secret came back")
+	return expect(nil, secret.Data["user"] == "a" && secret.VersionMetadata.Version == 2, "unexpected secret")
 }
 
 func kv1(client *api.Client) error {
@@ -87,17 +87,17 @@ func kv1(client *api.Client) error {
 		return err
 	}
 	secret, err := client.KVv1("go-1").Get(ctx, "app")
-	return expect(err, secret != nil && secret.Data["a"] == "b", "another secret came back")
+	return expect(err, secret != nil && secret.Data["a"] == "b", "unexpected secret")
 }
 
 func list(client *api.Client) error {
 	found, err := client.Logical().List("go-2/metadata")
-	return expect(err, found != nil && fmt.Sprint(found.Data["keys"]) == "[app]", "another list came back")
+	return expect(err, found != nil && fmt.Sprint(found.Data["keys"]) == "[app]", "unexpected list")
 }
 
 func missing(client *api.Client) error {
 	found, err := client.Logical().Read("go-2/data/nothing")
-	return expect(err, found == nil, "something is there")
+	return expect(err, found == nil, "expected no secret")
 }
 
 func policy(client *api.Client) error {
@@ -105,20 +105,20 @@ func policy(client *api.Client) error {
 		return err
 	}
 	text, err := client.Sys().GetPolicy("go")
-	return expect(err, strings.Contains(text, "go-2"), "another policy came back")
+	return expect(err, strings.Contains(text, "go-2"), "unexpected policy")
 }
 
 func token(client *api.Client) error {
-	made, err := client.Auth().Token().Create(&api.TokenCreateRequest{Policies: []string{"go"}, TTL: "1h"})
+	created, err := client.Auth().Token().Create(&api.TokenCreateRequest{Policies: []string{"go"}, TTL: "1h"})
 	if err != nil {
 		return err
 	}
-	_, err = client.Auth().Token().Renew(made.Auth.ClientToken, 600)
+	_, err = client.Auth().Token().Renew(created.Auth.ClientToken, 600)
 	return err
 }
 
 func watch(client *api.Client) error {
-	made, err := client.Auth().Token().Create(&api.TokenCreateRequest{Policies: []string{"go"}, TTL: "1h"})
+	created, err := client.Auth().Token().Create(&api.TokenCreateRequest{Policies: []string{"go"}, TTL: "1h"})
 	if err != nil {
 		return err
 	}
@@ -126,8 +126,8 @@ func watch(client *api.Client) error {
 	if err != nil {
 		return err
 	}
-	own.SetToken(made.Auth.ClientToken)
-	watcher, err := own.NewLifetimeWatcher(&api.LifetimeWatcherInput{Secret: made})
+	own.SetToken(created.Auth.ClientToken)
+	watcher, err := own.NewLifetimeWatcher(&api.LifetimeWatcherInput{Secret: created})
 	if err != nil {
 		return err
 	}
@@ -135,9 +135,9 @@ func watch(client *api.Client) error {
 	defer watcher.Stop()
 	select {
 	case renewal := <-watcher.RenewCh():
-		return expect(nil, renewal.Secret.Auth.Renewable, "it can't be renewed again")
+		return expect(nil, renewal.Secret.Auth.Renewable, "token is no longer renewable")
 	case err := <-watcher.DoneCh():
-		return expect(err, false, "it ended at once")
+		return expect(err, false, "watcher stopped before the first renewal")
 	}
 }
 
@@ -159,7 +159,7 @@ func appRole(client *api.Client) error {
 	login, err := client.Logical().Write("auth/go-role/login", map[string]any{
 		"role_id": role.Data["role_id"], "secret_id": secret.Data["secret_id"],
 	})
-	return expect(err, login != nil && login.Auth.ClientToken != "", "no token came")
+	return expect(err, login != nil && login.Auth.ClientToken != "", "login returned no token")
 }
 
 func wrapping(client *api.Client) error {
@@ -183,7 +183,7 @@ func health(client *api.Client) error {
 		return err
 	}
 	seal, err := client.Sys().SealStatus()
-	return expect(err, now.Initialized && !seal.Sealed, "it does not serve")
+	return expect(err, now.Initialized && !seal.Sealed, "server is sealed or uninitialized")
 }
 
 func snapshot(client *api.Client) error {
@@ -198,10 +198,10 @@ func capabilities(client *api.Client) error {
 
 func readYourWrites(client *api.Client) error {
 	var states []string
-	told := client.WithResponseCallbacks(api.RecordState(new(string)), func(response *api.Response) {
+	recorder := client.WithResponseCallbacks(api.RecordState(new(string)), func(response *api.Response) {
 		states = append(states, response.Header.Get(api.HeaderIndex))
 	})
-	if _, err := told.Logical().Write("go-1/next", map[string]any{"a": "c"}); err != nil {
+	if _, err := recorder.Logical().Write("go-1/next", map[string]any{"a": "c"}); err != nil {
 		return err
 	}
 	if len(states) == 0 || states[0] == "" {
@@ -211,7 +211,7 @@ func readYourWrites(client *api.Client) error {
 		return err
 	}
 	found, err := client.WithRequestCallbacks(api.RequireState(states[0])).Logical().Read("go-1/next")
-	return expect(err, found != nil && found.Data["a"] == "c", "the write is not read")
+	return expect(err, found != nil && found.Data["a"] == "c", "stale read after write")
 }
 
 func expect(err error, holds bool, otherwise string) error {

@@ -5,7 +5,7 @@ import type { Command } from './run-program.ts';
 
 export interface Client {
   readonly name: string;
-  /** Runs when no client is named, as in CI. */
+  /** Whether the client is in the default set, which CI runs. */
   readonly isQuick: boolean;
   readonly needs?: Installation;
   readonly command: Command;

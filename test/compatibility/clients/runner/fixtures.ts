@@ -1,5 +1,6 @@
-// What every client finds: an engine and an auth method of each common type at its default path, each with a role `app`, and the
-// services behind them. Credentials are files in the folder $FIXTURES. LDAP_URL and POSTGRES_URL are empty if that service can't run.
+// Fixtures shared by all clients: the common engines and auth methods at their default paths, each with a role `app`,
+// and their backing services. Credentials are files in $FIXTURES. LDAP_URL and POSTGRES_URL are empty if the service is
+// unavailable.
 import { createPublicKey } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

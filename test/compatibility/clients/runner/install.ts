@@ -4,18 +4,18 @@ import { delimiter, join } from 'node:path';
 import { root } from '../../../../scripts/source-tree.ts';
 import { type Command, runProgram } from './run-program.ts';
 
-/** The first build of External Secrets compiles some 1,200 Go packages. */
+/** Timeout per install step. The first build of External Secrets compiles about 1,200 Go packages. */
 const stepTimeoutMs = 1_800_000;
 export const sources: string = join(root, 'test/compatibility/clients');
 export const installed: string = join(root, '.lockstep', 'clients');
 
 export interface Installation {
-  /** Its folder below `installed`. */
+  /** Name of the subdirectory in `clientInstallDirectory`. */
   readonly name: string;
-  /** The program that the machine must have. */
+  /** Package manager that must be on the PATH. */
   readonly installer: string;
   readonly steps: (folder: string) => readonly Command[];
-  /** Files below `sources`. It is installed again when one changes. */
+  /** Files in `clientSourceDirectory` that trigger a reinstall when they change. */
   readonly inputs?: readonly string[];
 }
 

@@ -1,6 +1,6 @@
 import type { Ended } from './run-program.ts';
 
-/** Characters of a crashed client's output that are shown: a stack trace fits. */
+/** Maximum number of output characters shown for a crashed client; enough for a stack trace. */
 const tailMax = 2_000;
 
 export interface Result {

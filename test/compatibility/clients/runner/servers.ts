@@ -22,7 +22,7 @@ export interface Server {
 export interface Place {
   readonly directory: string;
   readonly basePort: number;
-  /** Whatever is started adds the function that stops it. */
+  /** Functions that stop the services started so far. */
   readonly stops: (() => Promise<void>)[];
 }
 

@@ -14,7 +14,7 @@ const collections = [
   ['identity/group/name', { policies: ['reader'] }],
 ] as const;
 const names = ['open', 'guarded', 'GUARDED', 'Guarded', '%47uarded'];
-/** Only written: OpenBao can return 404 for reads and deletes of these names even if the policy allows them. */
+/** Names used only in writes: OpenBao can return 404 for reads and deletes of them even if the policy allows access. */
 const malformedNames = ['%20guarded', 'guarded%20', 'guarded/'];
 
 function protect(capabilities: readonly string[]): ApiRequest {

@@ -9,23 +9,23 @@ import { anyBasePort } from '@lockstep/dev-cluster/free-ports';
 import { promptAnswerMs } from '@lockstep/server/limits';
 import { type Gate, outsidePlugin, OutsideSystem } from './outside-system.fixture.ts';
 
-// Real processes and a small system outside. The node that handles requests is killed, or paused until all that was leased is over, while one
-// request stands at each step of what it does. Whatever becomes of them, no credential is told that doesn't live, and nothing stays outside.
+// Runs real nodes against a fake external system. With one request stopped at each stage, the serving node is killed,
+// or paused until all leases have ended. No client may receive an invalid credential, and no account may be orphaned.
 
-/** By the role that stands for it: up to where a request has come. */
+/** Stages at which a request is stopped. Each stage has its own database role. */
 const steps: readonly (readonly [role: string, where: string, gate: Gate | undefined])[] = [
   ['begun', 'before its lease is recorded', undefined],
-  ['greeted', 'after that, and before the call', 'greeted'],
-  ['asked', 'during the call, before it is done', 'asked'],
-  ['done', 'during the call, once it is done', 'done'],
-  ['cut', 'after the call, before what follows is recorded', 'done'],
-  ['recorded', 'after that, before the answer', 'done'],
+  ['greeted', 'after its lease is recorded, before the external call', 'greeted'],
+  ['asked', 'during the external call, before it takes effect', 'asked'],
+  ['done', 'during the external call, after it takes effect', 'done'],
+  ['cut', 'after the external call, before its result is recorded', 'done'],
+  ['recorded', 'after its result is recorded, before the response', 'done'],
 ];
 const operations = ['create', 'renew', 'revoke'] as const;
 type Operation = (typeof operations)[number];
 const rows = operations.flatMap((operation) => steps.map(([role, where]) => [operation, where, role] as const));
 
-/** Cold starts and elections take seconds; on a machine that does ten other things, minutes. */
+/** Cold starts and elections can take minutes on a heavily loaded machine. */
 const timeoutMs = 300_000;
 const outside = new OutsideSystem();
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-broken-off-'));
@@ -62,7 +62,7 @@ async function must(node: DevNode, method: string, path: string, body?: Body): P
   return answer.body;
 }
 
-/** For as long as the test may take. Undefined where the node hung up. */
+/** Sends a request with the test's full timeout. Returns undefined if the connection fails. */
 function askPatiently(node: DevNode, method: string, path: string, body?: Body): Promise<AdminAnswer | undefined> {
   return adminCall({
     address: node.http,
@@ -78,7 +78,7 @@ function askPatiently(node: DevNode, method: string, path: string, body?: Body):
 async function until(what: string, isSo: () => boolean | Promise<boolean>): Promise<void> {
   const deadline = performance.now() + timeoutMs / 3;
   while (!(await isSo())) {
-    if (performance.now() > deadline) throw new Error(`it did not come true: ${what}`);
+    if (performance.now() > deadline) throw new Error(`timed out waiting until ${what}`);
     await new Promise((resolve) => setTimeout(resolve, 20));
   }
 }
@@ -98,12 +98,12 @@ const isLeased = async (node: DevNode, { leaseId }: Credential): Promise<boolean
 const lives = async (node: DevNode, credential: Credential): Promise<boolean> =>
   outside.accounts.has(credential.username) && (await isLeased(node, credential));
 
-/** Requests to one node, each at its step, with what two of the three are about. */
+/** A set of create, renew and revoke requests to one node, stopped at every stage. */
 class Round {
   readonly node: DevNode;
-  /** Knows nothing of what its neighbour is at. */
+  /** Another node, used to observe the cluster's state. */
   readonly witness: DevNode;
-  /** Of a role and an operation: what was answered; undefined where the node hung up. */
+  /** Responses by operation and role. Undefined if the connection failed. */
   readonly answers = new Map<string, Promise<AdminAnswer | undefined>>();
   readonly known = new Map<string, Credential>();
 
@@ -136,9 +136,9 @@ class Round {
     await outside.allArrived();
     await this.#holdAnswers();
     this.#send('begun');
-    // Once this is answered, the node has read what was sent before.
+    // After this response, the node has read all earlier requests.
     await cluster.call(this.node, 'GET', 'sys/health');
-    // Alone, it can record nothing.
+    // Without a quorum, the node cannot commit anything.
     for (const { process } of this.others) process.pause();
     outside.release((call) => call.endsWith(' cut'));
     await outside.allAnswered((call) => call.endsWith(' cut'));
@@ -148,7 +148,7 @@ class Round {
   async #holdAnswers(): Promise<void> {
     writeFileSync(this.flag, '');
     outside.release((call) => call.endsWith(' create recorded'));
-    await until('an answer waits', () => existsSync(join(dirname(this.flag), 'HELD')));
+    await until('a response is held', () => existsSync(join(dirname(this.flag), 'HELD')));
     outside.release((call) => call.endsWith(' recorded'));
     await until('the lease is revoked', async () => !(await isLeased(this.witness, this.of('revoke', 'recorded'))));
     const renewed = { lease_id: this.of('renew', 'recorded').leaseId };
@@ -168,7 +168,7 @@ class Round {
 }
 
 async function revokeAll(node: DevNode): Promise<void> {
-  await until('every lease is being taken back', async () => {
+  await until('every lease is being revoked', async () => {
     const answer = await cluster.call(node, 'POST', 'sys/leases/revoke-prefix/database/creds', { sync: false });
     return answer.status === 204;
   });
@@ -178,14 +178,14 @@ async function revokeAll(node: DevNode): Promise<void> {
   });
 }
 
-describe('a node that is killed while a request stands', () => {
+describe('a node killed with requests in flight', () => {
   let round: Round;
   beforeAll(async () => {
     round = new Round(await cluster.waitForLeader());
     await round.begin();
     await round.node.process.kill();
     for (const { process } of round.others) process.resume();
-    // The system does what it was asked, though nobody waits for it.
+    // The external system completes the calls although their caller is gone.
     outside.release(() => true);
     await cluster.waitForLeader();
     await Promise.all(round.answers.values());
@@ -199,19 +199,19 @@ describe('a node that is killed while a request stands', () => {
       if (operation === 'renew') expect(await lives(witness, round.of(operation, role))).toBe(true);
       if (operation === 'revoke') {
         const revoked = round.of(operation, role);
-        // Nothing was recorded of it: then it lives on.
+        // The revocation was never recorded, so the credential stays valid.
         if (role === 'begun') expect(await lives(witness, revoked)).toBe(true);
-        else await until('it is taken back', () => !outside.accounts.has(revoked.username));
+        else await until('the account is revoked', () => !outside.accounts.has(revoked.username));
       }
     },
     timeoutMs,
   );
 
   test(
-    'leaves nothing outside once the leases are over',
+    'leaves no external accounts after the leases end',
     async () => {
       await revokeAll(round.witness);
-      await until('nothing is outside', () => outside.accounts.size === 0);
+      await until('no external account is left', () => outside.accounts.size === 0);
       round.node.process.start({ nodeArguments: cluster.nodeArguments });
       rmSync(round.flag);
       await cluster.waitUntilReady(round.node);
@@ -220,7 +220,7 @@ describe('a node that is killed while a request stands', () => {
   );
 });
 
-describe('a node that is paused until its leases are over, while a request stands', () => {
+describe('a node paused with requests in flight until its leases end', () => {
   let round: Round;
   beforeAll(async () => {
     round = new Round(await cluster.waitForLeader());
@@ -232,9 +232,9 @@ describe('a node that is paused until its leases are over, while a request stand
       return body['leader_address'] !== '' && body['leader_address'] !== round.node.http;
     });
     await revokeAll(round.witness);
-    // What it has asked for is done only now.
+    // The paused node's external calls take effect only now.
     outside.release(() => true);
-    await until('an account comes too late', () => outside.accounts.size > 0);
+    await until('an account is created late', () => outside.accounts.size > 0);
     rmSync(round.flag);
     round.node.process.resume();
     await Promise.all(round.answers.values());
@@ -253,20 +253,20 @@ describe('a node that is paused until its leases are over, while a request stand
   );
 
   test(
-    'leaves nothing outside but what it gave out after that, though more came too late',
+    'keeps only the accounts that were returned to clients',
     async () => {
       const answers = await Promise.all(steps.flatMap(([role]) => round.answers.get(`create ${role}`) ?? []));
       const given = answers.flatMap((answer) => (answer?.status === 200 ? [credentialOf(answer.body).username] : []));
-      await until('the rest is taken back', () => [...outside.accounts].every((username) => given.includes(username)));
+      await until('the other accounts are revoked', () => [...outside.accounts].every((username) => given.includes(username)));
       await revokeAll(round.witness);
-      await until('nothing is outside', () => outside.accounts.size === 0);
+      await until('no external account is left', () => outside.accounts.size === 0);
     },
     timeoutMs,
   );
 });
 
 test(
-  'nobody is told a token that was revoked before the answer',
+  'does not return a token that was revoked before the response',
   async () => {
     const [node = expect.unreachable(), witness = expect.unreachable()] = cluster.nodes;
     await must(witness, 'POST', 'sys/auth/userpass', { type: 'userpass' });
@@ -276,9 +276,9 @@ test(
     writeFileSync(flag, '');
     const begunMs = performance.now();
     const answer = askPatiently(node, 'POST', 'auth/userpass/login/late', { password: 'late' });
-    await until('the answer waits', () => existsSync(sign));
+    await until('the response is held', () => existsSync(sign));
     await must(witness, 'DELETE', 'sys/auth/userpass');
-    await until('it waits for long', () => performance.now() - begunMs > promptAnswerMs);
+    await until('the revalidation threshold has passed', () => performance.now() - begunMs > promptAnswerMs);
     rmSync(flag);
     expect((await answer)?.status).toBeGreaterThanOrEqual(400);
   },
@@ -286,7 +286,7 @@ test(
 );
 
 test(
-  'nobody renews a lease any more once what it gave out is being taken back',
+  'a lease is not renewable once its revocation has started',
   async () => {
     const leader = await cluster.waitForLeader();
     const role = { db_name: 'outside', creation_statements: 'any', default_ttl: '1s' };
@@ -297,13 +297,13 @@ test(
     const { data } = await must(leader, 'POST', 'sys/leases/lookup', { lease_id: leaseId });
     expect(data).toMatchObject({ renewable: false });
     outside.release(() => true);
-    await until('it is taken back', () => !outside.accounts.has(username));
+    await until('the account is revoked', () => !outside.accounts.has(username));
   },
   timeoutMs,
 );
 
 test(
-  'what was under way when its mount went is taken back, though it came later',
+  'revokes an account that is created after its mount was disabled',
   async () => {
     const [node = expect.unreachable(), witness = expect.unreachable()] = cluster.nodes;
     outside.hold({ pid: node.process.pid ?? expect.unreachable(), operation: 'create', role: 'late' }, 'asked');
@@ -318,7 +318,7 @@ test(
     outside.release(() => true);
     await outside.allAnswered((call) => call.endsWith(' create late'));
     expect((await answer)?.status).toBeGreaterThanOrEqual(400);
-    await until('nothing is outside', () => outside.accounts.size === 0);
+    await until('no external account is left', () => outside.accounts.size === 0);
   },
   timeoutMs,
 );

@@ -1,5 +1,5 @@
-// Loaded into a node by `node --import`, for a test only: while the file HOLD lies beside the node's configuration, no answer's audit line is
-// written, and so nothing that was decided is told. HELD appears once one waits.
+// Test hook, loaded with `node --import`. While a file named HOLD exists next to the node's configuration, response
+// audit lines block, and so do the responses. The hook creates the file HELD when a response is blocked.
 import { existsSync, writeFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { dirname, join } from 'node:path';

@@ -5,13 +5,13 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import { fileURLToPath } from 'node:url';
 import type { PluginFile } from '@lockstep/contract/plugin-file';
 
-/** What nodes know it by. */
+/** Returns the configuration of the database plugin that connects to `FakeExternalSystem`. */
 export function outsidePlugin(): PluginFile {
   const path = fileURLToPath(import.meta.resolve('@lockstep/engine-database/test-servers/outside-plugin.fixture'));
   return { name: 'outside', path, sha256: createHash('sha256').update(readFileSync(path)).digest('hex') };
 }
 
-/** Where a call can be made to wait: after the greeting, before it is done, or before it is answered. */
+/** Point at which a call can be paused: after the handshake, before it takes effect, or before its response. */
 export type Gate = 'greeted' | 'asked' | 'done';
 
 interface Held {
@@ -21,7 +21,7 @@ interface Held {
   readonly gate: Gate;
 }
 
-/** A system that has accounts, and does what it was asked however long that takes, as a database does that waits for a lock. */
+/** An account store that completes every call, however late, like a database that waits for a lock. */
 export class OutsideSystem {
   readonly accounts: Set<string> = new Set();
   readonly #held = new Map<string, Held>();
@@ -31,7 +31,7 @@ export class OutsideSystem {
     this.#server.listen(0, '127.0.0.1');
     await once(this.#server, 'listening');
     const address = this.#server.address();
-    if (address === null || typeof address === 'string') throw new Error('the system does not listen');
+    if (address === null || typeof address === 'string') throw new Error('the fake external system is not listening');
     return `http://127.0.0.1:${address.port}`;
   }
 
@@ -42,12 +42,12 @@ export class OutsideSystem {
     await once(this.#server, 'close');
   }
 
-  /** Names of accounts by the role that they were made by. */
+  /** Returns the names of the accounts created for `role`. */
   accountsOf(role: string): readonly string[] {
     return [...this.accounts].filter((username) => roleOf(username) === role);
   }
 
-  /** Calls of the process `pid` wait at `gate`. */
+  /** Pauses matching calls from process `pid` at `gate`. */
   hold(call: { readonly pid: number; readonly operation: string; readonly role: string }, gate: Gate): void {
     this.#held.set(`${call.pid} ${call.operation} ${call.role}`, {
       arrived: Promise.withResolvers(),
@@ -57,17 +57,17 @@ export class OutsideSystem {
     });
   }
 
-  /** Resolves when every call that is held has come. */
+  /** Resolves when every held call has reached its pause point. */
   async allArrived(): Promise<void> {
     await Promise.all([...this.#held.values()].map(({ arrived }) => arrived.promise));
   }
 
-  /** Lets calls go on. */
+  /** Resumes the matching calls. */
   release(which: (call: string) => boolean): void {
     for (const [call, held] of this.#held) if (which(call)) held.released.resolve();
   }
 
-  /** Resolves when these calls have their answer. */
+  /** Resolves when the matching calls have completed. */
   async allAnswered(which: (call: string) => boolean): Promise<void> {
     const asked = [...this.#held].filter(([call]) => which(call));
     await Promise.all(asked.map(([, held]) => held.answered.promise));
@@ -93,7 +93,7 @@ export class OutsideSystem {
   }
 }
 
-/** As accounts of plugins are named: v-WHO-ROLE-RANDOM-TIME. */
+/** Extracts the role from a username of the form v-DISPLAYNAME-ROLE-RANDOM-TIME. */
 function roleOf(username: string): string {
   return username.split('-')[2] ?? '';
 }

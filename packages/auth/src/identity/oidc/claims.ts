@@ -5,10 +5,10 @@ import { nobody, parseTemplate, type TemplateIdentity } from '@lockstep/contract
 import type { Json, JsonObject } from '@lockstep/contract/json';
 import { chargeWork } from '@lockstep/contract/work-budget';
 
-/** What a token says by itself, and no template may. */
+/** Claims that a template must not set. */
 const ownClaims = ['iat', 'aud', 'exp', 'iss', 'sub', 'namespace', 'nonce', 'auth_time', 'at_hash', 'c_hash'];
 
-/** The template's text; clients send it in Base64 too. Refuses one that could never make claims. */
+/** Validates a claims template, which may be base64-encoded, and returns its text. */
 export function requireTemplate(given: string): string {
   const decoded = Buffer.from(given, 'base64').toString();
   const template = /^[\w+/\s]+=*\s*$/.test(given) && decoded.trimStart().startsWith('{') ? decoded : given;
@@ -16,7 +16,10 @@ export function requireTemplate(given: string): string {
   return template;
 }
 
-/** What a template says of somebody: JSON, in which each `{{…}}` stands for a whole value. */
+/**
+ * Renders a claims template for an identity. The template is JSON in which each `{{…}}` placeholder is a complete
+ * value.
+ */
 export function claimsOf(
   template: string,
   { who, nowMs }: { readonly who: TemplateIdentity; readonly nowMs: number },
@@ -44,12 +47,12 @@ function parsed(text: string): JsonObject {
     const claims: unknown = JSON.parse(text);
     if (isObject(claims)) return claims as JsonObject;
   } catch {
-    // Said below.
+    // Fall through to the error below.
   }
-  throw fieldError('template', 'must be a JSON object, in which each {{…}} stands for a whole value');
+  throw fieldError('template', 'must be a JSON object in which each {{…}} placeholder is a complete value');
 }
 
-/** As in Vault, what somebody doesn't have is an empty text, list or object. */
+/** Resolves one placeholder. As in Vault, a missing value becomes an empty string, list or object. */
 function valueOf(name: string, { who, nowMs }: { readonly who: TemplateIdentity; readonly nowMs: number }): Json {
   const [, sign, duration = ''] = /^time\.now(?:\.(plus|minus)\.(.+))?$/.exec(name) ?? [undefined, 'none'];
   if (sign !== 'none') {

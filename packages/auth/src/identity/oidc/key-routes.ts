@@ -47,7 +47,7 @@ async function writeKey(call: Call, given: Given): Promise<Decision<IdentityFact
   return { facts: [{ type: 'oidcKeyStored', ...key }], expects: [found.unchanged], reply: {} };
 }
 
-/** A shorter period counts from now on. */
+/** Returns the next rotation time. A shortened period is counted from now. */
 function soonest(call: Call, { nextRotationMs: rotatesMs, rotationSeconds }: OidcKey): number {
   return rotatesMs === 0 ? 0 : Math.min(rotatesMs, call.now + rotationSeconds * 1000);
 }
@@ -84,16 +84,16 @@ export const keyRoutes: readonly Route<IdentityFact>[] = [
   route({
     operation: 'write',
     path: 'oidc/key/:name',
-    summary: 'Make or change a key that signs tokens of who somebody is',
+    summary: 'Create or update an identity token signing key',
     fields: {
       name,
       algorithm: algorithmField(),
       allowed_client_ids: listField({
-        description: 'Client ids of roles that may use it; * is all',
+        description: 'Client IDs of the roles that may use the key; * allows all',
         max: clientIdsMax,
       }),
-      rotation_period: durationField({ description: 'After which another one signs; a day unless given' }),
-      verification_ttl: durationField({ description: 'How long what it has signed is taken after that; a day' }),
+      rotation_period: durationField({ description: 'Interval between key rotations; defaults to 24h' }),
+      verification_ttl: durationField({ description: 'How long a public key remains valid after rotation; defaults to 24h' }),
     },
     exists: (call, given) => findKey(call, given.name).key !== undefined,
     handle: writeKey,
@@ -101,7 +101,7 @@ export const keyRoutes: readonly Route<IdentityFact>[] = [
   route({
     operation: 'read',
     path: 'oidc/key/:name',
-    summary: 'Show the settings of a key',
+    summary: 'Read a signing key\'s settings',
     fields: { name },
     handle: (call, given) => {
       const { key } = findKey(call, given.name);
@@ -121,21 +121,21 @@ export const keyRoutes: readonly Route<IdentityFact>[] = [
   route({
     operation: 'delete',
     path: 'oidc/key/:name',
-    summary: 'Remove a key that no role uses',
+    summary: 'Delete an unused signing key',
     fields: { name },
     handle: removeKey,
   }),
   route({
     operation: 'write',
     path: 'oidc/key/:name/rotate',
-    summary: 'Have another key sign from now on',
-    fields: { name, verification_ttl: durationField({ description: 'How long the one before is verified by' }) },
+    summary: 'Rotate a signing key',
+    fields: { name, verification_ttl: durationField({ description: 'How long the previous public key remains valid' }) },
     handle: rotate,
   }),
   route({
     operation: 'list',
     path: 'oidc/key',
-    summary: 'List the keys',
+    summary: 'List signing keys',
     fields: {},
     handle: async (call) => {
       const keys = await call.state.keys({ prefix: oidcKeyPrefix, limit: oidcNamesMax });
@@ -146,7 +146,7 @@ export const keyRoutes: readonly Route<IdentityFact>[] = [
 ];
 
 function algorithmField(): FieldSpec<string | undefined> {
-  const spec = textField({ description: `${signatureAlgorithms.join(', ')}; RS256 unless given` });
+  const spec = textField({ description: `One of ${signatureAlgorithms.join(', ')}; defaults to RS256` });
   const parse = (field: string, raw: unknown): string | undefined => {
     const given = spec.parse(field, raw);
     if (given !== undefined && !signatureAlgorithms.includes(given))

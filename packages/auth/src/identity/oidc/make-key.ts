@@ -1,10 +1,10 @@
-// Runs in worker threads: an RSA key takes a core for a tenth of a second and more.
+// Runs in a worker thread, because RSA key generation can take 100 ms or more.
 import { generateKeyPairSync } from 'node:crypto';
 
-/** Sizes of RSA keys, or curves, for each way to sign (RFC 7518 §3.1, RFC 8037). */
+/** Curve for each ECDSA algorithm (RFC 7518 §3.1). */
 const curves: { readonly [algorithm: string]: string } = { ES256: 'P-256', ES384: 'P-384', ES512: 'P-521' };
 
-/** A new key pair: the private half as PKCS #8, the public half as a JSON Web Key. */
+/** Generates a key pair. Returns the private key as PKCS #8 and the public key as a JWK (RFC 7518, RFC 8037). */
 export function makeKey({ algorithm }: { readonly algorithm: string }): {
   readonly pkcs8: Uint8Array;
   readonly jwk: string;

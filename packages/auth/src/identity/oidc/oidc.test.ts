@@ -33,7 +33,7 @@ const textIn = (value: unknown): string => (typeof value === 'string' ? value : 
 const tokenOf = async (tried: TriedEngine): Promise<string> =>
   textIn((await tried.request('read', 'oidc/token/web')).data?.['token']);
 
-/** As anybody would who knows no more than the address. */
+/** Verifies a token as a third party would, using only the public discovery endpoints. */
 async function verified(tried: TriedEngine, token: string): Promise<JWTPayload> {
   const { issuer } = await plain(tried, 'oidc/.well-known/openid-configuration');
   const jwks = await plain(tried, 'oidc/.well-known/keys');
@@ -41,8 +41,8 @@ async function verified(tried: TriedEngine, token: string): Promise<JWTPayload> 
   return (await jwtVerify(token, createLocalJWKSet(jwks as { keys: [] }), options)).payload;
 }
 
-describe('a signed token', () => {
-  it.each(['RS256', 'ES384', 'EdDSA'])('by %s tells anybody who the caller is', async (algorithm) => {
+describe('an identity token', () => {
+  it.each(['RS256', 'ES384', 'EdDSA'])('signed with %s carries the caller\'s claims and is publicly verifiable', async (algorithm) => {
     const tried = trial();
     await tried.request('write', 'oidc/key/k', { algorithm, allowed_client_ids: '*' });
     const template = `{"who": {{identity.entity.name}}, "groups": {{identity.entity.groups.names}}, "team": {{identity.entity.metadata.team}},
@@ -65,7 +65,7 @@ describe('a signed token', () => {
     });
   });
 
-  it('is verified after its key was rotated, for as long as the key says, and signed by one that was known before', async () => {
+  it('verifies for verification_ttl after rotation, and the next key is published in advance', async () => {
     const tried = trial();
     await tried.request('write', 'oidc/role/web', { key: 'default', ttl: '24h' });
     const kids = async (): Promise<readonly string[]> =>
@@ -86,7 +86,7 @@ describe('a signed token', () => {
     expect((await kids()).some((kid) => kid === before[0])).toBe(false);
   });
 
-  it('is for those who belong to an entity, by a role that its key allows', async () => {
+  it('requires an entity and a role that the key allows', async () => {
     await expect(tokenOf(trial())).rejects.toThrow('role "web" not found');
     const nobody = trial({ entityId: '' });
     await nobody.request('write', 'oidc/role/web', { key: 'default' });
@@ -104,7 +104,7 @@ describe('introspection', () => {
     return JSON.parse(Buffer.from(raw?.body ?? []).toString());
   };
 
-  it('takes a token of ours for whom it is meant, until its entity is disabled', async () => {
+  it('reports a token as active for its audience until its entity is disabled', async () => {
     let entityId = 'gone';
     const tried = tryEngine(identity, {
       random: randomBytes,
@@ -127,7 +127,7 @@ describe('introspection', () => {
   });
 });
 
-describe('what can never give a good token is refused', () => {
+describe('key and role validation', () => {
   it.each([
     ['key/k', { algorithm: 'HS256' }, 'unknown signing algorithm "HS256"'],
     ['key/k', { rotation_period: '30s' }, 'at least one minute'],
@@ -139,13 +139,13 @@ describe('what can never give a good token is refused', () => {
     ['role/r', { key: 'default', template: '{"a": {{' }, 'unbalanced templating characters'],
     ['role/r', { key: 'default', template: '{"iss": "me"}' }, 'top level key "iss" not allowed'],
     ['role/r', { key: 'default', template: '[1]' }, 'template must be a JSON object'],
-    ['role/r', { key: 'default', template: '{"a": {{identity.password}}}' }, 'which no identity has'],
+    ['role/r', { key: 'default', template: '{"a": {{identity.password}}}' }, 'which is not an identity attribute'],
     ['config', { issuer: 'https://a.example/path' }, 'only a scheme, host'],
-  ])('oidc/%s with %j', async (path, fields, message) => {
+  ])('rejects oidc/%s with %j', async (path, fields, message) => {
     await expect(trial().request('write', `oidc/${path}`, fields)).rejects.toThrow(message);
   });
 
-  it('a key that roles use, and the default one, stay', async () => {
+  it('rejects deleting the default key or a key in use', async () => {
     const tried = trial();
     await tried.request('write', 'oidc/key/k', { algorithm: 'ES256' });
     await tried.request('write', 'oidc/role/r', { key: 'k', ttl: '2h' });
@@ -157,7 +157,7 @@ describe('what can never give a good token is refused', () => {
     expect((await tried.request('list', 'oidc/key')).data).toEqual({ keys: ['default'] });
   });
 
-  it('a key is not rotated without end', async () => {
+  it('limits the number of rotations within verification_ttl', async () => {
     const tried = trial();
     await tried.request('write', 'oidc/key/k', { algorithm: 'ES256' });
     const rotations = async (): Promise<void> => {

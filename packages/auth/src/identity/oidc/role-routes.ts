@@ -61,13 +61,13 @@ export const roleRoutes: readonly Route<IdentityFact>[] = [
   route({
     operation: 'write',
     path: 'oidc/role/:name',
-    summary: 'Say what a signed token tells, and to whom',
+    summary: 'Create or update an identity token role',
     fields: {
       name: roleNameField,
-      key: textField({ description: 'The key that signs', max: nameLengthMax }),
-      client_id: textField({ description: 'For whom the tokens are (aud); drawn unless given', max: nameLengthMax }),
-      template: textField({ description: 'JSON of more claims, with {{identity.entity.name}} and the like' }),
-      ttl: durationField({ description: 'How long a token is good; a day unless given' }),
+      key: textField({ description: 'Name of the signing key', max: nameLengthMax }),
+      client_id: textField({ description: 'Audience (aud) of the tokens; generated if omitted', max: nameLengthMax }),
+      template: textField({ description: 'JSON template for additional claims, with placeholders such as {{identity.entity.name}}' }),
+      ttl: durationField({ description: 'Token lifetime; defaults to 24h' }),
     },
     exists: (call, given) => findRole(call, given.name).role !== undefined,
     handle: writeRole,
@@ -75,7 +75,7 @@ export const roleRoutes: readonly Route<IdentityFact>[] = [
   route({
     operation: 'read',
     path: 'oidc/role/:name',
-    summary: 'Show a role',
+    summary: 'Read an identity token role',
     fields: { name: roleNameField },
     handle: (call, given) => {
       const { role } = findRole(call, given.name);
@@ -87,14 +87,14 @@ export const roleRoutes: readonly Route<IdentityFact>[] = [
   route({
     operation: 'delete',
     path: 'oidc/role/:name',
-    summary: 'Remove a role; tokens that are out stay good until they end',
+    summary: 'Delete an identity token role; issued tokens remain valid until they expire',
     fields: { name: roleNameField },
     handle: (_call, given) => ({ facts: [{ type: 'oidcRoleDeleted', name: given.name }], reply: {} }),
   }),
   route({
     operation: 'list',
     path: 'oidc/role',
-    summary: 'List the roles',
+    summary: 'List identity token roles',
     fields: {},
     handle: async (call) => {
       const keys = await call.state.keys({ prefix: oidcRolePrefix, limit: oidcNamesMax });

@@ -9,7 +9,7 @@ import { type IdentityFact, type OidcKey, oidcKeyCodec, type OidcKeyVersion } fr
 const worker = new URL('./make-key.ts', import.meta.url);
 const daySeconds = 86_400;
 
-/** The key that is there before anybody makes one. It has no versions until a role is written that needs it. */
+/** Name of the built-in signing key. Its versions are generated when a role first uses it. */
 export const defaultKey = 'default';
 const usual: OidcKey = {
   name: defaultKey,
@@ -20,7 +20,7 @@ const usual: OidcKey = {
   nextRotationMs: 0,
   versions: [],
 };
-/** A key that is made without saying more. */
+/** Default settings of a newly created key. */
 export const newKey: OidcKey = { ...usual, allowedClientIds: [] };
 
 const decode = memoise((bytes) => oidcKeyCodec.decode(bytes));
@@ -33,7 +33,7 @@ export function findKey(
   return { key: value === undefined ? (name === defaultKey ? usual : undefined) : decode(value), unchanged };
 }
 
-/** The key with one that signs and one that will. */
+/** Generates any missing versions, so that the key has a current and a next version. */
 export async function withVersions(call: Call, key: OidcKey): Promise<OidcKey> {
   const versions = [...key.versions];
   while (versions.filter(isLive).length < 2) versions.push(await drawVersion(call, key.algorithm));
@@ -53,12 +53,15 @@ async function drawVersion(call: Call, algorithm: string): Promise<OidcKeyVersio
   return { ...made, id: generateUuid(call.random), expiresMs: 0 };
 }
 
-/** Signs, or will. */
+/** Reports whether this is the current or next version of its key. */
 export function isLive({ expiresMs }: OidcKeyVersion): boolean {
   return expiresMs === 0;
 }
 
-/** The next version signs from now on; those before are only verified by, for so long. */
+/**
+ * Retires the current version and promotes the next one; with `all`, replaces both. Retired versions still verify for
+ * `verificationSeconds`.
+ */
 export async function rotated(
   call: Call,
   key: OidcKey,
@@ -79,7 +82,7 @@ export async function rotated(
   return await withVersions(call, { ...key, versions, nextRotationMs: 0 });
 }
 
-/** When the time has come that `rotation_period` names. */
+/** Rotates a key whose `rotation_period` has elapsed. */
 export async function rotateDue(call: Call, stateKey: string): Promise<Decision<IdentityFact>> {
   const { key, unchanged } = findKey(call, stateKey.slice(oidcKeyPrefix.length));
   if (key === undefined || key.nextRotationMs > call.now) return { reply: {} };
@@ -87,7 +90,7 @@ export async function rotateDue(call: Call, stateKey: string): Promise<Decision<
   return { facts: [{ type: 'oidcKeyStored', ...next }], expects: [unchanged], reply: {} };
 }
 
-/** All versions that something may be verified by now. */
+/** Returns all key versions that are currently valid for verification. */
 export async function publishedVersions(
   call: Call,
 ): Promise<readonly (OidcKeyVersion & { readonly algorithm: string })[]> {

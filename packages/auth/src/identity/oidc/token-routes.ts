@@ -22,12 +22,12 @@ function configuredIssuer(call: Pick<Call, 'state'>): string {
   return value === undefined ? '' : oidcConfigCodec.decode(value).issuer;
 }
 
-/** `iss` of all tokens, below which the public documents are. */
+/** Returns the `iss` claim, which is also the base URL of the discovery documents. */
 function issuerOf(call: Call): string {
   return `${configuredIssuer(call) || call.cluster.address()}/v1/${call.mount.path}oidc`;
 }
 
-/** A token that tells others who the caller is, for as long as the role says. */
+/** Signs an identity token for the caller's entity, with the role's claims and TTL. */
 async function signToken(call: Call, given: { readonly name: string }): Promise<Decision<IdentityFact>> {
   const { role, unchanged } = findRole(call, given.name);
   if (role === undefined) throw new LockstepError('invalid-input', `role "${given.name}" not found`);
@@ -62,7 +62,7 @@ async function signToken(call: Call, given: { readonly name: string }): Promise<
   };
 }
 
-/** Whether a token is ours, still good, and of somebody who may still do something. */
+/** Reports whether a token was signed by this mount, has not expired and belongs to an enabled entity. */
 async function introspect(
   call: Call,
   given: { readonly token: string; readonly client_id: string },
@@ -91,7 +91,7 @@ async function introspect(
   }
 }
 
-/** JSON as the standards have it, without Vault's envelope. */
+/** Builds a plain JSON reply without Vault's response envelope. */
 function plain(body: JsonObject, headers: { readonly [name: string]: string } = {}): Reply {
   return {
     raw: { contentType: 'application/json', body: Buffer.from(JSON.stringify(body)) },
@@ -105,24 +105,24 @@ export const tokenRoutes: readonly Route<IdentityFact>[] = [
   route({
     operation: 'read',
     path: 'oidc/token/:name',
-    summary: 'Get a signed token that tells others who you are',
+    summary: 'Generate an identity token for the caller',
     fields: { name: roleNameField },
     handle: signToken,
   }),
   route({
     operation: 'write',
     path: 'oidc/introspect',
-    summary: 'Ask whether a signed token is good',
+    summary: 'Check whether an identity token is active',
     fields: {
-      token: textField({ description: 'The token', default: '', max: signedTokenLengthMax }),
-      client_id: textField({ description: 'For whom it must be', default: '', max: nameLengthMax }),
+      token: textField({ description: 'Identity token to check', default: '', max: signedTokenLengthMax }),
+      client_id: textField({ description: 'Required audience', default: '', max: nameLengthMax }),
     },
     handle: introspect,
   }),
   route({
     operation: 'read',
     path: 'oidc/.well-known/openid-configuration',
-    summary: 'Where to find what signed tokens are verified by',
+    summary: 'Read the OIDC discovery document',
     fields: {},
     isPublic: true,
     handle: (call) => {
@@ -140,7 +140,7 @@ export const tokenRoutes: readonly Route<IdentityFact>[] = [
   route({
     operation: 'read',
     path: 'oidc/.well-known/keys',
-    summary: 'The public keys of signed tokens',
+    summary: 'Read the public keys that verify identity tokens',
     fields: {},
     isPublic: true,
     handle: async (call) => {
@@ -157,22 +157,22 @@ export const tokenRoutes: readonly Route<IdentityFact>[] = [
   route({
     operation: 'read',
     path: 'oidc/config',
-    summary: 'Show who issues signed tokens',
+    summary: 'Read the identity token issuer',
     fields: {},
     handle: (call) => ({ reply: { data: { issuer: configuredIssuer(call) } } }),
   }),
   route({
     operation: 'write',
     path: 'oidc/config',
-    summary: 'Say under which address others know the issuer of signed tokens',
-    fields: { issuer: textField({ description: 'As https://lockstep.example.com', default: '', max: nameLengthMax }) },
+    summary: 'Set the identity token issuer',
+    fields: { issuer: textField({ description: 'Issuer base URL, such as https://lockstep.example.com', default: '', max: nameLengthMax }) },
     handle: (_call, { issuer }) => {
       if (issuer !== '' && URL.parse(issuer)?.origin !== issuer.replace(/\/$/, ''))
         throw new LockstepError(
           'invalid-input',
           'invalid issuer, which must include only a scheme, host, and optional port (e.g. https://example.com:8200)',
         );
-      const warnings = ['Tokens that were signed before name the former issuer, and are verified no more.'];
+      const warnings = ['Tokens signed with the previous issuer will no longer verify.'];
       return {
         facts: [{ type: 'oidcConfigStored', issuer: issuer.replace(/\/$/, '') }],
         reply: issuer === '' ? {} : { warnings },

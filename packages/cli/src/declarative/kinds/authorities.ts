@@ -4,7 +4,7 @@ import { Failure } from '../../failure.ts';
 import { spelled } from '../../output.ts';
 import { found, type Kind } from './kind.ts';
 
-/** A mount's first certificate: a root, or one under another mount's. It is made once, and never changed. */
+/** Creates a PKI mount's initial CA, as a root or signed by another mount. An existing CA is never modified. */
 export const authorities: Kind = {
   read: async (api, { path }) => {
     const issuers = await found(api, `${path}/config/issuers`);
@@ -12,7 +12,7 @@ export const authorities: Kind = {
   },
   compared: () => ({}),
   make: async (api, { path, data: { issuer, ...data } }, now) => {
-    // Another apply has made it since the plan.
+    // A concurrent `apply` created the CA after the plan was computed.
     if (now !== undefined) return;
     if (issuer === undefined) return void (await api.call('write', `${path}/root/generate/internal`, data));
     const asked = await api.call('write', `${path}/intermediate/generate/internal`, data);
@@ -25,7 +25,7 @@ export const authorities: Kind = {
   },
 };
 
-/** The mount has an issuer by it, and gives out certificates under it from now on. */
+/** Imports the signed certificate and makes it the mount's default issuer. */
 async function takeSigned(api: Api, path: string, certificate: string): Promise<void> {
   const { data } = await api.call('write', `${path}/intermediate/set-signed`, { certificate });
   const [own] = Array.isArray(data?.['imported_issuers']) ? data['imported_issuers'] : [];
@@ -34,6 +34,6 @@ async function takeSigned(api: Api, path: string, certificate: string): Promise<
 
 function text(data: JsonObject | undefined, field: string): string {
   const value = data?.[field];
-  if (typeof value !== 'string') throw new Failure(2, `the answer has no ${field}`);
+  if (typeof value !== 'string') throw new Failure(2, `the response has no ${field}`);
   return value;
 }

@@ -5,8 +5,8 @@ import { spelled } from '../../output.ts';
 import { found, type Kind } from './kind.ts';
 
 /**
- * Entities and groups. `aliases` are names at login methods (`{ auth/oidc: ops-team }`), `members` names of entities:
- * the API knows both by ids, which nobody wants to write into a file.
+ * Manages entities and groups. The file uses names for `aliases` (keyed by auth mount) and `members`; this handler
+ * translates them to the ids that the API requires.
  */
 export const identity: Kind = {
   read: async (api, { path, data }) => {
@@ -33,7 +33,7 @@ export const identity: Kind = {
   },
 };
 
-/** An entity has several; a group has one or none. */
+/** Returns alias names by mount path. An entity can have several aliases, a group at most one. */
 function aliasesOf({ aliases, alias }: JsonObject): JsonObject {
   const all = Array.isArray(aliases) ? aliases : [alias];
   const named = all.flatMap((one) =>

@@ -3,22 +3,22 @@ import type { Api } from '../../api.ts';
 import { Failure } from '../../failure.ts';
 import type { Declared } from '../read-file.ts';
 
-/** How one kind of thing is found and made. */
+/** Reads and writes one kind of resource in a cluster file. */
 export interface Kind {
-  /** What there is, with the fields that the file has for it; undefined where there is nothing. */
+  /** Returns the current state under the cluster file's field names, or undefined if the resource does not exist. */
   readonly read: (api: Api, declared: Declared) => Promise<JsonObject | undefined>;
-  /** The declared fields that are compared with it. */
+  /** Selects the declared fields to compare with the current state. Defaults to all fields. */
   readonly compared?: (declared: Declared, now: JsonObject) => JsonObject;
   readonly make: (api: Api, declared: Declared, now: JsonObject | undefined) => Promise<void>;
 }
 
-/** The answer's data, or undefined where there is nothing. */
+/** Returns the data at an API path, or undefined if it does not exist. */
 export async function found(api: Api, path: string): Promise<JsonObject | undefined> {
   try {
     return (await api.call('read', path)).data ?? {};
   } catch (fault) {
     if (!(fault instanceof Failure)) throw fault;
-    // Vault's 400 for a mount or an SSH CA that does not exist.
+    // Vault returns 400 for a missing mount or SSH CA.
     const isAbsent = fault.status === 400 && /^\* (No (secret|auth) engine|no default issuer) /m.test(fault.message);
     if (fault.status === 404 || isAbsent) return undefined;
     throw fault;

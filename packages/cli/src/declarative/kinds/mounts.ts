@@ -5,7 +5,7 @@ import { spelled } from '../../output.ts';
 import type { Declared } from '../read-file.ts';
 import { found, type Kind } from './kind.ts';
 
-/** Engines and login methods. */
+/** Enables and tunes secrets engines and auth methods. */
 export const mounts: Kind = {
   read: async (api, { path }) => await found(api, path),
   compared: ({ data }) => {
@@ -29,7 +29,7 @@ export const mounts: Kind = {
   },
 };
 
-/** Devices that write the audit. */
+/** Enables audit devices. Existing devices cannot be modified. */
 export const auditDevices: Kind = {
   read: async (api, { path }) => {
     const device = (await api.call('read', 'sys/audit')).data?.[`${path.slice('sys/audit/'.length)}/`];
@@ -37,7 +37,7 @@ export const auditDevices: Kind = {
   },
   make: async (api, declared, now) => {
     if (now !== undefined)
-      throw new Failure(2, `${declared.path} is there with other settings, which can't be changed: disable it first`);
+      throw new Failure(2, `${declared.path} already exists with other settings, which can't be changed: disable it first`);
     await api.call('write', declared.path, declared.data);
   },
 };

@@ -8,7 +8,7 @@ import { settled } from '../values.ts';
 import { objectAt } from '../writable-paths.ts';
 import { found, type Kind } from './kind.ts';
 
-/** What is written and read at one path: roles, configurations, quotas, policies. */
+/** Manages resources that are read and written at one path: roles, configurations, quotas and policies. */
 export const objects: Kind = {
   read: async (api, { path, data }) => {
     const now = await found(api, path);
@@ -18,15 +18,15 @@ export const objects: Kind = {
       Object.keys(data).filter((field) => now?.[field] === undefined),
     );
     if (now === undefined) return undefined;
-    // Databases answer below it what was written beside it.
+    // Database connections accept these fields at the top level but return them nested.
     const details = now['connection_details'];
     return isObject(details) ? { ...details, ...now } : withOlderNames(now);
   },
-  // What the cluster never tells, as a password, is written when the thing is made, and can't be compared.
-  // Null is compared: it is how a list or map reads after it was emptied.
+  // Write-only fields, such as passwords, cannot be compared. Null is compared, because an emptied list or map reads as
+  // null.
   compared: ({ data }, now) => Object.fromEntries(Object.entries(data).filter(([field]) => now[field] !== undefined)),
   make: async (api, { path, data }, now) => {
-    // A user's own change, or rotate-root, has replaced the first password of an account.
+    // Do not reset an existing account's password: the user or rotate-root may have changed it.
     const { password: _, ...others } = data;
     const isSameAccount =
       now !== undefined && now['password'] === undefined && (data['username'] ?? now['username']) === now['username'];
@@ -36,7 +36,10 @@ export const objects: Kind = {
   },
 };
 
-/** The server only warns of a field that it doesn't know. A misspelt restriction would be dropped, and no drift would show it. */
+/**
+ * Rejects unknown fields. The server only warns about them, so a misspelled restriction would be dropped without
+ * showing as drift.
+ */
 async function requireKnown(api: Api, path: string, fields: readonly string[]): Promise<void> {
   if (fields.length === 0) return;
   const help = (await found(api, `sys/internal/help/${path}`)) ?? {};
@@ -48,7 +51,7 @@ async function requireKnown(api: Api, path: string, fields: readonly string[]): 
   if (unknown.length > 0) throw localFailure(`there is no field ${unknown.join(', ')}`, 'See lockstep schema.');
 }
 
-/** Values that a KV engine keeps. Fields that are not declared stay. */
+/** Manages KV secrets. Undeclared fields are preserved. */
 export const secrets: Kind = {
   read: async (api, { path }) => {
     const at = await secretPath(api, path);
@@ -63,7 +66,7 @@ export const secrets: Kind = {
   },
 };
 
-/** Where the versions of a secret lie: clients ask the same before every `kv get`. */
+/** Resolves a secret's API path and KV version, with the same mount lookup as `kv get`. */
 async function secretPath(api: Api, path: string): Promise<{ readonly read: string; readonly isVersioned: boolean }> {
   const { data = {} } = await api.call('read', `sys/internal/ui/mounts/${path}`);
   const mount = spelled(data['path'] ?? '');

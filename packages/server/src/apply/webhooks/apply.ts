@@ -7,7 +7,7 @@ import { namesKey, progressKey, readNames, readProgress, webhookKey } from './re
 export function applyWebhook(state: WritableState, fact: WebhookFact, at: AppliedAt): undefined {
   switch (fact.type) {
     case 'webhookWritten': {
-      assert(fact.webhook !== undefined, 'a written webhook has its fields');
+      assert(fact.webhook !== undefined, 'webhookWritten must include the webhook');
       const { name } = fact.webhook;
       const names = readNames(state);
       const isNew = !names.includes(name);
@@ -24,7 +24,7 @@ export function applyWebhook(state: WritableState, fact: WebhookFact, at: Applie
       state.put(namesKey, webhookNamesCodec.encode({ names: readNames(state).filter((name) => name !== fact.name) }));
       return undefined;
     case 'webhookAdvanced':
-      assert(fact.progress !== undefined, 'a webhook that advanced has its progress');
+      assert(fact.progress !== undefined, 'webhookAdvanced must include the progress');
       state.put(progressKey(fact.name), progressCodec.encode(fact.progress));
       return undefined;
     default:

@@ -7,7 +7,7 @@ export interface Webhook {
   readonly url: string;
   /** The HMAC key. */
   readonly key: Secret;
-  /** PEM. Empty for the system's authorities. */
+  /** PEM CA certificates. Empty to use the system trust store. */
   readonly ca: string;
   readonly types: string;
   readonly pathPrefix: string;
@@ -48,7 +48,7 @@ export const webhookDeletedCodec: wire.MessageCodec<WebhookDeleted> = wire.messa
 });
 
 export interface Progress {
-  /** The position up to which all events are done. */
+  /** Log index of the position up to which all events have been processed. */
   readonly index: number;
   readonly count: number;
   /** The time of the restore that the position follows, or 0. Another restore invalidates the position. */

@@ -3,7 +3,7 @@ import { type Progress, progressCodec, type Webhook, webhookCodec, webhookNamesC
 
 type PointState = Pick<ReadableState, 'get'>;
 
-// These keys share a mount with those of kept-events.ts.
+// These keys share a mount with those of event-history.ts.
 export const namesKey = 'webhooks';
 export const webhookKey = (name: string): string => `webhook/${name}`;
 /** Every fact about a webhook writes this key, so its version shows any change. */
@@ -18,7 +18,7 @@ export function readWebhook(state: PointState, name: string): Webhook | undefine
   return stored === undefined ? undefined : webhookCodec.decode(stored);
 }
 
-/** All zeros for a webhook that doesn't exist. */
+/** Reads a webhook's delivery progress. All fields are zero if the webhook does not exist. */
 export function readProgress(state: PointState, name: string): Progress {
   return progressCodec.decode(state.get(progressKey(name)) ?? emptyValue);
 }

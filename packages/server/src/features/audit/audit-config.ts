@@ -19,34 +19,34 @@ import {
 } from '../../config-reader.ts';
 import { prepareDevice, sinkKindNames } from './prepare-device.ts';
 
-/** A device that this node's configuration names. */
+/** An audit device defined in this node's configuration. */
 export interface AuditDeviceConfig {
-  /** As `sys/audit` has them: file, http, socket, syslog. */
+  /** Device type, as in `sys/audit`: file, http, socket or syslog. */
   readonly type: string;
-  /** Of a file. */
+  /** Log file path. File devices only. */
   readonly path?: string;
-  /** As `sys/audit` lists it; `file` unless given. */
+  /** Device name listed by `sys/audit`. Defaults to `file`. */
   readonly name?: string;
   readonly description?: string;
-  /** Vault's options, as they are listed. */
+  /** Vault-compatible device options, as listed by `sys/audit`. */
   readonly options?: { readonly [name: string]: string };
-  /** Those that the configuration took from files, which are listed by the files' names. */
+  /** Option values loaded from `file://` references. `sys/audit` lists the references, not these values. */
   readonly fromFiles?: { readonly [name: string]: string };
-  /** Of a file. Undefined: an outside tool moves it, or nobody does. */
+  /** Rotation rules of a file device. If undefined, the node does not rotate the file. */
   readonly rotation?: RotationRules | undefined;
 }
 
-/** What whoever may write `sys/audit` can have this node write to. */
+/** Restrictions on the audit devices that can be enabled through `sys/audit`. */
 export interface AuditBounds {
-  /** For files, and for nothing else. */
+  /** Dedicated directory for the log files of these devices. */
   readonly directory: string | undefined;
-  /** `host:port`, or the path of a socket. */
+  /** Allowed destinations, each a `host:port` or a socket path. */
   readonly addresses: readonly string[];
   readonly allowsPrefix: boolean;
   readonly rotation: RotationRules | undefined;
 }
 
-const ageRule = 'must be a duration of an hour at least, such as "24h"';
+const ageRule = 'must be a duration of at least one hour, such as "24h"';
 const ageMs = z.union([z.string(), z.number()], ageRule).transform(
   checked((raw) => {
     try {
@@ -91,7 +91,7 @@ const deviceSchema = section({
 /** Schema of `audit` in the configuration file `file`. */
 export function auditDevicesSchema(file: string): z.ZodType<readonly AuditDeviceConfig[]> {
   return list(deviceSchema.transform(checked((device) => readDevice(file, device))))
-    .min(1, 'must name at least one sink: no request is answered without an audit line')
+    .min(1, 'must name at least one sink: every request must be audited')
     .max(devicesMax, `must name at most ${devicesMax}`)
     .transform(
       checked((given) => {
@@ -100,7 +100,7 @@ export function auditDevicesSchema(file: string): z.ZodType<readonly AuditDevice
           ...device,
         }));
         if (!areUnique(devices.map(({ name }) => name))) reject([], 'must have different names');
-        // One would put aside, and compress, what the other still writes.
+        // Otherwise one device could rotate and compress a file that another is still writing.
         if (!areUnique(devices.flatMap(({ path }) => path ?? []))) reject([], 'must name each file once');
         return devices;
       }),
@@ -131,10 +131,10 @@ function readDevice(file: string, given: z.output<typeof deviceSchema>): AuditDe
     ...readOptions(file, given.options),
   };
   if (type === 'file') {
-    const path = given.path ?? (device.options?.['file_path'] || reject(['path'], 'must be a string, not empty'));
+    const path = given.path ?? (device.options?.['file_path'] || reject(['path'], 'must be a non-empty string'));
     if (path === 'stdout' && rotate !== undefined) reject(['rotate'], 'must not be given for stdout');
     device = { ...device, path: path === 'stdout' ? path : resolve(dirname(file), path), rotation: rotate };
-  } else if ((given.path ?? rotate) !== undefined) reject([], 'must have path and rotate only where its type is file');
+  } else if ((given.path ?? rotate) !== undefined) reject([], 'may have path and rotate only if its type is file');
   try {
     prepareDevice(device);
   } catch (error) {
@@ -144,7 +144,9 @@ function readDevice(file: string, given: z.output<typeof deviceSchema>): AuditDe
   return device;
 }
 
-/** Values may name a file that has them (`file://token`), so that no configuration holds a secret. */
+/**
+ * Parses device options. A value may reference a file (`file://token`), which keeps secrets out of the configuration.
+ */
 function readOptions(file: string, raw: object | undefined): Pick<AuditDeviceConfig, 'options' | 'fromFiles'> {
   if (raw === undefined) return {};
   const options: { [key: string]: string } = {};
@@ -155,7 +157,7 @@ function readOptions(file: string, raw: object | undefined): Pick<AuditDeviceCon
       : value;
   for (const [key, value] of Object.entries(raw)) {
     const at = ['options', key];
-    // Headers are an object, or the JSON of one, as Vault takes it.
+    // Headers may be an object or, as in Vault, a JSON-encoded object.
     const members = isObject(value) ? value : undefined;
     const taken =
       members === undefined

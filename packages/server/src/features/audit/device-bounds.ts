@@ -6,8 +6,8 @@ import type { AuditBounds } from './audit-config.ts';
 import type { PreparedDevice } from './prepare-device.ts';
 
 /**
- * Refuses a device of `sys/audit` that this node's configuration does not allow: who holds a token must not have a node write a file
- * anywhere, or send what it knows to anybody.
+ * Throws `invalid-input` if this node's configuration does not allow the device. A token holder must not be able to
+ * make a node write arbitrary files or send audit data to arbitrary hosts.
  */
 export async function requireWithinBounds(device: PreparedDevice, bounds: AuditBounds | undefined): Promise<void> {
   if (bounds === undefined)
@@ -38,7 +38,7 @@ async function requireTarget(target: SinkTarget, { directory, addresses }: Audit
         throw fieldError(
           'file_path',
           directory === undefined
-            ? "can not be given: audit_by_api in this node's configuration names no directory"
+            ? 'is not allowed: audit_by_api in this node\'s configuration names no directory'
             : `must be a file directly in ${directory}, with a name of letters, digits, dots, dashes and underscores`,
         );
       await requireAuditFile(path);
@@ -49,9 +49,9 @@ async function requireTarget(target: SinkTarget, { directory, addresses }: Audit
   }
 }
 
-/** Lines are only put behind lines. What can't be opened is for the device itself to refuse. */
+/** Throws if the file has content other than audit lines. A failure to open it is left for the device to report. */
 async function requireAuditFile(path: string): Promise<void> {
-  // Non-blocking, for a pipe would wait for whoever writes it.
+  // Without O_NONBLOCK, opening a named pipe would block until it has a writer.
   const flags = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
   const file = await open(path, flags).catch(() => undefined);
   if (file === undefined) return;
@@ -65,5 +65,5 @@ async function requireAuditFile(path: string): Promise<void> {
   }
 }
 
-/** A prefix, and the beginning of a line. */
+/** Bytes read to recognize an audit file: enough for a prefix and the start of a line. */
 const firstBytes = 128;

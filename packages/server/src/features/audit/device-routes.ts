@@ -1,4 +1,4 @@
-// START HERE: sys/audit. Vault's paths for the devices of a cluster, and for those of this node's configuration.
+// The Vault-compatible `sys/audit` routes, covering cluster-wide devices and those in this node's configuration.
 import { type Call, defineEngine, type Engine, type Route, routesOf, unchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, mapField, textField } from '@lockstep/contract/fields';
@@ -12,10 +12,10 @@ import { queryRoute } from './query-route.ts';
 import { shownOptions } from './prepare-device.ts';
 
 export interface DeviceRouteParts {
-  /** By this node's configuration. */
+  /** Devices defined in this node's configuration. */
   readonly configured: readonly AuditDeviceConfig[];
   readonly devices: Pick<NodeDevices, 'try'>;
-  /** What stands in the audit for a text: the same on all devices and nodes. */
+  /** Returns the HMAC that replaces a value in the audit log. It is the same on all devices and nodes. */
   readonly fingerprintOf: (text: string) => string;
   readonly newId: () => string;
 }
@@ -26,11 +26,11 @@ const path = textField({ description: 'Name of the device', required: true, max:
 export function deviceRoutes(of: DeviceRouteParts): Engine {
   return defineEngine<AuditFact>({
     kind: 'audit',
-    description: 'where requests are audited',
+    description: 'audit devices',
     facts: auditFacts,
     routes: [listRoute(of), enableRoute(of), disableRoute(of), hashRoute(of), queryRoute(of)],
     apply: () => {
-      throw new Error('invariant broken: facts of the audit are applied by its mount');
+      throw new Error('invariant broken: audit facts must be applied by the audit mount');
     },
   });
 }
@@ -39,7 +39,7 @@ function listRoute({ configured }: DeviceRouteParts): Route<AuditFact> {
   return route({
     operation: 'read',
     path: 'audit',
-    summary: 'Where requests are audited: by this node alone, and by the whole cluster',
+    summary: 'List the audit devices of this node and of the cluster',
     needsSudo: true,
     fields: {},
     handle: ({ state }) => {
@@ -71,14 +71,14 @@ function enableRoute(of: DeviceRouteParts): Route<AuditFact> {
   return route({
     operation: 'write',
     path: 'audit/:path*',
-    summary: 'Have every node write to one more device, within what its configuration allows',
+    summary: 'Enable an audit device on every node whose configuration allows it',
     needsSudo: true,
     fields: {
       path,
       type: textField({ description: 'file, http, socket or syslog', required: true, max: 32 }),
-      description: textField({ description: 'For people to read', default: '', max: descriptionLengthMax }),
-      options: mapField({ description: "The type's own, and those that every type has", default: {} }),
-      local: booleanField({ description: 'Kept as it is given: there is one cluster', default: false }),
+      description: textField({ description: 'Human-readable description of the device', default: '', max: descriptionLengthMax }),
+      options: mapField({ description: 'Common and type-specific device options', default: {} }),
+      local: booleanField({ description: 'Stored for compatibility; has no effect', default: false }),
     },
     handle: async (call, fields) => {
       const { path: name, type: kind, description, options, local: isLocal } = fields;
@@ -105,7 +105,7 @@ function requireFreeName({ state }: Call, { configured }: DeviceRouteParts, name
     throw new LockstepError('invalid-input', 'path already in use');
 }
 
-/** As OpenBao tries a device. */
+/** Returns the JSON fields of the test line that OpenBao writes to a new device. */
 function testMembers(id: string): string {
   const request = { id, operation: 'update', namespace: { id: 'root' }, path: 'sys/audit/test' };
   return `"auth":{"token_type":"default"},"request":${JSON.stringify(request)}`;
@@ -115,7 +115,7 @@ function disableRoute({ configured }: DeviceRouteParts): Route<AuditFact> {
   return route({
     operation: 'delete',
     path: 'audit/:path*',
-    summary: 'Have no node write to a device any more',
+    summary: 'Disable an audit device on all nodes',
     needsSudo: true,
     fields: { path },
     handle: ({ state }, { path: name }) => {
@@ -131,8 +131,8 @@ function hashRoute({ configured, fingerprintOf }: DeviceRouteParts): Route<Audit
   return route({
     operation: 'write',
     path: 'audit-hash/:path*',
-    summary: 'What stands in the audit for a token, an accessor or a value',
-    fields: { path, input: textField({ description: 'What to look for', default: '', max: hashedLengthMax }) },
+    summary: 'Hash a token, accessor or value as it appears in the audit log',
+    fields: { path, input: textField({ description: 'Value to hash', default: '', max: hashedLengthMax }) },
     handle: ({ state }, { path: name, input }) => {
       const names = [...configured.map(nameOf), ...readDevices(state).map((device) => device.name)];
       if (!names.includes(name)) throw new LockstepError('invalid-input', `unknown audit backend "${name}/"`);
@@ -142,7 +142,7 @@ function hashRoute({ configured, fingerprintOf }: DeviceRouteParts): Route<Audit
   });
 }
 
-/** As long as a value in a request can be. */
+/** Maximum length of the input to hash, matching the longest value in a request. */
 const hashedLengthMax = 1024 * 1024;
 
 function nameOf({ name = 'file' }: AuditDeviceConfig): string {

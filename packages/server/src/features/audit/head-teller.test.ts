@@ -6,7 +6,7 @@ import { rootMounts } from '@lockstep/storage/mounts';
 import type { Recorded } from '../../apply/pending-writes.ts';
 import { HeadTeller } from './head-teller.ts';
 
-test('new lines are told once, what was not recorded is told again, and without new lines nothing is', async () => {
+test('publishes each new head once, retries after an unknown outcome, and publishes nothing while idle', async () => {
   const head = { device: 'file', run: 'r', hash: 'h', timeMs: 1 };
   let sequence = 3;
   const outcomes: Recorded['kind'][] = ['unknown', 'applied', 'applied'];

@@ -9,19 +9,19 @@ export interface HeadTellerParts {
   readonly host: Pick<Host, 'record' | 'mounts' | 'factVersion' | 'restoredIndex'>;
   /** This node's id. */
   readonly node: number;
-  /** Whether something can be recorded now: it is unsealed, and there is a leader. */
+  /** Returns whether a transaction can be recorded: the node is unsealed and knows a leader. */
   readonly isReady: () => boolean;
   readonly setTimer: (ms: number, run: () => void) => () => void;
   readonly onFault: (error: unknown) => void;
 }
 
 /**
- * Has the cluster remember the newest line of each of this node's devices, so that whoever cuts lines off its files, or writes them anew,
- * is found out by `lockstep audit verify`. Only while there are new lines: an idle cluster's log stays as it is.
+ * Records the hash chain head of each of this node's audit devices in the Raft log, so that `lockstep audit verify`
+ * detects truncated or rewritten files. Records nothing while there are no new lines.
  */
 export class HeadTeller {
   readonly #parts: HeadTellerParts;
-  /** By run: the last line that was told. */
+  /** Last published sequence number, by run id. */
   #told = new Map<string, number>();
   #stopTimer: () => void = () => undefined;
   #underWay: Promise<void> | undefined;
@@ -32,7 +32,7 @@ export class HeadTeller {
     this.#wait();
   }
 
-  /** Tells the last ones, where that is still possible. */
+  /** Stops the timer and publishes the final heads, if possible. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#stopTimer();
@@ -51,7 +51,7 @@ export class HeadTeller {
     try {
       if (this.#parts.isReady()) await this.#tell();
     } catch (error) {
-      // They are told with the next ones.
+      // The next interval retries.
       this.#parts.onFault(error);
     }
   }
@@ -60,7 +60,7 @@ export class HeadTeller {
     const { devices, host, node } = this.#parts;
     const heads = devices.heads().filter(({ run, sequence }) => sequence > (this.#told.get(run) ?? 0));
     if (heads.length === 0) return;
-    // What the cluster remembers must still be there after a power cut.
+    // Sync first, so that a published head never refers to a line lost in a power failure.
     await devices.sync();
     const told = heads.map(({ device, run, sequence, hash, timeMs }): ChainHead => {
       return { device, run, sequence, hash, timeMs };

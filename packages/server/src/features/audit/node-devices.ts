@@ -14,7 +14,10 @@ import { prepareDevice } from './prepare-device.ts';
 
 export interface NodeDevicesOptions {
   readonly bounds: AuditBounds | undefined;
-  /** Those that were enabled over the API; the same array as long as nothing changed. Undefined while the state can't be read. */
+  /**
+   * Returns the devices enabled through the API, or undefined while the state is unreadable. Returns the same array
+   * until they change.
+   */
   readonly enabled: () => readonly DeviceRecord[] | undefined;
   readonly log: Log;
   readonly wallMs: () => number;
@@ -22,11 +25,11 @@ export interface NodeDevicesOptions {
 
 interface Enabled {
   readonly record: DeviceRecord;
-  /** Undefined where this node could not open it. */
+  /** Undefined if this node could not open the device. */
   readonly device: AuditDevice | undefined;
 }
 
-/** Opens those of the configuration; refuses where one can't be. */
+/** Opens the audit devices in the node's configuration. Rejects if any of them cannot be opened. */
 export async function openNodeDevices(
   configured: readonly AuditDeviceConfig[],
   options: NodeDevicesOptions,
@@ -36,13 +39,13 @@ export async function openNodeDevices(
   return new NodeDevices(devices, opener, options);
 }
 
-/** The devices of one node: those of its configuration, and those that were enabled over the API on any node. */
+/** A node's audit devices: those in its configuration and those enabled cluster-wide through the API. */
 export class NodeDevices {
   readonly #own: readonly AuditDevice[];
   readonly #all: Devices;
   readonly #opener: DeviceOpener;
   readonly #options: NodeDevicesOptions;
-  /** Opened and tried by who is about to enable them. */
+  /** Devices that were opened and tested for an enable request that is not applied yet. */
   readonly #tried = new Map<string, { readonly record: DeviceRecord; readonly device: AuditDevice }>();
   #enabled: readonly Enabled[] = [];
   #followed: readonly DeviceRecord[] = [];
@@ -64,7 +67,7 @@ export class NodeDevices {
     return this.#all.waitingCount;
   }
 
-  /** Whether this node writes to a device that was enabled. */
+  /** Returns whether this node has the named device open. */
   isOpen(name: string): boolean {
     return this.#all.all.some((device) => device.name === name);
   }
@@ -73,14 +76,19 @@ export class NodeDevices {
     return this.#all.heads();
   }
 
-  /** As `Devices.record`. What was enabled or disabled before the call holds for its line. */
+  /**
+   * Writes an audit line to the devices, after opening or closing those that were enabled or disabled before the call.
+   */
   async record(type: LineType, membersIn: (form: LineForm) => string): Promise<void> {
     if (this.#options.enabled() !== this.#followed) await this.#follow();
     else if (performance.now() >= this.#retryMs) void this.#follow();
     await this.#all.record(type, membersIn);
   }
 
-  /** Opens a device that somebody wants to enable, and writes a line to it. Refuses what this node may not open, or can't. */
+  /**
+   * Opens a device that is about to be enabled and writes a test line. Throws if the device is not allowed or not
+   * writable.
+   */
   async try(record: DeviceRecord, testMembers: string): Promise<void> {
     const { bounds } = this.#options;
     const config = configOf(record, bounds);
@@ -98,7 +106,7 @@ export class NodeDevices {
     this.#tried.set(record.name, { record, device });
   }
 
-  /** Makes what the devices hold outlive a power cut. */
+  /** Flushes all devices to durable storage. */
   async sync(): Promise<void> {
     await Promise.all(this.#all.all.map(({ trail }) => trail.sync()));
   }
@@ -113,7 +121,7 @@ export class NodeDevices {
     await this.#all.close();
   }
 
-  /** One at a time; whoever comes meanwhile waits for it. */
+  /** Reconciles the open devices with the replicated state. Concurrent callers share one run. */
   async #follow(): Promise<void> {
     this.#following ??= this.#adopt().finally(() => {
       this.#following = undefined;
@@ -123,7 +131,7 @@ export class NodeDevices {
 
   async #adopt(): Promise<void> {
     const records = this.#options.enabled();
-    // A sealed node goes on with those that it had.
+    // A sealed node cannot read the state, so it keeps its current devices.
     if (records === undefined) return;
     const before = this.#enabled;
     this.#retryMs = Number.POSITIVE_INFINITY;
@@ -151,7 +159,7 @@ export class NodeDevices {
     try {
       return await inTime(opening, deviceOpenMs);
     } catch (error) {
-      // A disk that hangs may let it be opened after all.
+      // On a stalled disk the open may still succeed after the timeout. Close the device in that case.
       void opening.then((late) => late.trail.close()).catch(() => undefined);
       this.#retryMs = performance.now() + deviceRetryMs;
       this.#options.log.error('audit-device-not-opened', { device: record.name, ...faultFields(error) });
@@ -173,7 +181,7 @@ export class NodeDevices {
   }
 }
 
-/** Makes devices of what configurations and records say. */
+/** Opens audit devices from their configuration. */
 class DeviceOpener {
   readonly #options: Pick<NodeDevicesOptions, 'log' | 'wallMs'>;
   readonly #failures: SinkFailureLog;
@@ -200,7 +208,7 @@ class DeviceOpener {
   }
 }
 
-/** A device that was enabled over the API, as this node opens it. */
+/** Converts the record of a device enabled through the API to a device configuration for this node. */
 export function configOf({ name, kind, options }: DeviceRecord, bounds: AuditBounds | undefined): AuditDeviceConfig {
   return {
     type: kind,
@@ -217,7 +225,7 @@ function sameDevice(a: DeviceRecord, b: DeviceRecord): boolean {
 async function inTime<T>(work: Promise<T>, ms: number): Promise<T> {
   let timer: ReturnType<typeof setTimeout> | undefined;
   const late = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => reject(new LockstepError('unavailable', `not open within ${ms} ms`)), ms);
+    timer = setTimeout(() => reject(new LockstepError('unavailable', `the device did not open within ${ms} ms`)), ms);
   });
   try {
     return await Promise.race([work, late]);

@@ -8,7 +8,7 @@ const kinds: ReadonlyMap<string, SinkKind> = new Map(Object.values(sinks).map((s
 
 export const sinkKindNames: readonly string[] = [...kinds.keys()].sort();
 
-/** A device whose options were checked, and which can be opened. */
+/** An audit device with validated options, ready to be opened. */
 export interface PreparedDevice {
   readonly sink: PreparedSink;
   readonly form: LineForm;
@@ -16,17 +16,17 @@ export interface PreparedDevice {
   readonly skipsTest: boolean;
 }
 
-/** Refuses with `invalid-input`, naming the option and the rule. */
+/** Validates a device's options. Throws `invalid-input` naming the option and the violated rule. */
 export function prepareDevice(device: AuditDeviceConfig): PreparedDevice {
   const kind = kinds.get(device.type);
-  // OpenBao's words.
+  // The message matches OpenBao's.
   if (kind === undefined) throw new LockstepError('invalid-input', `unknown backend type: "${device.type}"`);
   const file = device.path === undefined ? {} : { file_path: device.path };
   const { own, ...common } = readDeviceOptions({ ...device.options, ...device.fromFiles, ...file });
   return { ...common, sink: kind.prepare(own) };
 }
 
-/** As `sys/audit` lists them. */
+/** Returns a device's options as `sys/audit` lists them. */
 export function shownOptions({ options = {}, path }: AuditDeviceConfig): { readonly [name: string]: string } {
   return path === undefined ? options : { ...options, file_path: path };
 }

@@ -16,27 +16,27 @@ import { SearchTurns } from './search-turns.ts';
 const route = routesOf<AuditFact>();
 
 const fields = {
-  path: textField({ description: 'As in a policy: + stands for one segment, * at the end for anything' }),
+  path: textField({ description: 'Path pattern, as in a policy: + matches one segment, a trailing * matches anything' }),
   operation: textField({
-    description: 'What was asked for',
+    description: 'Operation of the request',
     oneOf: ['create', 'read', 'update', 'write', 'patch', 'delete', 'list', 'scan'],
   }),
   accessor: textField({ description: "A token's accessor, or its fingerprint" }),
   entity_id: textField({ description: 'The entity that the token belongs to' }),
-  display_name: textField({ description: 'The name that the token shows' }),
-  since: textField({ description: 'A date, a time with its zone, or how long ago: 24h', max: 64 }),
-  until: textField({ description: 'The same; that moment is not in it', max: 64 }),
+  display_name: textField({ description: 'Display name of the token' }),
+  since: textField({ description: 'Start time: a date, a timestamp with time zone, or an age such as 24h', max: 64 }),
+  until: textField({ description: 'End time (exclusive), in the same formats as since', max: 64 }),
   limit: integerField({
-    description: 'Requests on a page',
+    description: 'Maximum number of requests per page',
     default: auditPageDefault,
     min: 1,
     max: auditPageMax,
   }),
-  after: textField({ description: 'What the page before named as next', max: 128 }),
-  device: textField({ description: 'An audit file of this node; its first unless given', max: 128 }),
+  after: textField({ description: 'Value of next from the previous page', max: 128 }),
+  device: textField({ description: 'File audit device to search; defaults to this node\'s first', max: 128 }),
 } as const;
 
-/** Who did what, and when, by one file of the node that is asked. */
+/** Creates the `sys/audit-query` route, which searches one file audit device of the node that receives the request. */
 export function queryRoute(of: {
   readonly configured: readonly AuditDeviceConfig[];
   readonly fingerprintOf: (text: string) => string;
@@ -45,7 +45,7 @@ export function queryRoute(of: {
   return route({
     operation: 'read',
     path: 'audit-query',
-    summary: 'Who asked this node for what, and when; newest first',
+    summary: 'Search this node\'s audit log, newest first',
     needsSudo: true,
     fields,
     handle: async (call, asked) => {
@@ -55,7 +55,7 @@ export function queryRoute(of: {
       const module = new URL('./search-audit.ts', import.meta.url);
       const answer = await turns.take(() => {
         if (call.signal.aborted)
-          throw new LockstepError('deadline-exceeded', 'other searches of the audit took too long: try again');
+          throw new LockstepError('deadline-exceeded', 'timed out waiting for other audit searches: try again');
         return call.offload<SearchAnswer>({ module, exportName: 'searchAudit', argument: search });
       });
       if (answer.kind === 'refused') throw new LockstepError(answer.code, answer.message);
@@ -81,7 +81,7 @@ function fileOf(
     if (sink.target.kind === 'file') return { name, path: sink.target.path, form };
   }
   if (wanted !== undefined) throw fieldError('device', 'must be an audit device that is a file');
-  throw new LockstepError('failed-precondition', 'this node writes its audit to no file that could be searched');
+  throw new LockstepError('failed-precondition', 'this node has no file audit device to search');
 }
 
 function queryOf(
@@ -93,7 +93,7 @@ function queryOf(
   const accessor = given(asked.accessor);
   return {
     path: given(asked.path)?.replace(/^\/+/, ''),
-    // Vault's audit knows no other name for it.
+    // Vault's audit format calls a write `update`.
     operation: operation === 'write' ? 'update' : operation,
     accessor: accessor === undefined || accessor.startsWith('hmac-sha256:') ? accessor : accessorAs(accessor),
     entity: given(asked.entity_id),
@@ -106,7 +106,7 @@ function queryOf(
   };
 }
 
-/** A console sends empty what nobody filled in. */
+/** Treats an empty string as unset, because the console sends blank inputs that way. */
 function given(text: string | undefined): string | undefined {
   return text === '' ? undefined : text;
 }

@@ -7,12 +7,14 @@ export interface AuditSearch {
   readonly query: Omit<PageQuery, 'signal'>;
 }
 
-/** Refusals as data: what a worker thread throws arrives as mere text. */
+/**
+ * Result of an audit search. Errors are returned as data, because only the message of a thrown error crosses threads.
+ */
 export type SearchAnswer =
   | { readonly kind: 'page'; readonly page: ActionsPage }
   | { readonly kind: 'refused'; readonly code: ErrorCode; readonly message: string };
 
-/** Runs in a worker thread, since it reads many lines. */
+/** Returns one page of matching requests. Runs in a worker thread because it reads many lines. */
 export async function searchAudit({ path, query }: AuditSearch): Promise<SearchAnswer> {
   const signal = AbortSignal.timeout(auditSearchMs);
   try {
@@ -20,7 +22,7 @@ export async function searchAudit({ path, query }: AuditSearch): Promise<SearchA
   } catch (error) {
     if (error instanceof LockstepError) return { kind: 'refused', code: error.code, message: error.message };
     if (!signal.aborted) throw error;
-    const message = 'the audit files took too long to search: ask for less, or run lockstep audit query on them';
+    const message = 'the audit search timed out: narrow the query, or run lockstep audit query on the files';
     return { kind: 'refused', code: 'deadline-exceeded', message };
   }
 }

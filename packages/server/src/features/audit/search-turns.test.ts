@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { auditSearchesMax } from '../../limits.ts';
 import { SearchTurns } from './search-turns.ts';
 
-test('searches go one after the other, also past one that fails, and one too many is refused', async () => {
+test('runs searches in order, continues after a failure, and rejects when the queue is full', async () => {
   const turns = new SearchTurns();
   const log: string[] = [];
   const search = async (name: number): Promise<number> => {

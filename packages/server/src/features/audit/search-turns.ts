@@ -1,17 +1,17 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { auditSearchesMax } from '../../limits.ts';
 
-/** One search at a time: passwords are checked by the same few threads. */
+/** Runs one audit search at a time, because password hashing shares the same few worker threads. */
 export class SearchTurns {
   #last: Promise<unknown> = Promise.resolve();
   #waiting = 0;
 
-  /** Refuses with `rate-limited` where too many wait. */
+  /** Runs `work` after all earlier searches. Throws `rate-limited` if the queue is full. */
   async take<T>(work: () => Promise<T>): Promise<T> {
     if (this.#waiting >= auditSearchesMax)
       throw new LockstepError(
         'rate-limited',
-        `${auditSearchesMax} searches of the audit are under way: try again shortly`,
+        `${auditSearchesMax} audit searches are in progress: try again shortly`,
       );
     this.#waiting++;
     const mine = this.#last.then(work);

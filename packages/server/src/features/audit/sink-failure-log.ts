@@ -1,7 +1,7 @@
 import { sinkFailureLogMs } from '../../limits.ts';
 import { faultFields, type Log } from '../../telemetry/log.ts';
 
-/** Tells the log of audit devices that take no lines: of each at once, and then, while it lasts, how many it was. */
+/** Logs audit device failures: the first one immediately, and later ones as a periodic count. */
 export class SinkFailureLog {
   readonly #log: Log;
   readonly #nowMs: () => number;

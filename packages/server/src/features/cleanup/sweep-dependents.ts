@@ -20,7 +20,7 @@ export interface Swept {
   readonly keys: number;
 }
 
-/** What depends on tokens that have ended: their children end as well, what they leased is taken back, and what they kept goes. */
+/** Builds the facts that revoke the children and leases of expired or revoked tokens, and delete their cubbyholes. */
 export async function dependentsOfEnded(host: Host): Promise<Swept> {
   const state = host.state(host.mounts.token);
   const ended = await state.keys({ prefix: endedPrefix, limit: endedTokensMax });
@@ -55,12 +55,17 @@ export async function dependentsOfEnded(host: Host): Promise<Swept> {
   };
 }
 
-/** The next of what closing mounts gave out ends; those of which nothing is left go. `walked` is where the walk over the leases of each is. */
+/**
+ * Builds the facts that revoke the next batch of tokens and leases of mounts being disabled, and remove mounts that
+ * have none left.
+ *
+ * @param cursors - Lease scan position by mount id. Updated in place.
+ */
 export async function closingMounts(host: Host, walked: Map<string, string>): Promise<Swept> {
   const closing = readMountTable(host.state(host.mounts.system)).all.filter((mount) => mount.isClosing);
   const facts: FactRecord[] = [];
   let keys = 0;
-  // One whose leases can't be taken back holds up none of the others.
+  // A mount whose leases cannot be revoked must not block the others.
   for (const mount of closing) {
     const step = await closingMount(host, mount, walked.get(mount.id) ?? '');
     facts.push(...step.facts);
@@ -72,7 +77,7 @@ export async function closingMounts(host: Host, walked: Map<string, string>): Pr
   return { facts, keys };
 }
 
-/** `after`, from where the walk over the mount's leases goes on, is the `next` of the step before. */
+/** Builds the next cleanup batch for a mount that is being disabled. Pass the previous batch's `next` as `after`. */
 export async function closingMount(
   host: Host,
   closing: Pick<MountRecord, 'id' | 'path'>,
@@ -85,7 +90,7 @@ export async function closingMount(
   const { factVersion } = host;
   if (logins.length === 0 && count === 0) {
     const mount = mountOf(host.state(host.mounts.system), closing.id);
-    // Another node was faster.
+    // Another node has already removed the mount.
     if (mount === undefined) return { facts: [], keys: 0, next: '' };
     const fact: SystemFact = { type: changesOthers(mount) ? 'mountDetached' : 'mountDisabled', id: closing.id };
     return { facts: [{ mount: host.mounts.system, factVersion, fact: systemFacts.encode(fact) }], keys: 1, next: '' };
@@ -112,7 +117,7 @@ function changesOthers(mount: FoundMount): boolean {
   );
 }
 
-/** Mounts that were unmounted long enough ago: nothing can come of them any more. */
+/** Builds the facts that remove unmounted mounts whose grace period has passed and that have no leases. */
 export async function leftMounts(host: Host, now: number): Promise<Swept> {
   const system = host.state(host.mounts.system);
   const keys = await system.keys({ prefix: leftPrefix, limit: sweepKeysMax });

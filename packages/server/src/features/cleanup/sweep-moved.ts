@@ -12,8 +12,10 @@ import { ending, type Swept } from './sweep-dependents.ts';
 type Step = Swept & { readonly next: string };
 
 /**
- * The next of what a moved mount gave out under its former path ends: logins first, then leases. After the last, its move is done. `after` is
- * where the walk is: a key of either index.
+ * Builds the next batch of revocations for tokens, then leases, issued under a moved mount's old path. The last batch
+ * completes the move.
+ *
+ * @param after - Scan position: a key of the login index or of the lease index.
  */
 export async function movedMount(host: Host, after: string): Promise<Step> {
   const moved = readMountTable(host.state(host.mounts.system)).all.find((mount) => mount.isMoving);

@@ -11,23 +11,23 @@ import { closingMounts, dependentsOfEnded, leftMounts } from './sweep-dependents
 import { versionLed } from '../../apply/version-led.ts';
 import { encodeTransaction, type FactRecord, type HostExpect } from '../../apply/transaction.ts';
 
-/** What there is to forget, as far as one transaction takes it. */
+/** Deletions that fit in one transaction. */
 interface Sweeping {
   readonly facts: readonly FactRecord[];
   readonly expects: readonly HostExpect[];
   readonly keys: number;
 }
 
-/** How far a sweeper has come. Kept by it alone: another leader begins anew, and so does this one on a state that was restored. */
+/** The sweeper's scan positions. They are held in memory, so a leader change or a restore restarts the scans. */
 export interface SweepCursor {
   restoredIndex: number;
-  /** Of the tokens by expiry: before it nothing is left, and reading over what was is slow. */
+  /** Position in the token expiry index. Avoids a slow scan over keys that are already deleted. */
   expired: string;
-  /** In its walk over all tokens. */
+  /** Position in the scan of all tokens. */
   walked: string;
-  /** In its walks over the leases of mounts that close, by their ids. */
+  /** Lease scan position of each mount being disabled, by mount id. */
   closing: Map<string, string>;
-  /** In its walk over what a moved mount gave out before. */
+  /** Position in the scan of a moved mount's old tokens and leases. */
   moved: string;
 }
 
@@ -36,9 +36,12 @@ export function newSweepCursor(): SweepCursor {
 }
 
 /**
- * Forgets what is over: remembered outcomes, expired tokens, `sweepKeysMax` of each at most; of the next `sweepWalkMax` tokens those
- * that are dead otherwise; what depended on tokens that ended, and on mounts that close; some of the contents of a disabled mount. Tells which version leads, the first time. Answers how much that was. Changes nothing that a request
- * could see. Throws as a request would that finds no leader.
+ * Runs one round of garbage collection. Deletes bounded batches of expired idempotency records, expired or invalid
+ * tokens, dependents of ended tokens and closing mounts, and keys of a disabled mount. Also records the build's version
+ * the first time it leads.
+ *
+ * @returns The number of keys swept, and whether more remain.
+ * @throws {LockstepError} If no leader is available.
  */
 export async function sweep(
   host: Host,
@@ -70,7 +73,7 @@ export async function sweep(
       passed: () => undefined,
     },
   ];
-  // What is not swept in this walk is found in the next.
+  // Tokens missed in this scan are found by the next one.
   cursor.walked = dead.next;
   let keys = 0;
   for (const { facts, expects, keys: swept, passed } of found) {
@@ -80,7 +83,7 @@ export async function sweep(
     }
     const transaction = encodeTransaction({ facts, expects, idempotency: undefined, restoredIndex });
     const recorded = await host.record(transaction, deadline, { allowedWhenDiskFull: true });
-    // A conflict, or a leader that was lost: it is found again in the next round.
+    // After a conflict or a lost leader, the next round retries the batch.
     if (recorded.kind !== 'applied') continue;
     keys += swept;
     passed();
@@ -106,7 +109,7 @@ function tokens(host: Host, { facts, expects }: EndedTokens): Sweeping {
   };
 }
 
-/** One disabled mount at a time. */
+/** Builds the facts that delete the next batch of keys of the first disabled mount. */
 async function disabledMount(host: Host): Promise<Sweeping> {
   const [first] = await host.state(host.mounts.system).keys({ prefix: disabledPrefix, limit: disabledMountsMax });
   if (first === undefined) return { facts: [], expects: [], keys: 0 };

@@ -1,7 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { sweepDeadlineMs, sweepEveryMs } from '../../limits.ts';
 
-/** Sweeps on the leader, for as long as the node runs: again at once while there is more, otherwise every `sweepEveryMs`. */
+/** Deletes expired records on the leader every `sweepIntervalMs`, or continuously while there is a backlog. */
 export class Sweeper {
   readonly #isDue: () => boolean;
   readonly #sweep: (deadline: number) => Promise<{ readonly keys: number; readonly isMore: boolean }>;
@@ -12,7 +12,7 @@ export class Sweeper {
   #keysSwept = 0;
 
   constructor(of: {
-    /** Whether this node should sweep now: it leads, and is unsealed. */
+    /** Returns true if this node is the leader and is unsealed. */
     readonly isDue: () => boolean;
     readonly sweep: (deadline: number) => Promise<{ readonly keys: number; readonly isMore: boolean }>;
     readonly onFault: (error: unknown) => void;
@@ -23,12 +23,12 @@ export class Sweeper {
     this.#wait(sweepEveryMs);
   }
 
-  /** Since this process started. */
+  /** Number of keys swept since process start. */
   get keysSwept(): number {
     return this.#keysSwept;
   }
 
-  /** Resolves once nothing is under way any more. */
+  /** Stops the timer and waits for the current round to finish. */
   async close(): Promise<void> {
     this.#isClosed = true;
     clearTimeout(this.#timer);
@@ -51,7 +51,7 @@ export class Sweeper {
         isMore = swept.isMore && swept.keys > 0;
       }
     } catch (error) {
-      // No leader, or no quorum: the next round finds the same.
+      // Errors such as a lost leader or quorum are expected. The next round retries.
       if (!(error instanceof LockstepError)) this.#onFault(error);
     }
     this.#wait(isMore ? 0 : sweepEveryMs);

@@ -25,15 +25,18 @@ export interface AdmitParts {
   readonly failedJoins: FailedJoins;
   readonly clusterId: string;
   readonly consensus: Consensus;
-  /** Records facts at once, and resolves when they are applied here; rejects with nothing done where the expected did not hold. */
+  /**
+   * Records facts immediately and resolves once they are applied locally. Rejects without changes if an expectation
+   * fails.
+   */
   readonly record: (facts: readonly SystemFact[], expects: readonly Expect[]) => Promise<void>;
 }
 
 export interface AdmitFields {
   readonly invite: string;
-  /** DER, in base64. */
+  /** Base64-encoded DER certificate signing request. */
   readonly csr: string;
-  /** In base64. */
+  /** Base64-encoded HMAC that proves knowledge of the join token's secret. */
   readonly proof: string;
   readonly node: number;
   readonly incarnation: number;
@@ -45,8 +48,9 @@ export interface AdmitFields {
 }
 
 /**
- * A newcomer asks to be let in, as a learner. It shows no token of this API: that it was invited it proves by the secret of its join token.
- * An invitation is spent before the membership changes, on this node and key alone, which may come again until it is in.
+ * Admits a joining node as a learner. The node authenticates with the secret of its join token, not with an API token.
+ *
+ * The invitation is bound to the node's id and key before the membership changes. Only that node can retry with it.
  */
 export async function admitNewcomer(call: Call, parts: AdmitParts, fields: AdmitFields): Promise<Decision<never>> {
   const claim = claimOf(fields);
@@ -86,7 +90,10 @@ export async function admitNewcomer(call: Call, parts: AdmitParts, fields: Admit
   };
 }
 
-/** As slow, and the same answer, where there is no such invitation: without the secret nobody learns whether there is. */
+/**
+ * Verifies the join proof. An unknown invitation takes the same time and yields the same error as a bad proof, so
+ * clients cannot probe for invitations.
+ */
 function provesInvitation(
   clusterId: string,
   of: { readonly claim: JoinClaim; readonly found: StoredInvite | undefined; readonly proof: Buffer },
@@ -123,14 +130,14 @@ async function addLearner(consensus: Consensus, member: Member): Promise<void> {
   const { membership } = await askMembers(consensus);
   const known = memberOf(membership, member.node);
   if (known !== undefined && membersOf(membership).includes(member.node)) {
-    // It asks again: the answer to its first request was lost.
+    // The node is retrying because the first response was lost.
     if (known.pin === member.pin && known.incarnation === member.incarnation) return;
     throw new LockstepError('failed-precondition', `node ${member.node} is a member already, with another key or disk`);
   }
   await changeMembers(consensus, { steps: [{ kind: 'add-learner', node: member.node }], members: [member] });
 }
 
-/** Whom the newcomer is to hear from, until a snapshot tells it. */
+/** Lists the peers that the joining node uses until it receives the membership in a snapshot. */
 async function contacts(consensus: Consensus, newcomer: number): Promise<JsonObject[]> {
   const { membership } = await askMembers(consensus);
   return (membership.roster?.members ?? [])

@@ -6,7 +6,7 @@ import { pause } from './pause.ts';
 import { pendingChangeAskMs, pendingChangeWaitMs } from './limits.ts';
 import { refusedByLeader } from './member-errors.ts';
 
-/** What the leader knows of all members. Throws `no-leader` when none answers. */
+/** Fetches the leader's view of all members. Throws `no-leader` if no leader responds. */
 export async function askMembers(consensus: Consensus): Promise<MembersView> {
   return await new Promise((resolve, reject) => {
     consensus.members((outcome) => {
@@ -17,8 +17,11 @@ export async function askMembers(consensus: Consensus): Promise<MembersView> {
 }
 
 /**
- * Changes the membership, and resolves with the entry that it is in force by. A change that is made at the same time, as the leader does
- * when it learns of a disk, is waited for. Throws what the leader refuses, with nothing changed, and `outcome-unknown` when its answer is lost.
+ * Changes the membership. Briefly waits for a concurrent change, such as the leader recording a node's disk
+ * incarnation.
+ *
+ * @returns The log index at which the change took effect.
+ * @throws {LockstepError} The leader's rejection, with nothing changed, or `outcome-unknown` if its response is lost.
  */
 export async function changeMembers(consensus: Consensus, request: MembershipRequest): Promise<LogIndex> {
   for (const untilMs = performance.now() + pendingChangeWaitMs; ; await pause(pendingChangeAskMs)) {
@@ -34,7 +37,7 @@ export async function changeMembers(consensus: Consensus, request: MembershipReq
       case 'unknown':
         throw new LockstepError(
           'outcome-unknown',
-          'the leader was lost before it answered: look at the members before trying again',
+          'the leader was lost before it responded: check the member list before retrying',
         );
       default:
         outcome satisfies never;
@@ -42,7 +45,7 @@ export async function changeMembers(consensus: Consensus, request: MembershipReq
   }
 }
 
-/** Hands leadership over, to whom it will, and resolves with who leads then. */
+/** Transfers leadership to `to`, or to a voter of the leader's choice, and returns the new leader's id. */
 export async function handOver(consensus: Consensus, to: NodeId | undefined): Promise<NodeId> {
   return await new Promise((resolve, reject) => {
     consensus.handOver(to, (outcome) => {

@@ -23,21 +23,21 @@ import { authorityYears, backdatingMs, nodeCertificateYears } from './limits.ts'
 
 type Random = Call['random'];
 
-/** P-256: every client verifies it. */
+/** Node and CA keys use P-256, which every TLS client supports. */
 const keySpec = { type: 'ec', bits: 256 } as const;
 const yearMs = 365 * 86_400_000;
 const versionThree = explicit(0, integer(2));
 
-/** A new key. It never leaves the machine that it is made on. */
+/** Generates a P-256 key pair for a node or the cluster CA. */
 export async function newNodeKey(random: Random): Promise<KeyPair> {
   return await generateKey({ random, offload: neverOffloaded }, keySpec);
 }
 
 function neverOffloaded(): never {
-  throw new Error('invariant broken: a curve’s key needs no worker');
+  throw new Error('invariant broken: EC key generation must not use a worker');
 }
 
-/** The cluster's own certificate authority: what newcomers trust, and what the certificates of those that joined are signed by. */
+/** Generates the cluster CA, which joining nodes trust and which signs node certificates. */
 export async function makeAuthority(of: {
   readonly clusterId: string;
   readonly random: Random;
@@ -62,16 +62,16 @@ export async function makeAuthority(of: {
 export interface NodeCertificateAsked {
   readonly publicKey: PublicKey;
   readonly name: string;
-  /** Host names and addresses of its doors. */
+  /** Host names and IP addresses of the node's listeners. */
   readonly hosts: readonly string[];
   readonly nowMs: number;
   readonly random: Random;
 }
 
-/** A node's certificate, in DER. It is good for long: what ends a node's membership is its removal. */
+/** Issues a DER node certificate. It is long-lived, because access ends by removal from the cluster, not by expiry. */
 export function issueNodeCertificate(authority: ClusterCa, asked: NodeCertificateAsked): Buffer {
   const { publicKey, nowMs, random } = asked;
-  const issuer = parseCertificate(authority.certificate, 'the cluster’s authority');
+  const issuer = parseCertificate(authority.certificate, 'the cluster CA');
   return certificateOf({
     issuer: issuer.subject,
     subject: nameOf(asked.name),
@@ -90,7 +90,7 @@ export function issueNodeCertificate(authority: ClusterCa, asked: NodeCertificat
   });
 }
 
-/** A certificate that a node signs for its own key, before it has joined, in DER. */
+/** Creates a self-signed DER certificate for a node that has not joined yet. */
 export function selfSignedCertificate(key: KeyPair, asked: Omit<NodeCertificateAsked, 'publicKey'>): Buffer {
   const subject = nameOf(asked.name);
   return certificateOf({
@@ -107,7 +107,7 @@ export function selfSignedCertificate(key: KeyPair, asked: Omit<NodeCertificateA
   });
 }
 
-/** A request for a certificate (PKCS #10, RFC 2986), in DER, signed by the key that it is for. */
+/** Creates a DER certificate signing request (PKCS #10, RFC 2986) for a node's key. */
 export function nodeRequest(key: { readonly spki: Uint8Array; readonly pkcs8: Uint8Array }, name: string): Buffer {
   const signing = signingKeyOf(key.pkcs8);
   const toBeSigned = sequence(integer(0), nameOf(name), key.spki, explicit(0));

@@ -8,7 +8,7 @@ import { memberOf } from '@lockstep/core/raft/roster';
 import type { AutopilotSettings } from '@lockstep/engine-system/facts.generated';
 import { refusedByLeader } from './member-errors.ts';
 
-/** What the leader's autopilot knows. Throws `no-leader` when none answers. */
+/** Fetches the autopilot state from the leader. Throws `no-leader` if no leader responds. */
 export async function askAutopilot(consensus: Pick<Consensus, 'autopilot'>): Promise<Found> {
   const outcome = await new Promise<AutopilotOutcome>((resolve) => consensus.autopilot(resolve));
   if (outcome.kind === 'autopilot') return outcome;
@@ -25,7 +25,10 @@ interface ToldBy {
   readonly now: TimeMs;
 }
 
-/** `sys/storage/raft/autopilot/state`, as Vault's clients read it; `held_by` and each server's `ailment` are ours. */
+/**
+ * Builds the response of `sys/storage/raft/autopilot/state` in Vault's format. Lockstep adds the reason that autopilot
+ * is paused and the reason that a server is unhealthy.
+ */
 export function autopilotReply({ view, condition }: Found, told: ToldBy): JsonObject {
   const { voters, learners } = view.membership;
   const { isHealthy, failureTolerance } = clusterHealth(
@@ -64,7 +67,7 @@ function serverReply(view: MembersView, condition: MemberCondition, { settings, 
     last_term: isLeader ? view.term : term,
     last_index: isLeader ? view.lastIndex : (health?.match ?? 0),
     healthy: ailment === '',
-    // Go's zero time, where it is not stable at all.
+    // An unstable server is reported with Go's zero time.
     stable_since: stableMs === undefined ? '0001-01-01T00:00:00Z' : new Date(now - stableMs).toISOString(),
     ailment,
   };

@@ -13,20 +13,20 @@ import { rootMounts } from '@lockstep/storage/mounts';
 import type { AutopilotCounts } from '../../telemetry/metrics/metric-rows.ts';
 
 export interface AutopilotStepsOptions {
-  /** The system's state; undefined while it can't be read, being sealed or damaged. */
+  /** Returns the system mount's state, or undefined while the node is sealed or its state is corrupt. */
   readonly state: () => ReadableState | undefined;
-  /** A restore is ordered and not in place yet. */
+  /** Returns true while a snapshot restore is in the log but not yet installed. */
   readonly isRestoring: () => boolean;
-  /** A new id for an audited request. */
+  /** Generates a request id for the audit log. */
   readonly newId: () => string;
-  /** Monotonic milliseconds. */
+  /** Returns monotonic time in milliseconds. */
   readonly nowMs: () => number;
   readonly log: Log;
 }
 
 /**
- * What stands between the leader's autopilot and the rest of a node: the operators' settings, and the audit. A step is begun only when a
- * quorum has confirmed that the settings are those in force, and when its line is in the audit, as an operator's request is.
+ * Connects the leader's autopilot to its stored settings and to the audit log. A promotion or removal starts only after
+ * a quorum read confirms that the settings are current and the step is audited like an operator's request.
  */
 export class AutopilotSteps implements AutopilotHost {
   readonly #options: AutopilotStepsOptions;
@@ -40,12 +40,12 @@ export class AutopilotSteps implements AutopilotHost {
     this.#options = options;
   }
 
-  /** Since this process started. */
+  /** Numbers of promotions, removals and failures since the process started. */
   get counts(): AutopilotCounts {
     return { promoted: this.#promoted, removed: this.#removed, failed: this.#failed };
   }
 
-  /** Once there is an audit: before that nothing is begun. */
+  /** Attaches the host once auditing is available. No autopilot step starts before this call. */
   connect(host: Pick<Host, 'confirmRead' | 'audit'>): void {
     this.#host = host;
   }
@@ -62,7 +62,7 @@ export class AutopilotSteps implements AutopilotHost {
 
   heldBy(): string | undefined {
     if (this.#host === undefined) return 'the node is starting';
-    return this.#options.isRestoring() ? 'a restore is under way' : undefined;
+    return this.#options.isRestoring() ? 'a restore is in progress' : undefined;
   }
 
   begin(step: AutopilotStep, goOn: (mayBe: boolean) => void): void {
@@ -120,11 +120,11 @@ async function audited(lines: AuditedRequestLines, outcome: StepOutcome): Promis
   await lines.refusal({
     kind: 'error',
     code: isUnknown ? 'outcome-unknown' : 'failed-precondition',
-    messages: [isUnknown ? 'the change was not answered in time' : outcome.text],
+    messages: [isUnknown ? 'the membership change timed out' : outcome.text],
   });
 }
 
-/** The system's part of a state. */
+/** Returns a getter for the system mount's state, which yields undefined while the state is unreadable. */
 export function systemStateOf(of: {
   readonly isReadable: () => boolean;
   readonly state: (mount: typeof rootMounts.system) => ReadableState;

@@ -10,7 +10,7 @@ import { askMembers, changeMembers, handOver } from './ask-leader.ts';
 import { refusedByLeader } from './member-errors.ts';
 import { planReply } from './member-replies.ts';
 
-/** Fields of every change: for whom, for which membership, and whether it is only to be told. */
+/** Request fields common to all membership changes. */
 export interface ChangeFields {
   readonly if_membership_index: number | undefined;
   readonly dry_run: boolean;
@@ -18,13 +18,13 @@ export interface ChangeFields {
 
 export interface ChangeParts {
   readonly consensus: Consensus;
-  /** What changes are held to, besides what the caller says. */
+  /** Safety rules that every membership change must satisfy. */
   readonly rules: ChangeRules;
-  /** Has it known, in the state, whether members are to vote: autopilot must not undo what an operator has done. */
+  /** Records whether each member is intended to vote, so that autopilot does not undo an operator's change. */
   readonly intend: (steps: readonly MembershipStep[]) => Promise<void>;
 }
 
-/** Promotes, demotes or removes one node, or says what that would do. A name stands for a node's id where only one has it. */
+/** Promotes, demotes or removes a node, given by id or unique name. A dry run only returns the plan. */
 export async function changeMember(
   parts: ChangeParts,
   asked: { readonly kind: MembershipStep['kind']; readonly node: string } & ChangeFields,
@@ -44,7 +44,7 @@ export async function change(
   const plan = planChange(of.view, wanted, { ...rules, ifMembershipIndex });
   if (isDryRun) return { reply: { data: { dry_run: true, ...planReply(plan) } } };
   refuseAsPlanned(plan);
-  // Before the change: a node that leaves can record nothing afterwards. Of a member that votes it says nothing.
+  // Record the intent first, because a node cannot write after it leaves. The intent has no effect on a current voter.
   await intend(of.steps);
   const { votersMin } = rules;
   const index = await changeMembers(consensus, {
@@ -55,7 +55,7 @@ export async function change(
   return { reply: { data: { ...planReply(plan), membership_index: index } } };
 }
 
-/** Moves leadership, or says to whom it would go. */
+/** Transfers leadership. A dry run only lists the candidates. */
 export async function transferLeadership(
   { consensus, rules }: Pick<ChangeParts, 'consensus' | 'rules'>,
   asked: { readonly node: string | undefined; readonly dry_run: boolean },
@@ -84,13 +84,13 @@ function transferPlan(
 }
 
 function refuseAsPlanned(plan: ChangePlan): void {
-  // What passes by itself is left to the leader, which is asked again.
+  // Ignore transient rejections here, because `changeMembers` retries them.
   const lasting = plan.refusals.filter(({ reason }) => reason !== 'change-pending' && reason !== 'joint');
   const [first] = lasting;
   if (first !== undefined) throw refusedByLeader(first, planReply(plan));
 }
 
-/** A member's id, given as that or by its name. Throws `not-found`, or `invalid-input` for a name that two have. */
+/** Resolves a member's id or name to its id. Throws `not-found`, or `invalid-input` if the name is ambiguous. */
 export function nodeOf({ membership }: Pick<MembersView, 'membership'>, given: string): NodeId {
   const nodes = membersOf(membership);
   const byId = /^\d{1,16}$/.test(given) && Number.isSafeInteger(Number(given)) ? NodeId(Number(given)) : undefined;
@@ -99,7 +99,7 @@ export function nodeOf({ membership }: Pick<MembersView, 'membership'>, given: s
   if (named.length > 1)
     throw new LockstepError('invalid-input', `node "${given}" is the name of ${named.length} members: give the id`);
   const [found] = named;
-  // One that left is told apart from one that never was by the leader.
+  // Accept the id of a removed node, so that the leader can report it as removed rather than unknown.
   const gone = byId === undefined ? undefined : membership.roster?.removed.find(({ node }) => node === byId)?.node;
   const node = found?.node ?? gone;
   if (node === undefined) throw new LockstepError('not-found', `node "${given}" is not a member of this cluster`);

@@ -2,14 +2,14 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { failedJoinsMax, failedJoinsMs, joinAddressesCounted } from './limits.ts';
 
 /**
- * Counts who asked to be let in without an invitation. Each address has a few tries in a minute; the next are told to wait. Whoever has an
- * invitation gets in all the same: a stranger behind the same address must not keep a newcomer out, and a secret of 256 bits is not guessed.
+ * Rate-limits failed join attempts per client address. A valid invitation is always accepted, so an attacker behind the
+ * same address cannot lock out a joining node. This is safe because a 256-bit secret cannot be guessed.
  */
 export class FailedJoins {
-  /** By address, the longest unheard first. */
+  /** Failure counts by address, least recently seen first. */
   readonly #failed = new Map<string, { readonly count: number; readonly sinceMs: number }>();
 
-  /** Counts one. Throws `rate-limited` where it is one too many. */
+  /** Counts a failed attempt. Throws `rate-limited` if the address is over the limit. */
   note(address: string, nowMs: number): void {
     const before = this.#failed.get(address);
     const isAnew = before === undefined || nowMs - before.sinceMs >= failedJoinsMs;

@@ -1,4 +1,4 @@
-/** The host names and addresses of a node's doors, each once: what its certificate is for. */
+/** Returns the distinct host names and IP addresses of a node's listeners, for its certificate. */
 export function hostsOf(advertised: {
   readonly peer: string;
   readonly api: string;
@@ -10,7 +10,7 @@ export function hostsOf(advertised: {
   );
 }
 
-/** Of `host:port`, `[::1]:8200`. */
+/** Returns the host part of an address such as `host:port` or `[::1]:8200`. */
 export function hostOf(address: string): string {
   return address.replace(/:\d*$/, '').replace(/^\[|\]$/g, '');
 }

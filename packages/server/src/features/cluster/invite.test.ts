@@ -11,7 +11,7 @@ function made(id: number, of: { readonly isUsed?: boolean; readonly expiresMs: n
   return { id: String(id), key, note: '', isVoter: true, createdMs: 0, expiresMs: of.expiresMs, use };
 }
 
-test('as many invitations are kept as may be, with the one to come; the earliest that is used or over goes first', () => {
+test('prunes the oldest used or expired invitation to make room for a new one', () => {
   const over = Array.from({ length: invitesKept - 2 }, (_, at) => made(at, { expiresMs: nowMs - at }));
   const open = made(1_000, { expiresMs: nowMs + 1 });
   expect(invitesToForget([open, ...over], nowMs)).toEqual([]);
@@ -20,7 +20,7 @@ test('as many invitations are kept as may be, with the one to come; the earliest
   ]);
 });
 
-test('an invitation that somebody may still join with is never forgotten', () => {
+test('never prunes an invitation that is still usable', () => {
   const open = Array.from({ length: invitesKept + 3 }, (_, at) => made(at, { expiresMs: nowMs + 1 }));
   expect(invitesToForget(open, nowMs)).toEqual([]);
 });

@@ -25,7 +25,7 @@ export interface InviteParts {
   readonly clusterId: string;
   readonly view: MembersView;
   readonly rules: ChangeRules;
-  /** Makes the cluster's authority, or brings the one that its founder made. */
+  /** Loads the cluster CA that was created at bootstrap, or generates one. */
   readonly newAuthority: (call: Call) => Promise<ClusterCa>;
 }
 
@@ -36,7 +36,7 @@ export interface InviteFields {
   readonly dry_run: boolean;
 }
 
-/** Makes a token that one node may join with. The token is told once, and kept nowhere. */
+/** Creates a single-use join token. The token is returned once and never stored. */
 export async function invite(call: Call, parts: InviteParts, fields: InviteFields): Promise<Decision<SystemFact>> {
   const addresses = doorAddresses(parts);
   const invites = await invitesWithRoom(call);
@@ -66,18 +66,21 @@ export async function invite(call: Call, parts: InviteParts, fields: InviteField
   };
 }
 
-/** All that are kept. Refuses with `failed-precondition` where one more would be too many. */
+/** Returns all stored invitations. Throws `failed-precondition` if the limit of unused invitations is reached. */
 export async function invitesWithRoom(call: Call): Promise<readonly StoredInvite[]> {
   const invites = await readInvites(call);
   if (invites.filter((made) => isOpen(made, call.now)).length >= invitesMax)
     throw new LockstepError(
       'failed-precondition',
-      `there are ${invitesMax} invitations that nobody has used: revoke some, or let them expire`,
+      `there are already ${invitesMax} unused invitations: revoke some, or let them expire`,
     );
   return invites;
 }
 
-/** What makes an invitation, and the pin of the authority that vouches for the members. The first one brings that into the state. */
+/**
+ * Returns the facts and expectations that store an invitation, and the cluster CA's public key pin. The first
+ * invitation also stores the CA.
+ */
 export async function recordInvite(
   call: Call,
   parts: Pick<InviteParts, 'newAuthority'>,
@@ -91,13 +94,13 @@ export async function recordInvite(
       ...forgetting(invitesToForget(invites, call.now)),
       { type: 'inviteCreated', ...made },
     ],
-    // Two invitations at once must not make two authorities.
+    // Concurrent invitations must not create two CAs.
     expects: [unchanged(call.state, authorityKey), unchanged(call.state, inviteKey(made.id))],
     pin: pinOf(authority.certificate),
   };
 }
 
-/** Those that were used or are over, the earliest first, so that one more may be kept. */
+/** Returns the ids of used or expired invitations to delete, earliest expiry first, to make room for one more. */
 export function invitesToForget(invites: readonly StoredInvite[], nowMs: number): readonly string[] {
   const surplus = Math.max(0, invites.length + 1 - invitesKept);
   return invites
@@ -134,7 +137,7 @@ export function inviteReply({ id, note, isVoter, createdMs, expiresMs, use }: Om
   };
 }
 
-/** Where a newcomer may knock: those first that are there. */
+/** Lists the members' HTTPS addresses for a join token, reachable members first. */
 function doorAddresses({ view, rules }: InviteParts): readonly string[] {
   const silentMs = (node: number): number => view.health.find((health) => health.node === node)?.silentMs ?? Infinity;
   const doors = membersOf(view.membership)
@@ -149,7 +152,7 @@ function doorAddresses({ view, rules }: InviteParts): readonly string[] {
   return doors.slice(0, joinAddressesMax);
 }
 
-/** The quorum with one node more, as a learner, and then as a voter. */
+/** Describes the quorum after a new node joins as a learner, and after it has caught up. */
 function plannedFor({ view, rules }: InviteParts, fields: InviteFields): JsonObject {
   const node = newNodeId();
   const plan = planChange(view, { steps: [{ kind: 'add-learner', node }], members: [] }, rules);

@@ -4,11 +4,13 @@ import type { ClusterCa } from '@lockstep/engine-system/facts.generated';
 import { pem } from '@lockstep/x509/pem';
 import { issueNodeCertificate, newNodeKey } from './authority.ts';
 
-/** What a newcomer asks for in its TLS handshake: the side of the HTTP door that the cluster's own authority vouches for. */
+/**
+ * TLS server name (SNI) that a joining node sends to get a certificate signed by the cluster CA from the HTTP listener.
+ */
 export const joinServerName = 'lockstep-join';
 
 export interface JoinContextParts {
-  /** Undefined while nobody is invited, or this node is sealed. */
+  /** Returns the cluster CA, or undefined before the first invitation or while this node is sealed. */
   readonly authority: () => ClusterCa | undefined;
   readonly name: string;
   readonly random: Call['random'];
@@ -16,8 +18,8 @@ export interface JoinContextParts {
 }
 
 /**
- * The certificate that this node shows to newcomers, whatever certificate its doors have otherwise: signed by the cluster's authority,
- * and with that authority's own certificate, which their token has the pin of. The key is the process's own.
+ * Provides the certificate chain presented to joining nodes in place of the listener's usual certificate. The chain
+ * includes the cluster CA, which the join token pins. The leaf key exists only in this process.
  */
 export class JoinContext {
   readonly #parts: JoinContextParts;
@@ -27,7 +29,7 @@ export class JoinContext {
     this.#parts = parts;
   }
 
-  /** Undefined where this node can admit nobody. */
+  /** Returns the TLS context, or undefined if the cluster CA is unavailable. */
   async context(): Promise<SecureContext | undefined> {
     const authority = this.#parts.authority();
     if (authority === undefined) return undefined;

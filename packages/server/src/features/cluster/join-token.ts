@@ -4,14 +4,14 @@ import { isObject } from '@lockstep/contract/fields';
 import { Secret } from '@lockstep/contract/secret';
 import { joinAddressesMax, joinSecretBytes, joinTokenLengthMax } from './limits.ts';
 
-/** What a newcomer needs, and all that it needs, to join: it is a secret. */
+/** Everything that a node needs to join a cluster. Treat it as a secret. */
 export interface JoinToken {
   readonly clusterId: string;
-  /** SHA-256 of the public key of the cluster's authority (SubjectPublicKeyInfo), in hexadecimal. */
+  /** Hex SHA-256 of the cluster CA's public key (SubjectPublicKeyInfo). */
   readonly pin: string;
   readonly inviteId: string;
   readonly secret: Secret;
-  /** URLs of the members' HTTP doors. */
+  /** HTTP API URLs of the members. */
   readonly addresses: readonly string[];
   readonly expiresMs: number;
 }
@@ -24,7 +24,7 @@ export function encodeJoinToken(token: JoinToken): string {
   return `${prefix}${Buffer.from(JSON.stringify(fields)).toString('base64url')}`;
 }
 
-/** Refuses with `invalid-input` what is no join token; the message does not repeat it. */
+/** Parses a join token. Throws `invalid-input` if it is malformed. The error never includes the token. */
 export function decodeJoinToken(text: string): JoinToken {
   const refuse = (rule: string): never => {
     throw new LockstepError('invalid-input', `join token ${rule}`);
@@ -32,14 +32,14 @@ export function decodeJoinToken(text: string): JoinToken {
   const given = text.trim();
   if (given.length > joinTokenLengthMax) refuse(`must be at most ${joinTokenLengthMax} characters long`);
   if (!given.startsWith(prefix)) refuse(`must begin with ${prefix}`);
-  const fields = parsed(given.slice(prefix.length)) ?? refuse('can not be read: it was cut or changed');
+  const fields = parsed(given.slice(prefix.length)) ?? refuse('is malformed: it was truncated or modified');
   const { c, p, i, s, a, e } = fields;
   const isText = (value: unknown, pattern: RegExp): value is string => typeof value === 'string' && pattern.test(value);
   if (!isText(c, /^[0-9a-f]{32}$/) || !isText(p, /^[0-9a-f]{64}$/) || !isText(i, /^[0-9a-f]{16}$/))
     return refuse('is missing the cluster, CA or invitation');
   if (!isText(s, /^[\w-]{43}$/)) return refuse(`must hold a secret of ${joinSecretBytes} bytes`);
-  if (typeof e !== 'number' || !Number.isSafeInteger(e) || e < 0) return refuse('has no time of expiry');
-  if (!Array.isArray(a) || a.length === 0 || a.length > joinAddressesMax) return refuse('names no member');
+  if (typeof e !== 'number' || !Number.isSafeInteger(e) || e < 0) return refuse('has no expiry time');
+  if (!Array.isArray(a) || a.length === 0 || a.length > joinAddressesMax) return refuse('has no valid list of members');
   const addresses = a.map((address: unknown) =>
     isText(address, /^https:\/\/[^\s/]+$/) ? address : refuse('names a member without an https address'),
   );
@@ -63,15 +63,15 @@ function parsed(text: string): { readonly [name: string]: unknown } | undefined 
   }
 }
 
-/** What a member keeps of the secret: enough to check a proof, too little to make a token. */
+/** Derives the key that members store to verify join proofs. The token's secret cannot be recovered from it. */
 export function joinKey(secret: Secret): Buffer {
   return createHmac('sha256', secret.reveal()).update('lockstep join key 1').digest();
 }
 
-/** All that a newcomer says of itself. */
+/** Identity and addresses that a joining node presents. */
 export interface JoinClaim {
   readonly inviteId: string;
-  /** DER. */
+  /** DER-encoded certificate signing request. */
   readonly csr: Uint8Array;
   readonly node: number;
   readonly incarnation: number;
@@ -81,10 +81,10 @@ export interface JoinClaim {
   readonly grpcAddress: string;
 }
 
-/** Proves, to whoever keeps the key, that all of this is said by the holder of the secret. */
+/** Computes the HMAC that binds a joining node's claim to its invitation and cluster. */
 export function joinProof(key: Uint8Array, clusterId: string, claim: JoinClaim): Buffer {
   const { inviteId, csr, node, incarnation, name, peerAddress, apiAddress, grpcAddress } = claim;
-  // JSON of a list of texts has one reading.
+  // A JSON array of strings is an unambiguous encoding of the HMAC input.
   const said = [
     'lockstep join proof 1',
     clusterId,

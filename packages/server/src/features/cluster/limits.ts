@@ -1,64 +1,69 @@
-/** How long a change waits for one that is under way, and how often it asks: such a one takes a few round trips. */
+/** Timeout and poll interval when waiting for a concurrent membership change, which takes a few round trips. */
 export const pendingChangeWaitMs = 2_000;
 export const pendingChangeAskMs = 50;
 
-/** Invitations that are neither used nor over: as many as a large cluster has nodes. */
+/** Maximum number of unused, unexpired invitations. Enough for every node of a large cluster. */
 export const invitesMax = 64;
 
-/** Invitations that are kept, those that were used or are over included: what an operator may want to look at. */
+/** Maximum number of stored invitations, including used and expired ones retained for inspection. */
 export const invitesKept: number = 2 * invitesMax;
 
-/** How long an invitation holds unless the operator says otherwise, and at most: long enough to set a machine up, too short to lie about. */
+/**
+ * Default and maximum invitation lifetime: long enough to set up a machine, but short enough that stray tokens expire.
+ */
 export const inviteTtlSeconds = 3_600;
 export const inviteTtlSecondsMax: number = 7 * 86_400;
 
-/** The secret in a join token: as strong as the keys of the state. */
+/** Size of a join token's secret. Matches the strength of the state encryption keys. */
 export const joinSecretBytes = 32;
 
-/** Members that a join token names: any of them that answers will do. */
+/** Maximum number of member addresses in a join token. One reachable member is enough to join. */
 export const joinAddressesMax = 9;
 
-/** Characters of a join token: nine addresses of 253 characters, in base64. */
+/** Maximum length of a join token. Fits nine 253-character addresses in base64. */
 export const joinTokenLengthMax = 8_192;
 
-/** Years that the cluster's authority and the nodes' certificates are good for: a cluster that was off for a year still opens, and outlives its machines. */
+/** Validity of the cluster CA and node certificates. Long enough to outlast the hardware and any extended shutdown. */
 export const authorityYears = 30;
 export const nodeCertificateYears = 20;
 
-/** Certificates begin so much earlier, against clocks that differ. */
+/** Amount by which certificates are backdated to tolerate clock skew. */
 export const backdatingMs: number = 3_600_000;
 
-/** Characters of a member's name: a host name. */
+/** Maximum length of a member's name, the same as a DNS label. */
 export const nodeNameLengthMax = 63;
 
-/** One request of a newcomer to one member. */
+/** Timeout for one request from a joining node to a member. */
 export const joinAnswerMs = 15_000;
 
-/** Between two attempts to join, from the least, doubled each time, to the most. */
+/** Initial and maximum delay of the exponential backoff between join attempts. */
 export const joinAgainMsMin = 200;
 export const joinAgainMsMax = 5_000;
 
-/** Between two rounds in which a node that belongs to no cluster asks all others. */
+/** Interval at which an auto-joining node polls the other configured nodes. */
 export const gatherAgainMs = 500;
 
-/** Nodes that gather: as many as a cluster has voters, and some learners. */
+/** Maximum number of nodes in the auto-join list. Covers all voters and a few learners. */
 export const gatheringNodesMax = 15;
 
-/** Characters of the secret that they gather by: 192 bits in base64. */
+/** Minimum length of the auto-join secret: 192 bits in base64. */
 export const gatheringSecretMin = 32;
 
-/** Characters of a sealed question: two names and an address, in base64. */
+/** Maximum length of an encrypted, base64-encoded auto-join request, which holds a nonce, a node id and an address. */
 export const gatheringLetterMax = 2_048;
 
-/** How long an invitation holds that a member makes for a node that gathers: until it has joined, or asks again. */
+/** Lifetime of an invitation created by auto-join. Long enough for the node to join or retry. */
 export const gatheringInviteMs: number = 10 * 60_000;
 
-/** Bytes of a member's answer: nine members' records and two certificates, many times over. */
+/** Maximum size of a join response. Far more than nine member records and two certificates need. */
 export const joinAnswerBytesMax: number = 1024 * 1024;
 
-/** Attempts to join without an invitation that one address has in so many milliseconds: a token that was cut, tried again by hand, and no more. */
+/**
+ * Maximum failed join attempts per address, and the window for counting them. Allows a few manual retries with a bad
+ * token.
+ */
 export const failedJoinsMax = 10;
 export const failedJoinsMs = 60_000;
 
-/** Addresses whose attempts are counted. Whoever has more of them is no slower for being counted. */
+/** Maximum number of addresses tracked by the join rate limiter. Tracking would not slow an attacker who has more. */
 export const joinAddressesCounted = 1_024;

@@ -2,7 +2,7 @@ import { type ErrorCode, LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { AskRefusal } from '@lockstep/core/peers/leader-asks';
 
-/** A leader's refusal, as the caller sees it: nothing was changed, and `reason` says which rule it was. */
+/** Converts the leader's rejection to a client error. Nothing was changed, and `reason` names the violated rule. */
 export function refusedByLeader(
   refusal: { readonly reason: AskRefusal; readonly text: string },
   more: JsonObject = {},

@@ -13,11 +13,11 @@ import type { NodeId } from '@lockstep/contract/ids';
 
 export interface ToldBy {
   readonly rules: ChangeRules;
-  /** Whether a member was said to be meant to vote; undefined where nobody said. */
+  /** Returns whether a member is intended to be a voter, or undefined if no intent is recorded. */
   readonly isMeantToVote: (node: NodeId) => boolean | undefined;
 }
 
-/** `sys/cluster/members`: who they are, how they are, and what the quorum is. */
+/** Builds the response of `sys/cluster/members`: the members, their health and the quorum. */
 export function membersReply(view: MembersView, told: ToldBy): JsonObject {
   const { membership, leader, lastIndex } = view;
   return {
@@ -63,7 +63,7 @@ export function roleOf({ membership }: Pick<MembersView, 'membership'>, node: No
   return learnersNext.includes(node) ? 'demoted' : 'outgoing';
 }
 
-/** What a change would do, or did. */
+/** Builds the response that describes a planned or completed membership change. */
 export function planReply(plan: ChangePlan): JsonObject {
   return {
     membership_index: plan.membershipIndex,

@@ -1,4 +1,4 @@
-// START HERE: one row for each route of sys/cluster, and Vault's own paths for the same.
+// START HERE: the routes under sys/cluster and their Vault-compatible equivalents.
 import { defineEngine, type Engine, type Route, routesOf } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, integerField, textField } from '@lockstep/contract/fields';
@@ -22,16 +22,16 @@ import { haStatus, raftConfiguration } from './vault-raft.ts';
 
 export interface MemberRouteParts extends Omit<JoinRouteParts, 'rules'> {
   readonly consensus: Consensus;
-  /** This node. */
+  /** Id of the local node. */
   readonly id: NodeId;
-  /** The system's own state, for what is not asked for by a request. */
+  /** Returns the system mount's state, for reads outside a request. */
   readonly state: () => ReadableState;
 }
 
-const dryRun = booleanField({ description: 'Only tell what would happen to the quorum', default: false });
+const dryRun = booleanField({ description: 'Report the effect on the quorum without making changes', default: false });
 const changeFields = {
   if_membership_index: integerField({
-    description: 'Refuse unless the membership is that of this entry (membership_index in a reply)',
+    description: 'Apply the change only if the current membership_index equals this value',
     min: 1,
   }),
   dry_run: dryRun,
@@ -39,11 +39,11 @@ const changeFields = {
 const node = textField({ description: 'Id or name of the member', required: true, max: 64 });
 const serverId = textField({ description: 'Id or name of the member', required: true, max: 64 });
 
-/** Who is in the cluster, and changes of that. What facts there are belong to the system's mount. */
+/** Returns the engine that reads and changes cluster membership. The system mount applies its facts. */
 export function memberRoutes(of: MemberRouteParts): Engine {
   return defineEngine<SystemFact>({
     kind: 'members',
-    description: 'who is in the cluster',
+    description: 'cluster membership',
     facts: systemFacts,
     routes: [
       ...ownRoutes(of),
@@ -59,7 +59,7 @@ export function memberRoutes(of: MemberRouteParts): Engine {
 
 const route = routesOf<SystemFact>();
 
-/** Vault's min_quorum holds for operators too. */
+/** Builds the dependencies of a membership change. Autopilot's `min_quorum` also applies to manual changes. */
 function partsOf({ consensus, state, record }: MemberRouteParts): ChangeParts {
   const votersMin = Math.max(1, readAutopilot(state()).minQuorum);
   const rules = { ...defaultRules(defaultTimings), votersMin };
@@ -89,7 +89,7 @@ function ownRoutes(of: MemberRouteParts): readonly Route<SystemFact>[] {
     route({
       operation: 'read',
       path: 'cluster/members',
-      summary: 'Who the members are, how they are, and what the quorum is',
+      summary: 'List the members, their health and the quorum',
       fields: {},
       handle: async ({ state }) => {
         const isMeantToVote = (member: NodeId): boolean | undefined => readIntent(state, member)?.isVoter;
@@ -98,13 +98,13 @@ function ownRoutes(of: MemberRouteParts): readonly Route<SystemFact>[] {
         return { reply: { data: { ...data, recoveries: recoveriesReply(state) } } };
       },
     }),
-    changeRoute('cluster/promote', 'add-voter', 'Make a voter of a learner that is caught up'),
-    changeRoute('cluster/demote', 'add-learner', 'Make a learner of a voter'),
-    changeRoute('cluster/remove', 'remove', 'Remove a member: it never comes back under its id'),
+    changeRoute('cluster/promote', 'add-voter', 'Promote a caught-up learner to voter'),
+    changeRoute('cluster/demote', 'add-learner', 'Demote a voter to learner'),
+    changeRoute('cluster/remove', 'remove', 'Remove a member permanently; its id cannot be reused'),
     route({
       operation: 'write',
       path: 'cluster/transfer',
-      summary: 'Move leadership to a voter, or to the one that has most of the log',
+      summary: 'Transfer leadership to the given voter, or to the most up-to-date one',
       needsSudo: true,
       fields: { node: textField({ description: 'Id or name of the voter', max: 64 }), dry_run: dryRun },
       handle: async (_call, fields) => await transferLeadership(partsOf(of), fields),
@@ -112,7 +112,7 @@ function ownRoutes(of: MemberRouteParts): readonly Route<SystemFact>[] {
     route({
       operation: 'write',
       path: 'cluster/leave',
-      summary: 'Drain this node: it hands leadership over and leaves the cluster',
+      summary: 'Transfer leadership if needed and remove this node from the cluster',
       needsSudo: true,
       fields: changeFields,
       handle: async (_call, fields) =>
@@ -126,7 +126,7 @@ function upgradeRoutes({ consensus }: MemberRouteParts): readonly Route<SystemFa
     route({
       operation: 'read',
       path: 'cluster/upgrade',
-      summary: 'What the cluster goes by, and what each member’s build speaks',
+      summary: 'Read the active fact version and the version that each member supports',
       fields: {},
       handle: ({ state }) => ({
         reply: { data: upgradeReply(upgradeOf(readFactVersion(state), consensus.status())) },
@@ -136,9 +136,9 @@ function upgradeRoutes({ consensus }: MemberRouteParts): readonly Route<SystemFa
       operation: 'write',
       path: 'cluster/upgrade',
       summary:
-        'Finish an upgrade: what the new build brought is used from then on, and there is no way back to the old one',
+        'Finish an upgrade, which enables new features and prevents a downgrade',
       needsSudo: true,
-      fields: { dry_run: booleanField({ description: 'Only tell how far it has come', default: false }) },
+      fields: { dry_run: booleanField({ description: 'Report the upgrade status without making changes', default: false }) },
       handle: (call, fields) => finishUpgrade(call, consensus.status(), fields.dry_run),
     }),
   ];
@@ -163,40 +163,40 @@ function vaultRoutes(of: MemberRouteParts): readonly Route<SystemFact>[] {
     route({
       operation: 'read',
       path: 'storage/raft/configuration',
-      summary: 'The members, in the form of Vault',
+      summary: 'Read the Raft configuration in Vault\'s format',
       fields: {},
       handle: async () => ({ reply: { data: raftConfiguration(await askMembers(of.consensus)) } }),
     }),
     route({
       operation: 'read',
       path: 'ha-status',
-      summary: 'The members with their addresses and builds, in the form of Vault',
+      summary: 'List the members with their addresses and versions in Vault\'s format',
       fields: {},
       handle: () => ({ reply: { data: haStatus(of.consensus.status()) } }),
     }),
     route({
       operation: 'read',
       path: 'storage/raft/autopilot/state',
-      summary: 'How the members are, as the leader’s autopilot sees them',
+      summary: 'Read the health of the members from the leader\'s autopilot',
       fields: {},
       handle: async ({ state, now }) => ({
         reply: { data: autopilotReply(await askAutopilot(of.consensus), { settings: readAutopilot(state), now }) },
       }),
     }),
-    changeRoute('remove-peer', 'remove', 'As cluster/remove'),
-    changeRoute('promote', 'add-voter', 'As cluster/promote'),
-    changeRoute('demote', 'add-learner', 'As cluster/demote'),
+    changeRoute('remove-peer', 'remove', 'Remove a member (alias of cluster/remove)'),
+    changeRoute('promote', 'add-voter', 'Promote a learner (alias of cluster/promote)'),
+    changeRoute('demote', 'add-learner', 'Demote a voter (alias of cluster/demote)'),
     ...(['bootstrap', 'bootstrap/challenge', 'bootstrap/answer'] as const).map((path) =>
       route({
         operation: 'write',
         path: `storage/raft/${path}`,
-        summary: 'Not offered: nodes join by an invitation',
+        summary: 'Not supported: nodes join by invitation',
         fields: {},
         needsSudo: true,
         handle: () => {
           throw new LockstepError(
             'failed-precondition',
-            'nodes of another program can not join; a node of Lockstep joins by an invitation: lockstep cluster invite',
+            'only Lockstep nodes can join, and they need an invitation: lockstep cluster invite',
           );
         },
       }),

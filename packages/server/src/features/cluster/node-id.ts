@@ -1,7 +1,7 @@
 import { randomInt } from 'node:crypto';
 import { NodeId } from '@lockstep/contract/ids';
 
-/** Random for life: an id is never used again. */
+/** Generates a random node ID. A node keeps its ID permanently, and IDs are never reused. */
 export function newNodeId(): NodeId {
   return NodeId(randomInt(1, 2 ** 47));
 }

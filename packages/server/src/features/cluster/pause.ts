@@ -1,4 +1,4 @@
-/** Resolves after so many milliseconds; a process that ends does not wait for it. */
+/** Resolves after `ms` milliseconds, without keeping the process alive. */
 export async function pause(ms: number): Promise<void> {
   await new Promise<void>((resolve) => setTimeout(resolve, ms).unref());
 }

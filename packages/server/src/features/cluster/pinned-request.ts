@@ -14,8 +14,10 @@ export interface PinnedAnswer {
 }
 
 /**
- * Posts JSON to a member's HTTP door, and not a byte before that has shown a certificate signed by the authority with this pin. Rejects
- * with `unavailable` when nobody answers in time, and with `denied` when somebody else does.
+ * Posts JSON to a member. Sends nothing until the server presents a certificate signed by the pinned CA.
+ *
+ * @throws {LockstepError} `unavailable` if the request fails or times out, or `denied` if the certificate is not
+ * trusted.
  */
 export async function pinnedPost(
   to: { readonly address: string; readonly pin: string | undefined; readonly path: string },
@@ -29,7 +31,10 @@ export async function pinnedPost(
   }
 }
 
-/** Posts JSON to whoever answers there: what it says must be sealed by itself, and so must the answer. */
+/**
+ * Posts JSON without verifying the server's certificate. The request and response must carry their own authenticated
+ * encryption.
+ */
 export async function sealedPost(
   to: { readonly address: string; readonly path: string },
   body: object,
@@ -37,7 +42,7 @@ export async function sealedPost(
   return await pinnedPost({ ...to, pin: undefined }, body);
 }
 
-/** Why nothing could be posted there; undefined when it could. */
+/** Tests a pinned TLS connection to a member. Returns the error message, or undefined on success. */
 export async function whyNoPost(to: { readonly address: string; readonly pin: string }): Promise<string | undefined> {
   try {
     (await pinnedSocket(to)).destroy();
@@ -63,7 +68,7 @@ async function pinnedSocket({
       servername: joinServerName,
       ALPNProtocols: ['http/1.1'],
       minVersion: 'TLSv1.3',
-      // Checked below, against the pin and nothing else.
+      // The certificate is verified below, against the pinned CA only.
       rejectUnauthorized: false,
       timeout: joinAnswerMs,
     });
@@ -71,7 +76,7 @@ async function pinnedSocket({
       socket.destroy();
       reject(error);
     };
-    socket.once('timeout', () => fail(unavailable(address, 'it does not answer')));
+    socket.once('timeout', () => fail(unavailable(address, 'the connection timed out')));
     socket.once('error', (error) => fail(unavailable(address, error.message)));
     socket.once('secureConnect', () => {
       const why = pin === undefined ? undefined : whyNotTrusted(socket, pin);
@@ -88,7 +93,7 @@ function whyNotTrusted(socket: TLSSocket, pin: string): string | undefined {
   if (presentedPin(issuer.raw) !== pin) return 'its certificate was not issued by the CA in the join token';
   try {
     const isSigned = isIssuedBy(parseCertificate(leaf.raw, 'its certificate'), parseCertificate(issuer.raw, 'its CA'));
-    return isSigned ? undefined : 'its certificate is not signed by the authority that it shows';
+    return isSigned ? undefined : 'its certificate is not signed by the CA that it presented';
   } catch (error) {
     if (error instanceof LockstepError) return error.message;
     throw error;
@@ -101,13 +106,13 @@ async function post(
   text: string,
 ): Promise<PinnedAnswer> {
   // Runs before the listener in pinnedSocket, which closes the socket without a reason.
-  socket.prependOnceListener('timeout', () => socket.destroy(new Error('it does not answer')));
+  socket.prependOnceListener('timeout', () => socket.destroy(new Error('the response timed out')));
   const response = await sendRequest(new URL(`/v1/${path}`, address), {
     method: 'POST',
     headers: { 'Content-Type': 'application/json' },
     body: text,
     socket,
-    // For the whole response: a server that sends it byte by byte never trips the idle timeout.
+    // Bounds the whole response, because a server that sends it byte by byte never trips the idle timeout.
     signal: AbortSignal.timeout(2 * joinAnswerMs),
     responseBytesMax: joinAnswerBytesMax,
   }).catch((error: unknown) => {

@@ -10,22 +10,22 @@ import { readFactVersion } from '@lockstep/engine-system/fact-version';
 import type { SystemFact } from '@lockstep/engine-system/facts.generated';
 import { factVersionKey } from '@lockstep/engine-system/keys';
 
-/** How far an upgrade has come: what the cluster goes by, and what each member's build speaks. */
+/** Progress of a rolling upgrade: the active fact version and each member's build. */
 export interface Upgrade {
   readonly inForce: number;
-  /** What it may go by once all members have told that they speak it; the version in force where there is nothing newer. */
+  /** Fact version to activate once all members support it. Equals the active version if there is no newer one. */
   readonly next: number;
   readonly members: readonly {
     readonly id: string;
     readonly name: string;
-    /** Undefined of one that is silent. */
+    /** The member's build, or undefined if the member is unreachable. */
     readonly build: Build | undefined;
   }[];
-  /** Why it can't be finished now; undefined where it can, or where there is nothing to finish. */
+  /** Reason that the upgrade cannot be finished yet. Undefined if it can, or if no upgrade is pending. */
   readonly hindrance: string | undefined;
 }
 
-/** As this node has heard the members in the last seconds. */
+/** Computes the upgrade status from the members' recent status reports. */
 export function upgradeOf(
   inForce: number,
   { membership, reports }: Pick<NodeStatus, 'membership' | 'reports'>,
@@ -63,7 +63,10 @@ export function upgradeReply({ inForce, next, members, hindrance }: Upgrade): Js
   };
 }
 
-/** From then on the cluster goes by what the new build brought, and no member may run an older one. Refused until all of them speak it. */
+/**
+ * Raises the cluster's fact version, after which older builds cannot run. Throws `failed-precondition` until all
+ * members support the new version.
+ */
 export function finishUpgrade(call: Call, status: NodeStatus, isDryRun: boolean): Decision<SystemFact> {
   const upgrade = upgradeOf(readFactVersion(call.state), status);
   if (isDryRun) return { reply: { data: upgradeReply(upgrade) } };

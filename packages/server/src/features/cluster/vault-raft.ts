@@ -4,7 +4,7 @@ import type { NodeStatus } from '@lockstep/core/port';
 import { membersOf } from '@lockstep/core/raft/membership';
 import { memberOf } from '@lockstep/core/raft/roster';
 
-/** `sys/storage/raft/configuration`, as `vault operator raft list-peers` reads it. */
+/** Builds the response of `sys/storage/raft/configuration`, used by `vault operator raft list-peers`. */
 export function raftConfiguration({ membership, leader }: MembersView): JsonObject {
   return {
     config: {
@@ -20,7 +20,7 @@ export function raftConfiguration({ membership, leader }: MembersView): JsonObje
   };
 }
 
-/** `sys/ha-status`, as `bao operator members` reads it. */
+/** Builds the response of `sys/ha-status`, used by `bao operator members`. */
 export function haStatus({
   membership,
   raft,

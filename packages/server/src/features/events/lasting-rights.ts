@@ -16,7 +16,7 @@ interface Judged {
   readonly restoredIndex: number;
 }
 
-/** What a caller may do for as long as his request lasts: judged anew whenever something has changed that it was judged by. */
+/** Caches a subscriber's authorization, and re-evaluates it whenever the state that it depends on changes. */
 export class LastingRights {
   readonly #host: Host;
   readonly #request: DoorRequest;
@@ -27,7 +27,10 @@ export class LastingRights {
     this.#request = request;
   }
 
-  /** By this node's state as it is now. Throws `denied` where the token has ended, or may not ask this any more. */
+  /**
+   * Returns the current ACL and token from this node's state. Throws `denied` if the token is no longer valid or may no
+   * longer subscribe.
+   */
   at(nowMs: number): { readonly acl: Acl; readonly token: Token } {
     const now = TimeMs(nowMs);
     const known = this.#judged;
@@ -41,7 +44,7 @@ export class LastingRights {
   #judge(now: TimeMs): Judged {
     const host = this.#host;
     const { restoredIndex } = host;
-    // With a login method all its tokens end at once.
+    // Depend on the mount table, because disabling an auth method invalidates all its tokens.
     const version = host.state(host.mounts.system).version(mountsKey);
     const mounts: HostExpect = { kind: 'unchanged', mount: host.mounts.system, key: mountsKey, version };
     const asker = askerOf(host, this.#request, now);

@@ -1,15 +1,18 @@
-/** Subscriptions of one node. Each looks at every event: more would take its time from requests. */
+/** Maximum subscriptions per node. Each one filters every event, which competes with requests for CPU. */
 export const subscriptionsMax = 256;
-/** Of one token: a fleet that shares one has more nodes to ask. */
+/** Maximum subscriptions per token on one node. Clients that share a token can spread over several nodes. */
 export const subscriptionsPerTokenMax = 32;
-/** Of one entity, or of one token tree without an entity. New tokens are cheap, and one client must not fill a node. */
+/**
+ * Maximum subscriptions per entity, or per token tree without an entity, so that one client cannot fill a node by
+ * creating tokens.
+ */
 export const subscriptionsPerClientMax = 128;
-/** How often it is looked whether a subscriber still may listen, where nothing happens. */
+/** Interval between authorization checks of an idle subscriber. */
 export const subscriberCheckMs = 1_000;
-/** That look needs a quorum. Without one for so long, a subscriber is told to go elsewhere. */
+/** Time that an authorization check waits for a quorum before the subscriber is disconnected. */
 export const subscriberConfirmMs = 10_000;
 
-/** Filters are matched against every event. */
+/** Maximum length of an event type filter, which is matched against every event. */
 export const typesLengthMax = 256;
 export const pathLengthMax = 1024;
 /** Failed revocations before a lease is reported. One dropped connection should not alert anyone. */

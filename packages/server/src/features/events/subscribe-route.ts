@@ -17,17 +17,17 @@ interface SubscribeContext extends AuthContext {
 const prefix = 'sys/events/subscribe/';
 
 const fields = {
-  json: booleanField({ description: 'Events as JSON, the only form that is served', default: false }),
+  json: booleanField({ description: 'Send events as JSON, the only supported format', default: false }),
   after: textField({
-    description: 'The id of the last event that was seen, to go on from there',
+    description: 'ID of the last event received, to resume after it',
     default: '',
     max: 64,
   }),
-  path: textField({ description: 'Only what happens there or below', default: '', max: pathLengthMax }),
-  namespaces: listField({ description: 'There is only the root namespace', default: [] }),
+  path: textField({ description: 'Send only events at or below this path', default: '', max: pathLengthMax }),
+  namespaces: listField({ description: 'Namespaces to subscribe to; only root is supported', default: [] }),
 } as const;
 
-/** `sys/events/subscribe/<types>`: what happens, as it happens. Undefined for all other paths. */
+/** Returns the handler for `sys/events/subscribe/<types>`, or undefined for other requests. */
 export function subscribeRoute({
   operation,
   path,
@@ -38,15 +38,15 @@ export function subscribeRoute({
 }
 
 async function subscribe(node: SubscribeContext, request: DoorRequest): Promise<DoorReply> {
-  // It waits until this node's state holds every write that was acknowledged before.
+  // This also waits until the local state includes every acknowledged write.
   const now = await requireCapability(node, request, ['read']);
   requireFactVersion(node.host, 3, 'a subscription to events');
   const { values, unknown } = parseFields(fields, request.data);
-  if (unknown.length > 0) throw fieldError(unknown[0] ?? '', 'is no option of a subscription');
+  if (unknown.length > 0) throw fieldError(unknown[0] ?? '', 'is not a subscription option');
   const types = request.path.slice(prefix.length);
   if (types.length > typesLengthMax) throw fieldError('type', `must be at most ${typesLengthMax} characters long`);
   if (values.namespaces.some((name) => !['', '/', 'root', '*'].includes(name)))
-    throw fieldError('namespaces', 'may name the root namespace only: there is no other');
+    throw fieldError('namespaces', 'must contain only the root namespace');
   if (request.takesEvents !== true) return streamRequired(request);
   if (request.door === 'http' && !values.json)
     throw fieldError('json', 'must be true: events are served as JSON, or over gRPC');
@@ -59,7 +59,7 @@ async function subscribe(node: SubscribeContext, request: DoorRequest): Promise<
   return { kind: 'events', requestId: request.requestId, subscription };
 }
 
-/** From now on: all that this node has applied is over. */
+/** Returns the position after all events that this node has applied. */
 function newest({ pendingWrites }: SubscribeContext): EventPosition {
   return { index: pendingWrites.appliedIndex + 1, count: 0 };
 }
@@ -71,17 +71,17 @@ function positionIn(node: SubscribeContext, text: string): EventPosition {
   if (after.index > index)
     throw new LockstepError(
       'failed-precondition',
-      `event ${text} is still to come: this cluster is at ${index}. is it another cluster's?`,
+      `event ${text} is ahead of the current index ${index}: it may belong to another cluster`,
     );
   return after;
 }
 
-/** Over HTTP as Vault answers who asks without a WebSocket. */
+/** Rejects a subscription that cannot stream. Over HTTP it returns 426, as Vault does. */
 function streamRequired({ requestId, door }: DoorRequest): DoorReply {
   if (door === 'grpc')
     throw new LockstepError(
       'unsupported-operation',
-      'events are no single answer: EventService.Subscribe streams them',
+      'events require a stream: use EventService.Subscribe',
     );
   const errors = ['events are sent over a WebSocket, or over gRPC: lockstep events subscribe'];
   const raw = { contentType: 'application/json', body: Buffer.from(JSON.stringify({ errors })) };

@@ -19,11 +19,11 @@ import {
 import { dataPathOf, spelledPosition, toldEvent } from './told-event.ts';
 import type { ToldEvent, Subscription } from '../../request/subscription.ts';
 
-/** Which events somebody wants. */
+/** Selects the events that a subscriber receives. */
 export interface Wanted {
-  /** Their types; `*` stands for any text. */
+  /** Event type pattern, in which `*` matches any text. */
   readonly types: string;
-  /** A path: what is about it, or about something below it. Empty for all. */
+  /** Matches events at or below this path. An empty string matches all. */
   readonly pathPrefix: string;
 }
 
@@ -31,7 +31,7 @@ export interface SubscriptionParts {
   readonly host: Host;
   readonly news: EventNews;
   readonly source: string;
-  /** Throws where this node can't read its state now. */
+  /** Throws if this node cannot currently read its state. */
   readonly requireState: () => void;
 }
 
@@ -48,7 +48,10 @@ export class Subscriptions {
     return this.#open.size;
   }
 
-  /** For a request that was admitted. Throws `rate-limited` where there are too many, and `failed-precondition` for a place that is gone. */
+  /**
+   * Opens a subscription for an authorized request. Throws `rate-limited` at a subscription limit, and
+   * `failed-precondition` if the position is no longer stored.
+   */
   open(request: DoorRequest, wanted: Wanted, { after, nowMs }: { after: EventPosition; nowMs: number }): Subscription {
     const { host } = this.#parts;
     const rights = new LastingRights(host, request);
@@ -71,7 +74,7 @@ export class Subscriptions {
     const sharing = (key: keyof Subscriber): number =>
       [...this.#open].filter((one) => one[key] === subscriber[key]).length;
     if (this.count >= subscriptionsMax)
-      throw new LockstepError('rate-limited', `this node has ${subscriptionsMax} subscriptions, the most it takes`);
+      throw new LockstepError('rate-limited', `this node has reached its limit of ${subscriptionsMax} subscriptions`);
     if (sharing('tokenId') >= subscriptionsPerTokenMax)
       throw new LockstepError('rate-limited', `a token may have at most ${subscriptionsPerTokenMax} subscriptions`);
     if (sharing('clientId') >= subscriptionsPerClientMax)
@@ -113,7 +116,10 @@ export class Subscriptions {
     }
   }
 
-  /** The cluster's time. Asking for it makes sure that this node knows of every revocation that was acknowledged by then. */
+  /**
+   * Returns a cached cluster clock. Each refresh is a linearizable read, so the node also sees all revocations
+   * acknowledged by then.
+   */
   #clock(nowMs: number): { readonly now: () => Promise<number> } {
     const { host, requireState } = this.#parts;
     let known = nowMs;
@@ -132,7 +138,7 @@ export class Subscriptions {
 
 interface Subscriber {
   readonly tokenId: string;
-  /** The same for child tokens, and for further logins of the same entity. */
+  /** Id shared by a token's descendants and by all logins of one entity. */
   readonly clientId: string;
 }
 

@@ -5,7 +5,7 @@ import type { ToldEvent } from '../../request/subscription.ts';
 
 export const spelledPosition = ({ index, count }: EventPosition): string => `${index}-${count}`;
 
-/** Undefined for what is none. */
+/** Parses an event id such as `1204-1`. Returns undefined if it is malformed. */
 export function parsePosition(text: string): EventPosition | undefined {
   const found = /^(\d{1,15})-(\d{1,7})$/.exec(text);
   return found === null ? undefined : { index: Number(found[1]), count: Number(found[2]) };
@@ -14,7 +14,7 @@ export function parsePosition(text: string): EventPosition | undefined {
 export const dataPathOf = ({ mountPath, path, dataPath }: EventRecord): string =>
   `${mountPath}${dataPath === '' ? path : dataPath}`;
 
-/** The event that is the `count`th of its entry. */
+/** Converts the `count`th stored event of a block (starting at 1) to the form that subscribers receive. */
 export function toldEvent(
   happened: EventRecord,
   { index, timeMs }: EventBlock,
@@ -35,7 +35,7 @@ export function toldEvent(
   };
 }
 
-/** As a CloudEvent (version 1.0), in the form that Vault gives it. */
+/** Converts an event to a CloudEvent (version 1.0) in Vault's format. */
 export function cloudEvent(event: ToldEvent): JsonObject {
   const { id, source, timeMs, type, mountPath, mountAccessor, path, dataPath, metadata } = event;
   return {

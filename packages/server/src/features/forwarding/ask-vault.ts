@@ -3,10 +3,15 @@ import type { OldVault } from '@lockstep/engine-system/forwarding/facts.generate
 import { outsideFetch } from '../../outside-fetch.ts';
 import { forwardedAnswerBytesMax } from './limits.ts';
 
-/** Tells a request that went in a circle. */
+/** Header that marks forwarded requests, to detect forwarding loops. */
 export const forwardedHeader = 'x-lockstep-forwarded';
 
-/** A question to the old Vault, within its deadline and the caller's. `target` begins behind `/v1/`. Rejects with `unavailable` where there is no answer. */
+/**
+ * Sends a request to the old Vault, bounded by its configured timeout and by `signal`.
+ *
+ * @param target - Path and query, relative to `/v1/`.
+ * @throws {LockstepError} `unavailable` if there is no response.
+ */
 export async function askVault(
   vault: Pick<OldVault, 'address' | 'ca' | 'timeoutSeconds'>,
   target: string,

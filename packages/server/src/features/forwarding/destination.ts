@@ -9,12 +9,15 @@ import { tokenOfLease } from '../leases/token-leases.ts';
 import { tokenPresented } from '../../request/gate.ts';
 import type { Host } from '../../request/host.ts';
 
-/** Where a request goes that is not answered here. */
+/** The target and credentials of a forwarded request. */
 export interface Destination {
   readonly vault: OldVault;
-  /** Undefined for what belongs to a token or a lease of the old Vault. */
+  /** The forwarded mount. Undefined if the request concerns a token or lease of the old Vault. */
   readonly mount: ForwardedMount | undefined;
-  /** `cluster`: the caller logged in here, and the old Vault is shown the cluster's own token, if his policies allow it. */
+  /**
+   * `caller` sends the client's own token. `cluster` sends the forwarding token for a locally authenticated client, if
+   * its policies allow the request.
+   */
   readonly as: 'caller' | 'cluster';
   readonly token: Secret | undefined;
 }
@@ -22,10 +25,10 @@ export interface Destination {
 const mountQuestion = 'sys/internal/ui/mounts/';
 export const leasePaths: RegExp = /^sys\/(?:leases\/)?(?:renew|revoke|lookup)(?:\/(.+))?$/;
 const wrappingPaths = /^sys\/wrapping\/(?:unwrap|lookup|rewrap)$/;
-/** What a token may do with itself is known only where it was issued. */
+/** Paths that only the server that issued the calling token can serve. */
 const ownPaths = /^(?:auth\/token|cubbyhole|sys\/wrapping)\//;
 
-/** Undefined for what is answered here, which is everything in a cluster that names no old Vault. */
+/** Returns where to forward a request, or undefined if this cluster serves it or no old Vault is configured. */
 export function destinationOf(host: Host, request: DoorRequest, now: TimeMs): Destination | undefined {
   const state = host.state(host.mounts.forwarding);
   const vault = readOldVault(state);
@@ -51,7 +54,7 @@ export function destinationOf(host: Host, request: DoorRequest, now: TimeMs): De
   return issuer === 'old' ? to(undefined) : undefined;
 }
 
-/** The longest that the path lies in. */
+/** Returns the mount whose path is the longest prefix of `path`. */
 function mountAt(mounts: readonly ForwardedMount[], path: string): ForwardedMount | undefined {
   let found: ForwardedMount | undefined;
   for (const mount of mounts)

@@ -20,13 +20,15 @@ import { completeRevocation, rejectForwardedUnmount } from './revocation.ts';
 import { authorise, isLogin, requireOperator } from './rights.ts';
 import type { Forwarding } from './forwarding.ts';
 
-/** The importer sends it to fill the local copy of a mount that is still forwarded. */
+/** Header that the importer sends to write to the local copy of a forwarded mount. */
 const staysHeader = 'x-vault-no-request-forwarding';
 const revocationPaths = /^(?:auth\/token|sys|sys\/leases)\/revoke/;
 
 /**
- * Answers what is still at the old Vault, as that answers it: audited before and after, within its own bounds. Undefined where the request
- * is answered here; then a token of the old Vault has been looked up for it.
+ * Forwards a request to the old Vault if its target has not been migrated, and audits both request and response.
+ *
+ * @returns The old Vault's response, or undefined if this cluster serves the request. In that case, a token issued by
+ * the old Vault has been resolved for it.
  */
 export async function forwardRequest(
   forwarding: Forwarding,
@@ -49,7 +51,7 @@ export async function forwardRequest(
   if (to?.mount?.isHeld === true && changesMount(host, request, to))
     to = await whenMoved(forwarding, request, { deadline, held: to });
   if (to === undefined) {
-    // Who logs in may still send a token of before: a dead Vault must not keep him out.
+    // A login may carry an old token. Skip the lookup so that an unreachable Vault cannot block logins.
     if (!isPublic(host, request)) await forwarding.recognise(request, now);
     if (!isLocalOnly) rejectForwardedUnmount(host, request, now);
     return undefined;
@@ -69,7 +71,7 @@ export async function forwardRequest(
   if (status >= 300 && status < 400)
     throw new LockstepError(
       'unavailable',
-      'the old Vault answers with a redirect: name its active node in sys/forwarding',
+      'the old Vault returned a redirect; configure its active node in sys/forwarding',
     );
   if (status < 300 && revocationPaths.test(request.path)) await completeRevocation(forwarding, request);
   if (to.mount !== undefined && changesMount(host, request, to) && isJournaled(status, asking))
@@ -98,27 +100,27 @@ function askingOf(
   return { isKnown, address: remoteAddress, signal };
 }
 
-/** What any Vault tells everybody: logins, certificates of authorities and lists of those that are revoked, keys of SSH. */
+/** Paths that Vault may serve without authentication: logins, CA certificates, CRLs and SSH public keys. */
 const publicPaths =
   /^(?:auth|sys\/wrapping)\/|\/(?:acme|ca|ca_chain|cert|crl|est|issuers?|ocsp|public_key|unified-crl|unified-ocsp|verify)(?:\/|$)/;
 
-/** Whether the answer shows that the token lives there. */
+/** Returns true if the response shows that the old Vault accepts the request's token. */
 function isProof({ path }: DoorRequest, { http }: Reply): boolean {
   return http?.status !== undefined && http.status < 300 && !publicPaths.test(path);
 }
 
-/** What could not be answered there as it would be here is refused, and not guessed. */
+/** Throws `failed-precondition` if forwarding would loop or could not preserve the request's semantics. */
 function requireForwardable(request: DoorRequest): void {
   const refuse = (why: string): never => {
-    throw new LockstepError('failed-precondition', `this is still at the old Vault, ${why}`);
+    throw new LockstepError('failed-precondition', `cannot forward this request to the old Vault: ${why}`);
   };
-  if (request.door === 'grpc') refuse('which is reached over HTTP only');
-  if ((request.headerValues?.(forwardedHeader) ?? []).length > 0) refuse('which is no other than this cluster');
+  if (request.door === 'grpc') refuse('forwarding works over HTTP only');
+  if ((request.headerValues?.(forwardedHeader) ?? []).length > 0) refuse('forwarding loop detected');
   if (request.idempotencyKey !== undefined && isWrite(request))
-    refuse('which knows no idempotency keys: leave the key out');
+    refuse('it does not support idempotency keys; omit the key');
 }
 
-/** Who it is, only the old Vault knows; the line has the fingerprint of his token. */
+/** Audit placeholder for a caller that only the old Vault can identify. The audit line still has the token's HMAC. */
 const oldCaller = { accessor: '', displayName: 'known to the old Vault', policies: [] };
 
 function isPublic(host: Host, { operation, path }: DoorRequest): boolean {
@@ -142,7 +144,7 @@ function isJournaled(status: number, { isKnown }: Asking): boolean {
   return status < 300 || (status >= 500 && isKnown);
 }
 
-/** A write to a mount that is on its way waits until it has arrived, and is decided then. */
+/** Holds a write until its mount's migration finishes, then resolves the destination again. */
 async function whenMoved(
   forwarding: Forwarding,
   request: DoorRequest,
@@ -160,12 +162,12 @@ async function whenMoved(
   });
 }
 
-/** As the client sent it, but for what only this cluster understands. */
+/** Rebuilds the client's request for the old Vault, without Lockstep-specific headers. */
 function outsideRequest(request: DoorRequest, token: Secret | undefined): OutsideRequest {
   const { operation, data, rawBody, wrapTtl } = request;
   const hasBody = operation === 'write' || operation === 'patch';
   const type = rawBody === undefined ? 'application/json' : 'application/ocsp-request';
-  // Vault would take `?scan=true` for a read, which other capabilities are for; it refuses the verb.
+  // Vault would treat `?scan=true` as a read, which needs a different capability. It safely rejects the SCAN method.
   const method = { read: 'GET', list: 'GET', scan: 'SCAN', write: 'PUT', patch: 'PATCH', delete: 'DELETE' } as const;
   return {
     method: method[operation],
@@ -189,7 +191,7 @@ function targetOf({ operation, path, data }: DoorRequest): string {
   return query.size === 0 ? encoded : `${encoded}?${query.toString()}`;
 }
 
-/** What protocols over HTTP need besides the body. */
+/** Response headers that protocols such as ACME need. */
 const passedHeaders = ['retry-after', 'location', 'link', 'replay-nonce', 'www-authenticate'];
 
 /** The console has the same origin: a browser must run nothing that the old Vault sends. */
@@ -209,11 +211,11 @@ async function replyOf(answer: Response): Promise<Reply> {
   };
 }
 
-/** It may have been done, unless no connection came about. */
+/** Maps a failed write to `outcome-unknown`, unless the connection was never established. */
 function unknownUnlessUnsent(fault: unknown): unknown {
   if (!(fault instanceof LockstepError) || /ECONNREFUSED|ENOTFOUND/.test(fault.message)) return fault;
   return new LockstepError(
     'outcome-unknown',
-    `${fault.message}: whether it was done is unknown; read before writing again`,
+    `${fault.message}: the outcome is unknown; read before writing again`,
   );
 }

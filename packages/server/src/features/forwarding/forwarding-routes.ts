@@ -42,18 +42,18 @@ const route = routesOf<ForwardingFact>();
 const caLengthMax = 64 * 1024;
 const tokenLengthMax = 512;
 
-/** `sys/forwarding`: which Vault this cluster moves in from, and what is still there. */
+/** Returns the `sys/forwarding` routes, which configure the Vault to migrate from and its forwarded mounts. */
 export function forwardingRoutes(host: Pick<Host, 'mayCallOutside'>): Engine {
   return defineEngine<ForwardingFact>({
     kind: 'forwarding',
-    description: 'what is still at the old Vault',
+    description: 'request forwarding to the old Vault',
     facts: forwardingFacts,
     routes: [...vaultRoutes(host), ...mountRoutes(), ...journalRoutes()],
     due: endHold,
-    // It takes nothing back outside, also after a restore.
+    // The scheduled jobs change no external system, so they may also run after a restore.
     isSelfContained: true,
     apply: () => {
-      throw new Error('what is forwarded is applied by its engine, not by its routes');
+      throw new Error('forwarding facts are applied by the forwarding engine, not by its routes');
     },
   });
 }
@@ -63,7 +63,7 @@ function vaultRoutes(host: Pick<Host, 'mayCallOutside'>): readonly Route<Forward
     route({
       operation: 'read',
       path: 'forwarding',
-      summary: 'Which Vault this cluster moves in from, and the mounts that are still there',
+      summary: 'Read the forwarding configuration and the forwarded mounts',
       needsSudo: true,
       fields: {},
       handle: ({ state }) => {
@@ -74,17 +74,17 @@ function vaultRoutes(host: Pick<Host, 'mayCallOutside'>): readonly Route<Forward
     route({
       operation: 'write',
       path: 'forwarding',
-      summary: 'Name the Vault that this cluster moves in from; it is asked whether it is one',
+      summary: 'Configure and verify the Vault to migrate from',
       needsSudo: true,
       fields: {
-        address: textField({ description: 'Such as https://vault.example.com:8200', required: true }),
-        ca_cert: textField({ description: 'PEM: who signed its certificate', default: '', max: caLengthMax }),
+        address: textField({ description: 'Address of the old Vault, such as https://vault.example.com:8200', required: true }),
+        ca_cert: textField({ description: 'PEM CA certificates for verifying the old Vault', default: '', max: caLengthMax }),
         token: textField({
-          description: 'Shown there for callers who logged in here; what it has stays unless given',
+          description: 'Token used at the old Vault for locally authenticated clients; unchanged if omitted',
           max: tokenLengthMax,
         }),
-        timeout: durationField({ description: 'How long it may take to answer', default: forwardTimeoutSeconds }),
-        honour_tokens: booleanField({ description: 'Let in here whom it gave a token', default: true }),
+        timeout: durationField({ description: 'Timeout for requests to the old Vault', default: forwardTimeoutSeconds }),
+        honour_tokens: booleanField({ description: 'Accept tokens issued by the old Vault', default: true }),
       },
       handle: async (call, fields) => {
         if (!host.mayCallOutside()) throw outsideCallsRefused();
@@ -106,7 +106,7 @@ function vaultRoutes(host: Pick<Host, 'mayCallOutside'>): readonly Route<Forward
     route({
       operation: 'delete',
       path: 'forwarding',
-      summary: 'Forget the old Vault: nothing is forwarded, and its tokens are strangers',
+      summary: 'Stop forwarding and stop accepting tokens of the old Vault',
       needsSudo: true,
       fields: {},
       handle: () => ({ facts: [{ type: 'oldVaultRemoved' }], reply: {} }),
@@ -120,13 +120,13 @@ function mountRoutes(): readonly Route<ForwardingFact>[] {
     route({
       operation: 'write',
       path: 'forwarding/mounts/:path*',
-      summary: 'Have the old Vault answer for a mount, whatever is here under the same path',
+      summary: 'Forward a mount to the old Vault, even if a local mount has the same path',
       needsSudo: true,
       fields: {
         path,
-        hold: booleanField({ description: 'Let writes wait, while it is moved', default: false }),
+        hold: booleanField({ description: 'Hold writes while the mount is migrated', default: false }),
         hold_for: durationField({
-          description: 'Until the old Vault goes on by itself, if the mount has not been moved by then',
+          description: 'Maximum duration of the hold, after which writes are forwarded again',
           default: holdSeconds,
         }),
       },
@@ -149,14 +149,14 @@ function mountRoutes(): readonly Route<ForwardingFact>[] {
     route({
       operation: 'delete',
       path: 'forwarding/mounts/:path*',
-      summary: 'Answer for a mount here from now on',
+      summary: 'Stop forwarding a mount and serve it locally',
       needsSudo: true,
       fields: {
         path,
         held_until: textField({
-          description: 'As the answer to `hold` told: refused where writes have gone to the old Vault since',
+          description: 'Value returned for `hold`; the request fails if that hold has ended',
         }),
-        cursor: textField({ description: 'Of its journal: refused if a write was forwarded after it' }),
+        cursor: textField({ description: 'Journal cursor; the request fails if a write was forwarded after it' }),
       },
       handle: ({ state }, fields) => {
         const mount = mountPath(fields.path);
@@ -186,10 +186,10 @@ function storedToken(state: ReadableState, address: string): string {
 function requireHeld(state: ReadableState, path: string, until: string): void {
   const mount = readForwarded(state).find((one) => one.path === path);
   if (mount?.isHeld === true && mount.heldUntilMs === Date.parse(until)) return;
-  throw new LockstepError('failed-precondition', `writes to ${path} wait no more: the old Vault has gone on`);
+  throw new LockstepError('failed-precondition', `the write hold on ${path} has ended; the old Vault may have newer writes`);
 }
 
-/** Who moved the mount has been too slow, or is gone: writes wait no longer, and the old Vault answers them as before. */
+/** Ends an expired write hold, so that a slow or crashed importer cannot block writes indefinitely. */
 async function endHold({ state, now }: Call, dueKey: string): Promise<Decision<ForwardingFact>> {
   const path = heldPathOf(dueKey);
   const mount = readForwarded(state).find((one) => one.path === path);
@@ -215,10 +215,10 @@ function replyOf(vault: OldVault, mounts: ReturnType<typeof readForwarded>): Jso
 
 function requireNamed(call: Call): void {
   if (readOldVault(call.state) === undefined)
-    throw new LockstepError('failed-precondition', 'no old Vault is named: write its address to sys/forwarding first');
+    throw new LockstepError('failed-precondition', 'no old Vault is configured; write its address to sys/forwarding first');
 }
 
-/** No user, path or query: nothing of it is a secret, and all that is asked lies below it. */
+/** Accepts only a bare origin, so the address contains no secret and API paths can be appended to it. */
 function addressOf(given: string): string {
   const url = URL.parse(given);
   const isPlain = url !== null && /^https?:$/.test(url.protocol) && `${url.origin}/` === url.href;
@@ -231,22 +231,22 @@ function timeoutOf(seconds: number): number {
   throw fieldError('timeout', `must be from 1s to ${forwardTimeoutSecondsMax}s`);
 }
 
-/** What a token, a policy or a node answers by itself is no mount that could be elsewhere. */
+/** Normalizes a mount path. Rejects built-in mounts, which cannot be forwarded. */
 function mountPath(given: string): string {
   const path = `${given.replace(/^\/+|\/+$/g, '')}/`;
   if (path === '/' || /^(?:sys|cubbyhole|identity|auth\/token)\/|^auth\/$/.test(path))
-    throw fieldError('path', 'must be that of an engine or a login method, and none that every server has');
+    throw fieldError('path', 'must be a secrets engine or auth method that is not a built-in mount');
   return path;
 }
 
-/** It is asked for its seal, which it tells everybody, and for the token where there is one. */
+/** Verifies the address with the unauthenticated `sys/seal-status`, and then the token if one is set. */
 async function requireVault(vault: OldVault, signal: AbortSignal): Promise<void> {
   const status = await askVault(vault, 'sys/seal-status', {}, signal);
   const body: unknown = await status.json().catch(() => undefined);
   if (status.status !== 200 || typeof body !== 'object' || body === null || !('sealed' in body))
-    throw fieldError('address', 'must be that of a Vault: it does not answer as one');
+    throw fieldError('address', 'does not respond like a Vault server');
   if (vault.token === '') return;
   const headers = { 'x-vault-token': vault.token };
   const { status: known } = await askVault(vault, 'auth/token/lookup-self', { headers }, signal);
-  if (known !== 200) throw fieldError('token', 'must be one that the old Vault knows');
+  if (known !== 200) throw fieldError('token', 'is not valid at the old Vault');
 }

@@ -10,7 +10,7 @@ import { Lines } from './line.ts';
 import { OldTokens } from './old-tokens.ts';
 import { TokenBindings } from './token-bindings.ts';
 
-/** What one node has under way with the old Vault. */
+/** A node's in-memory forwarding state: concurrency limits and caches of the old Vault's tokens. */
 export class Forwarding {
   readonly host: Host;
   readonly underWay: Lines = linesFor(forwardedUnderWayMax);
@@ -25,13 +25,13 @@ export class Forwarding {
     this.bindings = new TokenBindings(nowMs);
   }
 
-  /** Asks the old Vault whose token this is, where it is none of ours: `tokenOf` knows it from then on. */
+  /** Looks up a non-local token at the old Vault and stores the result for `getResolvedToken`. */
   async recognise(request: DoorRequest, now: TimeMs): Promise<void> {
     const found = await this.find(request, now);
     if (found !== undefined) this.#recognised.set(request, found);
   }
 
-  /** A token that the old Vault knows, and this cluster doesn't. */
+  /** Returns the token if it is valid at the old Vault and is not a local token. */
   async find(
     { token, signal, remoteAddress }: Pick<DoorRequest, 'token' | 'signal' | 'remoteAddress'>,
     now: TimeMs,

@@ -16,7 +16,11 @@ import type { Host } from '../../request/host.ts';
 // A switch loses no acknowledged write, whatever the timing. A forwarded write is acknowledged only if it finished before the journal
 // started, or if it was noted while its mount was still forwarded. The switch commits only if its cursor is the end of the journal.
 
-/** Call it after the old Vault has answered a write, and before the client is told. Throws `outcome-unknown` if a switch may miss the write. */
+/**
+ * Journals a forwarded write. Call it after the old Vault responds and before responding to the client.
+ *
+ * @throws {LockstepError} `outcome-unknown` if a concurrent switch of the mount may miss the write.
+ */
 export async function noteWrite(host: Host, mount: string, path: string): Promise<void> {
   const why = 'the old Vault took this write, but its mount may have moved without it: read before writing again';
   const isSafe = await note(host, mount, path).catch((cause: unknown) => {
@@ -36,7 +40,7 @@ async function note(host: Host, mount: string, path: string): Promise<boolean> {
   return result?.['forwarded'] === true;
 }
 
-/** `sys/forwarding/journal`, for `lockstep import vault --switch`. */
+/** Returns the `sys/forwarding/journal` routes, which `lockstep import vault --switch` uses. */
 export function journalRoutes(): readonly Route<ForwardingFact>[] {
   const route = routesOf<ForwardingFact>();
   const common = { path: 'forwarding/journal/:path*', needsSudo: true };
@@ -63,8 +67,8 @@ export function journalRoutes(): readonly Route<ForwardingFact>[] {
     route({
       ...common,
       operation: 'read',
-      summary: 'The paths that were written after a cursor, and the next cursor',
-      fields: { path, cursor: textField({ description: 'From the previous response', required: true }) },
+      summary: 'List the paths written after a cursor, and return the next cursor',
+      fields: { path, cursor: textField({ description: 'Cursor from the previous response', required: true }) },
       handle: ({ state }, fields) => ({ reply: { data: readAfter(state, `${fields.path}/`, fields.cursor) } }),
     }),
     route({

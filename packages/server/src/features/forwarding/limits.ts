@@ -1,30 +1,35 @@
-/** Mounts that are forwarded: as many as a large Vault has, in one value that every request looks at. */
+/** Maximum forwarded mounts. Enough for a large Vault, yet small enough for one value that every request reads. */
 export const forwardedMountsMax = 1_000;
-/** Requests that wait for the old Vault on one node. More are refused at once: a slow one holds up nobody else. */
+/**
+ * Maximum concurrent forwarded requests per node. Further requests are rejected, so a slow Vault cannot exhaust the
+ * node.
+ */
 export const forwardedUnderWayMax = 512;
-/** Beside them, of those who have shown no token that lives: a few, and a line in which each network has its turn. */
+/** Separate limit on concurrent forwarded requests of unauthenticated clients. Further requests queue per network. */
 export const strangersForwardedMax = 128;
 export const strangersWaitingMax = 256;
-/** Questions about tokens, which are asked anew every few seconds; those of strangers are beside them. */
+/** Maximum concurrent lookups of recently valid tokens. Unknown tokens have a separate limit. */
 export const lookupsUnderWayMax = 64;
 export const lookupsWaitingMax = 2_048;
 export const strangersLookupsMax = 32;
-/** An answer of the old Vault: a list or a CRL has megabytes. */
+/** Maximum size of a response from the old Vault. Lists and CRLs can be several megabytes. */
 export const forwardedAnswerBytesMax: number = 16 * 1024 * 1024;
-/** How long a token of the old Vault is taken as it was: then a revocation there holds here. */
+/**
+ * Lifetime of a cached token lookup, and so the longest delay before a revocation at the old Vault takes effect here.
+ */
 export const lookupLastsMs = 3_000;
-/** Whoever showed a living one is no stranger to the doors for so long. */
+/** How long listeners treat a client as authenticated after its old token was last found valid. */
 export const familiarMs: number = 10 * 60_000;
-/** Tokens that are remembered, living or not; the oldest go. */
+/** Maximum entries in each token cache. */
 export const tokensRememberedMax = 20_000;
-/** Writes to a mount that is on its way wait so long; then their clients are told to come again. */
+/** Maximum time a write waits for its mount's migration before it fails with a retryable error. */
 export const heldWritesWaitMs = 20_000;
-/** Whoever moves a mount may be killed on the way: then the old Vault goes on by itself. */
+/** Default duration of a write hold. Holds expire because the importer may crash. */
 export const holdSeconds = 60;
 export const holdSecondsMax = 600;
 export const heldWritesMax = 512;
 export const heldAskEveryMs = 50;
-/** Before an answer is given up, unless the operator says otherwise. */
+/** Default timeout for requests to the old Vault. */
 export const forwardTimeoutSeconds = 30;
 export const forwardTimeoutSecondsMax = 90;
 /** Lifetime of a cached CIDR binding. A binding never changes, but a custom token id can be issued again. */

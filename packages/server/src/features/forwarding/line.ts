@@ -3,9 +3,9 @@ import { networkOf } from '@lockstep/net/bounded-connections';
 import { FairQueue } from '../../request/fair-queue.ts';
 import { callerGone } from '../../request/strangers-turns.ts';
 
-/** Who wants something of the old Vault. */
+/** The client on whose behalf a request is sent to the old Vault. */
 export interface Asking {
-  /** Whether he logged in here, or has shown a token of his that lived there. */
+  /** True if the client has a local token, or a token that was recently valid at the old Vault. */
   readonly isKnown: boolean;
   readonly address: string;
   readonly signal: AbortSignal;
@@ -22,7 +22,7 @@ interface Waiting {
   isOver: boolean;
 }
 
-/** A bounded number of things under way, and of those that wait for their turn. Each network has its turns, whatever others have waiting. */
+/** Limits concurrent and queued tasks. Queued tasks are served round-robin by client network. */
 class Line {
   readonly #bounds: Bounds;
   readonly #waiting = new FairQueue<Waiting>();
@@ -55,7 +55,7 @@ class Line {
     await promise.finally(() => signal.removeEventListener('abort', leave));
   }
 
-  /** Whose turn is next takes the place, so that nobody comes between. */
+  /** Hands the slot directly to the next waiter, so that a new request cannot overtake it. */
   #leave(): void {
     let next = this.#waiting.next();
     while (next?.isOver === true) next = this.#waiting.next();
@@ -67,12 +67,15 @@ class Line {
     const { underWayMax } = this.#bounds;
     return new LockstepError(
       'unavailable',
-      `${underWayMax} requests wait for the old Vault already; nothing was changed`,
+      `${underWayMax} requests to the old Vault are already in flight; nothing was changed`,
     );
   }
 }
 
-/** Strangers have a line of their own: however many there are, nobody who is known waits for them. */
+/**
+ * Limits requests to the old Vault. Unauthenticated clients have separate limits, so they cannot starve authenticated
+ * ones.
+ */
 export class Lines {
   readonly #known: Line;
   readonly #strangers: Line;

@@ -23,7 +23,7 @@ import { oldEntityFrom, type OldToken, textIn, oldTokenPrefix } from '../../requ
 interface Remembered {
   readonly token: OldToken | undefined;
   readonly atMs: number;
-  /** Asked for again with every request: each look spends one of its uses. */
+  /** If true, every request repeats the lookup, which consumes one of the token's uses. */
   readonly isCounted: boolean;
 }
 
@@ -36,14 +36,14 @@ interface Asked {
   readonly hasPolicy: (name: string) => boolean;
 }
 
-/** A token without an end there: leases that it is given here end at the latest then. */
+/** Maximum assumed lifetime of an old token. It bounds the local leases of a token that never expires. */
 const endlessMs = 32 * 86_400_000;
 
-/** Tokens that the old Vault issued, as it told of them moments ago. Nothing of them is written anywhere. */
+/** Short-lived, in-memory cache of token lookups at the old Vault. */
 export class OldTokens {
   readonly #known = new Map<string, Remembered>();
   readonly #asking = new Map<string, Promise<Remembered>>();
-  /** When each was last seen to live. */
+  /** Time at which each token was last found valid. */
   readonly #familiar = new Map<string, number>();
   readonly #lines = new Lines({
     known: { underWayMax: lookupsUnderWayMax, waitingMax: lookupsWaitingMax },
@@ -55,30 +55,34 @@ export class OldTokens {
     this.#nowMs = nowMs;
   }
 
-  /** The token, if it lives there now; a revocation is known within seconds. Rejects with `unavailable` where the old Vault does not answer. */
+  /**
+   * Returns the token if it is valid at the old Vault. The result may be a few seconds stale.
+   *
+   * @throws {LockstepError} `unavailable` if the old Vault does not respond.
+   */
   async find(vault: OldVault, presented: Secret, asked: Asked): Promise<Token | undefined> {
     const key = keyOf(presented);
     const known = this.#known.get(key);
     if (known !== undefined && !known.isCounted && this.#nowMs() - known.atMs < lookupLastsMs) return known.token;
     const of = { presented, key };
     if (known?.isCounted === true) return (await this.#lookUp(vault, of, asked)).token;
-    // Who asks at the same time gets the same answer, unless each use counts.
+    // Concurrent requests share one lookup, unless the token has a use limit.
     const others = this.#asking.get(key);
     const told = await (others ?? this.#begin(vault, of, asked));
     return others !== undefined && told.isCounted ? (await this.#lookUp(vault, of, asked)).token : told.token;
   }
 
-  /** Whether it lived a while ago: those get more room than strangers. */
+  /** Returns true if the token was recently valid, which qualifies it for the limits of authenticated clients. */
   isFamiliar(presented: Secret): boolean {
     return this.#isFamiliar(keyOf(presented));
   }
 
-  /** The old Vault has answered what it answers no stranger. */
+  /** Records that the old Vault accepted the token on a path that requires authentication. */
   greet(presented: Secret): void {
     this.#remember(this.#familiar, keyOf(presented), this.#nowMs());
   }
 
-  /** Something may have ended there. */
+  /** Clears cached lookups after a revocation at the old Vault. */
   forget(): void {
     this.#known.clear();
   }
@@ -88,7 +92,7 @@ export class OldTokens {
   }
 
   #begin(vault: OldVault, of: { readonly presented: Secret; readonly key: string }, asked: Asked): Promise<Remembered> {
-    // Not the first one's signal: others wait for it too.
+    // The lookup is shared, so it must not use the first caller's abort signal.
     const signal = AbortSignal.timeout(vault.timeoutSeconds * 1000);
     const told = this.#lookUp(vault, of, { ...asked, signal }).finally(() => this.#asking.delete(of.key));
     this.#asking.set(of.key, told);
@@ -105,7 +109,7 @@ export class OldTokens {
     const found = await this.#lines.run(
       { isKnown: this.#isFamiliar(key), address, signal },
       async (): Promise<Remembered> => {
-        // As it was when the question left: the answer may be long on its way.
+        // Timestamp the result before sending, because a slow response may already be stale.
         const atMs = this.#nowMs();
         const about = await read('auth/token/lookup-self');
         // Policy names are local to a namespace, and this cluster has only the root namespace's policies.
@@ -123,7 +127,7 @@ export class OldTokens {
       },
     );
     this.#known.delete(key);
-    // Who is refused is asked for again: it may have been the address that he came from.
+    // Do not cache a denial: it may depend on the source address.
     if (found.token === undefined) return found;
     this.#remember(this.#known, key, found);
     this.#remember(this.#familiar, key, found.atMs);
@@ -152,7 +156,7 @@ async function requireNoOldPolicy(vault: OldVault, name: string, signal: AbortSi
 /** Clients discard a token that is denied, so a sealed or busy Vault must not look like a denial. */
 function requireAvailable({ status }: Response): void {
   if (status === 429 || status > 500)
-    throw new LockstepError('unavailable', `the old Vault answers a token lookup with ${status}`);
+    throw new LockstepError('unavailable', `token lookup at the old Vault failed with status ${status}`);
 }
 
 /** Returns the `data` of a lookup response, or undefined if the lookup was denied. */
@@ -172,12 +176,12 @@ function keyOf(presented: Secret): string {
 }
 
 /**
- * As a batch token is: nothing stands here under its id, and its leases end with it. Its policies are those of the same names here.
- * Nobody is root here by being root there.
+ * Converts a lookup response to a token that, like a batch token, has no local record and bounds its leases by its
+ * expiry. It gets the local policies of the same names, except `root`.
  */
 function tokenFrom(about: { readonly [name: string]: unknown }, key: string, now: TimeMs): Token {
   const policies = [...textsOf(about['policies']), ...textsOf(about['identity_policies'])];
-  // In its last second a token has the TTL 0, as one that never expires has.
+  // Vault reports a TTL of 0 both in a token's last second and for a token that never expires.
   const ttlSeconds = Math.max(Math.floor(Number(about['ttl'])) || 0, textIn(about, 'expire_time') === '' ? 0 : 1);
   return {
     ...plainToken,

@@ -8,13 +8,14 @@ import { requireAllowed } from '../../request/require-allowed.ts';
 import { type Destination, leasePaths } from './destination.ts';
 import { forwardedTarget } from './forwarded-target.ts';
 
-/** Relative to their mounts. */
+/** Login paths, relative to their mount. */
 const loginPaths = /^(?:login(?:\/.*)?|oidc\/(?:auth_url|callback|poll))$/;
 const anonymousReads = /^(?:(?:ca|ca_chain|cert|crl|ocsp|public_key)(?:\/|$)|issuer\/[^/]+\/(?:pem|der|json|crl))/;
 
 /**
- * Decides a forwarded request of a client that logged in here, by its policies here. Returns the token for the old Vault: the forwarding
- * token, or none. A write needs `update`, because only the old Vault knows whether the path exists.
+ * Authorizes a locally authenticated client's forwarded request against local policies. Returns the token to send to
+ * the old Vault: the forwarding token, or none. A write needs `update`, because only the old Vault knows whether the
+ * path exists.
  */
 export function authorise(
   host: Host,
@@ -27,21 +28,21 @@ export function authorise(
   const { mount, vault } = to;
   const { operation, path, data } = request;
   if (mount !== undefined && !`${path}/`.startsWith(mount.path)) {
-    // sys/internal/ui/mounts/…
+    // The request is a mount lookup under `sys/internal/ui/mounts/`.
     if (operation !== 'read' || !asker.acl.grantsBelow(mount.path)) throw denied();
   } else {
     const anyOf = [operation === 'write' ? 'update' : operation] as const;
     const target = forwardedTarget(host, request, mount?.path ?? '');
     requireAllowed(host, request, { acl: asker.acl, now, anyOf, target, needsSudo: needsSudo(request, to) });
   }
-  // Policies saw the lease in the path, and Vault prefers the one in the body.
+  // Policies checked the lease id in the path, but Vault prefers the one in the body.
   const lease = leasePaths.exec(path)?.[1];
   if (lease !== undefined && (data['lease_id'] || lease) !== lease)
     throw new LockstepError('invalid-input', 'lease_id must be the lease that the path names');
   if (vault.token === '')
     throw new LockstepError(
       'failed-precondition',
-      'this is still at the old Vault, which does not know who logged in here: name a token for it in sys/forwarding',
+      'forwarding to the old Vault needs a token for locally authenticated clients; set one in sys/forwarding',
     );
   return { asker, token: to.token };
 }
@@ -66,7 +67,7 @@ function isAnonymous(request: DoorRequest, to: Destination, { acl }: Asker): boo
   return isPublic && acl.deciding(path)?.capabilities.has('read') !== true;
 }
 
-/** The root-protected paths of the token store and the PKI engine. */
+/** Returns true for the root-protected paths of the token store and the PKI engine. */
 function needsSudo({ operation, path }: DoorRequest, { mount }: Destination): boolean {
   if (path === 'auth/token/revoke-orphan') return true;
   return path.endsWith('/sign-self-issued') || (operation === 'delete' && path === `${mount?.path}root`);

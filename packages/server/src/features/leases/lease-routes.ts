@@ -19,21 +19,24 @@ import { renewLease } from './renew-lease.ts';
 import { resumeRoutes } from './resume.ts';
 import { revokeLease, revokePrefix } from './revoke-leases.ts';
 
-const id = textField({ description: 'The lease', default: '' });
-const urlId = aliasField('lease_id', textField({ description: 'The lease, in the path', default: '' }));
-const increment = durationField({ description: 'The time to live asked for', default: 0 });
-const sync = booleanField({ description: 'Answer only once it is taken back', default: true });
-const prefix = textField({ description: 'The path that gave the leases out, or the beginning of it', default: '' });
+const id = textField({ description: 'Lease id', default: '' });
+const urlId = aliasField('lease_id', textField({ description: 'Lease id, given in the path', default: '' }));
+const increment = durationField({ description: 'Requested TTL', default: 0 });
+const sync = booleanField({ description: 'Wait for the revocation to complete', default: true });
+const prefix = textField({ description: 'Path prefix of the leases', default: '' });
 const route = routesOf<LeaseFact>();
 
 /** Runs after a prefix is revoked locally. If it rejects, the request fails. */
 type PrefixRevocationHook = (revocation: Parameters<typeof revokePrefix>[1] & { readonly call: Call }) => Promise<void>;
 
-/** `sys/leases/…`, and the older paths beside it: the host's own, since leases are renewed and taken back by the engines that gave them out. */
+/**
+ * Returns the `sys/leases` routes and their legacy aliases. They belong to the host because they call the engine that
+ * issued each lease.
+ */
 export function leaseRoutes(host: Host, onPrefixRevoked: PrefixRevocationHook): Engine {
   return defineEngine<LeaseFact>({
     kind: 'lease',
-    description: 'what was given out and ends by itself',
+    description: 'lease lookup, renewal and revocation',
     facts: leaseFacts,
     routes: [
       ...lookingUp(host),
@@ -53,7 +56,7 @@ function lookingUp(host: Host): readonly Route<LeaseFact>[] {
     route({
       operation: 'write',
       path: 'leases/lookup',
-      summary: 'Show a lease',
+      summary: 'Look up a lease',
       fields: { lease_id: id },
       handle: (call, fields) => ({ reply: { data: lookUp(host, call, fields.lease_id) } }),
     }),
@@ -61,13 +64,13 @@ function lookingUp(host: Host): readonly Route<LeaseFact>[] {
       route({
         operation: 'list',
         path,
-        summary: 'List leases as a tree, by the paths that gave them out',
+        summary: 'List the leases under a path prefix',
         needsSudo: true,
         fields: {
           prefix,
-          after: textField({ description: 'Begin behind this one', default: '' }),
+          after: textField({ description: 'List entries after this key', default: '' }),
           limit: integerField({
-            description: 'At most so many',
+            description: 'Maximum number of entries',
             default: leasesAtOnceMax,
             min: 1,
             max: leasesAtOnceMax,
@@ -84,7 +87,7 @@ function renewing(host: Host): readonly Route<LeaseFact>[] {
     route({
       operation: 'write',
       path,
-      summary: 'Give a lease a longer time',
+      summary: 'Renew a lease',
       fields: { lease_id: id, url_lease_id: urlId, increment },
       handle: async (call, fields) => ({
         reply: await renewLease(host, { call, id: named(fields), incrementSeconds: fields.increment }),
@@ -98,7 +101,7 @@ function revoking(host: Host, onPrefixRevoked: PrefixRevocationHook): readonly R
     route({
       operation: 'write',
       path,
-      summary: 'Take back what a lease gave out',
+      summary: 'Revoke a lease',
       allowedWhenDiskFull: true,
       fields: { lease_id: id, url_lease_id: urlId, sync },
       handle: (_call, fields) => {
@@ -117,8 +120,8 @@ function revoking(host: Host, onPrefixRevoked: PrefixRevocationHook): readonly R
       operation: 'write',
       path,
       summary: isForced
-        ? 'Forget all leases below a path, whether what they gave out is taken back or not'
-        : 'Take back what all leases below a path gave out',
+        ? 'Delete all leases under a prefix without revoking their credentials'
+        : 'Revoke all leases under a prefix',
       needsSudo: true,
       allowedWhenDiskFull: true,
       fields: { prefix, sync },
@@ -134,16 +137,19 @@ function revoking(host: Host, onPrefixRevoked: PrefixRevocationHook): readonly R
   return [...one, ...many];
 }
 
-/** Not in the handler itself: whoever ends his own login by it could not be told that it is done. */
+/**
+ * Runs `work` as an effect. Inside the handler, a caller that revokes its own token would get an error instead of a
+ * confirmation.
+ */
 function afterwards(work: (call: Call) => Promise<Reply>): Decision<LeaseFact> {
   return { reply: {}, effect: async (call) => ({ reply: await work(call) }) };
 }
 
 function named(fields: { readonly lease_id: string; readonly url_lease_id: string }): string {
   const { lease_id: inBody, url_lease_id: inPath } = fields;
-  // Policies see the path: who may end the leases below one must not end others by the body.
+  // Policies check the path, so the body must not select a different lease.
   if (inBody !== '' && inPath !== '' && inBody !== inPath)
-    throw new LockstepError('invalid-input', 'lease_id in the body is another lease than the one in the path');
+    throw new LockstepError('invalid-input', 'lease_id in the body differs from the lease id in the path');
   const given = inBody === '' ? inPath : inBody;
   if (given === '') throw new LockstepError('invalid-input', 'lease_id must be specified');
   return given;

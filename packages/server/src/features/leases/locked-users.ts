@@ -11,25 +11,25 @@ import type { Host } from '../../request/host.ts';
 
 const route = routesOf<LeaseFact>();
 
-/** Who is locked out of the mounts for logins by name and password, and how to let somebody in again. */
+/** Returns the routes that list and unlock users who are locked out of password logins. */
 export function lockedUserRoutes(host: Host): readonly Route<LeaseFact>[] {
   const accessor = textField({ description: 'Accessor of the mount', default: '' });
   return [
     route({
       operation: 'read',
       path: 'locked-users',
-      summary: 'List who is locked out after wrong passwords',
+      summary: 'List locked-out users',
       fields: { mount_accessor: accessor },
       handle: async (call, fields) => ({ reply: { data: await listLocked(host, call, fields.mount_accessor) } }),
     }),
     route({
       operation: 'write',
       path: 'locked-users/:mount_accessor/unlock/:alias_identifier*',
-      summary: 'Let somebody in again before his time',
+      summary: 'Unlock a locked-out user',
       fields: {
         mount_accessor: accessor,
         alias_identifier: caseInsensitiveField(
-          textField({ description: 'The name that he logs in by', required: true }),
+          textField({ description: 'Login name of the user', required: true }),
         ),
       },
       handle: async (_call, fields) => {
@@ -59,7 +59,7 @@ async function listLocked(host: Host, call: Call, accessor: string): Promise<Jso
   return { by_namespace: [own], total };
 }
 
-/** A mount that isn't there, or somebody who isn't locked out, is no error, as in Vault. */
+/** Unlocks a user. As in Vault, an unknown mount or a user who is not locked out is not an error. */
 async function unlock(host: Host, accessor: string, name: string): Promise<void> {
   const { factVersion } = host;
   const facts = mountsWithLockout(host, accessor).flatMap(({ kind, view }) => {

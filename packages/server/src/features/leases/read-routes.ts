@@ -6,7 +6,7 @@ import { leaseIds, readLease } from '@lockstep/engine-system/leases/read-leases'
 import type { Host } from '../../request/host.ts';
 import { tokenLeaseNames, tokenOfLease } from './token-leases.ts';
 
-/** Throws what Vault's clients look for where there is none. */
+/** Returns a lease. Throws `invalid-input`, with the message that Vault clients expect, if it does not exist. */
 export function requireLease(host: Host, id: string): Lease {
   if (id === '') throw new LockstepError('invalid-input', 'lease_id must be specified');
   const lease = readLease(host.state(host.mounts.lease), id);
@@ -14,7 +14,7 @@ export function requireLease(host: Host, id: string): Lease {
   return lease;
 }
 
-/** A lease, or a token that is one. */
+/** Returns the lookup response for a secret's or a token's lease. */
 export function lookUp(host: Host, call: Pick<Call, 'now'>, id: string): JsonObject {
   const token = tokenOfLease(host, id, call.now);
   const lease = token ?? requireLease(host, id);
@@ -32,7 +32,7 @@ export function lookUp(host: Host, call: Pick<Call, 'now'>, id: string): JsonObj
   };
 }
 
-/** What lies directly below `prefix`: leases, and (with a slash at the end) what has more below it. */
+/** Lists the direct children of `prefix`: lease ids, and folders with a trailing slash. */
 export async function listLeases(
   host: Host,
   call: Pick<Call, 'now'>,
@@ -47,7 +47,7 @@ export async function listLeases(
     const rest = id.slice(at.length);
     const slash = rest.indexOf('/');
     names.push(slash < 0 ? rest : rest.slice(0, slash + 1));
-    // Behind all that lies in the folder: U+FFFF sorts after every character that an id has.
+    // Skip the rest of the folder: U+FFFF sorts after every character in an id.
     behind = slash < 0 ? id : `${at}${rest.slice(0, slash + 1)}\uffff`;
   }
   const tokens = [...(await tokenLeaseNames(host, { at, nowMs: call.now }))].filter((name) => name > after);

@@ -14,8 +14,8 @@ import { requireLease } from './read-routes.ts';
 import { tokenOfLease } from './token-leases.ts';
 
 /**
- * The engine tells the other system first, then the longer time is recorded: what was given out may outlive its lease, which is taken back
- * then, and never the other way round.
+ * Renews a lease in the external system first, then records the new expiry. After a failure in between, the credential
+ * is still revoked with its lease, and the lease never outlives the credential.
  */
 export async function renewLease(
   host: Host,
@@ -63,7 +63,7 @@ export async function renewLease(
       facts: [{ mount: host.mounts.lease, factVersion, fact: renewed }, ...own],
       expects: [
         { kind: 'unchanged', mount: host.mounts.lease, key: leaseKey(lease.id), version },
-        // Once it is over the leader may have begun to take it back.
+        // After the lease expires, the leader may already be revoking it.
         { kind: 'before', timeMs: lease.expiresMs },
         ...(isBatch({ id: lease.tokenId }) ? [] : [{ kind: 'token-alive' as const, tokenId: lease.tokenId }]),
       ],

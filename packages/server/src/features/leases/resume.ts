@@ -12,14 +12,14 @@ import { hostMount } from '@lockstep/storage/mounts';
 
 const route = routesOf<LeaseFact>();
 
-/** What is stuck, how many there are, and the word that a restored cluster waits for. */
+/** Returns the routes that list irrevocable leases, count leases and resume external calls after a restore. */
 export function resumeRoutes(host: Host): readonly Route<LeaseFact>[] {
-  const type = textField({ description: 'irrevocable: only those that could not be taken back', default: '' });
+  const type = textField({ description: 'Set to irrevocable to include only leases whose revocation failed', default: '' });
   return [
     route({
       operation: 'read',
       path: 'leases',
-      summary: 'List the leases that could not be taken back yet, with what stands in the way',
+      summary: 'List the leases whose revocation failed, with their errors',
       needsSudo: true,
       fields: { type },
       handle: async () => ({ reply: { data: await stuck(host) } }),
@@ -38,12 +38,12 @@ export function resumeRoutes(host: Host): readonly Route<LeaseFact>[] {
     route({
       operation: 'write',
       path: 'leases/tidy',
-      summary: 'Nothing: leases that have ended are forgotten by themselves',
+      summary: 'Accept a tidy request for compatibility; expired leases are removed automatically',
       fields: {},
       handle: () => ({
         reply: {
           http: { status: 202, headers: {} },
-          warnings: ['Leases that have ended are forgotten by themselves: there is nothing to tidy.'],
+          warnings: ['Expired leases are removed automatically: there is nothing to tidy.'],
         },
       }),
     }),
@@ -51,7 +51,7 @@ export function resumeRoutes(host: Host): readonly Route<LeaseFact>[] {
       operation: 'write',
       path: 'leases/resume',
       summary:
-        'After a restore or recovery: allow this cluster to change other systems again, or (dry_run) show what it would take back',
+        'Resume changes to external systems after a restore or recovery, or preview the revocations with dry_run',
       needsSudo: true,
       fields: { dry_run: booleanField({ description: 'Only show what would happen', default: false }) },
       handle: async (call, fields) => {

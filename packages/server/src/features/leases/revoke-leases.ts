@@ -11,8 +11,8 @@ import { takeBack } from './take-back.ts';
 import { revokeTokens, revokeTokensBelow, tokenOfLease } from './token-leases.ts';
 
 /**
- * The lease is over at once. What it gave out is taken back right now where the other system answers; otherwise the leader goes on with it,
- * and only who asked for `sync` is told of the failure. One that is gone is no error, as in Vault.
+ * Ends a lease and tries to revoke its credential immediately. If that fails, the leader retries in the background, and
+ * the error is thrown only if `isSync` is set. As in Vault, an unknown lease is not an error.
  */
 export async function revokeLease(
   host: Host,
@@ -37,11 +37,14 @@ export async function revokeLease(
     return {};
   } catch (error) {
     if (of.isSync || !(error instanceof LockstepError)) throw error;
-    return { warnings: [`it is not taken back yet, and will be tried again: ${error.message}`] };
+    return { warnings: [`revocation failed and will be retried: ${error.message}`] };
   }
 }
 
-/** All leases and logins below a path, some at a time. By force they are forgotten, and what they gave out may stay. */
+/**
+ * Revokes all leases and tokens under a prefix, in batches. `isForced` deletes the leases without revoking their
+ * credentials.
+ */
 export async function revokePrefix(
   host: Host,
   of: { readonly call: LeaseCall; readonly prefix: string; readonly isForced: boolean; readonly isSync: boolean },

@@ -8,8 +8,8 @@ import type { Host } from '../../request/host.ts';
 import { mountedEngine } from '../../request/resolve-mount.ts';
 
 /**
- * Has the engine that gave something out take it back, and answers what is to be recorded once that is done. Rejects where the other
- * system doesn't say yes: then the lease stays, and is tried again.
+ * Revokes a lease's credential through the issuing engine and returns the facts to record. Rejects unless the external
+ * system confirms, in which case the lease remains for a retry.
  */
 export async function takeBack(
   host: Host,
@@ -20,7 +20,7 @@ export async function takeBack(
   const fact = leaseFacts.encode({ type: 'leasesDeleted', ids: [lease.id] });
   const ended: FactRecord = { mount: host.mounts.lease, factVersion, fact };
   const mount = mountedEngine(host.state(host.mounts.system), lease.mount);
-  // Nothing outside depends on what has no `revoke`: its time is all that it had.
+  // An engine without `revoke` has no external state to clean up.
   if (mount?.engine.revoke === undefined) return [ended];
   const held = { payload: lease.payload, issuedMs: TimeMs(lease.issuedMs), expiresMs: lease.expiresMs };
   const decision = await mount.engine.revoke(host.ownCall(mount.view, now, signal), held);

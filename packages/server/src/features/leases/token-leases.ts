@@ -7,10 +7,10 @@ import { listedTokensMax, requestDeadlineMs, sweepKeysMax } from '../../limits.t
 import type { Host } from '../../request/host.ts';
 import type { LeaseCall } from './lease-routes.ts';
 
-// To Vault's users a token that ends is a lease as well: of the path that gave it. Its id ends with the token's keyed hash, which is good for
-// nothing else.
+// As in Vault, every expiring token is also a lease under its issuing path. The lease id ends with the token's keyed
+// hash, which cannot be used to authenticate.
 
-/** The token of such a lease, if it is alive. */
+/** Returns the valid token that a lease id refers to, if any. */
 export function tokenOfLease(host: Host, leaseId: string, nowMs: number): Token | undefined {
   const slash = leaseId.lastIndexOf('/');
   const found = lookupToken(host.state(host.mounts.token), leaseId.slice(slash + 1), nowMs);
@@ -18,9 +18,9 @@ export function tokenOfLease(host: Host, leaseId: string, nowMs: number): Token 
   return isIt ? found.token : undefined;
 }
 
-/** Where tokens came from, and the index that has them. */
+/** A mount that issues tokens, and the key prefix of its token index. */
 interface Source {
-  /** `auth/userpass/`. */
+  /** Mount path, such as `auth/userpass/`. */
   readonly path: string;
   readonly keys: string;
   readonly isOwn: (token: Token) => boolean;
@@ -35,7 +35,7 @@ function sourcesAround(host: Host, at: string): readonly Source[] {
   return sources.filter(({ path }) => path.startsWith(at) || at.startsWith(path));
 }
 
-/** Leases of tokens below `at`, which is empty or ends with a slash. */
+/** Yields pages of expiring tokens issued under `folder`, which is empty or ends with a slash. */
 async function* tokensBelow(
   host: Host,
   { keys: prefix, isOwn }: Source,
@@ -56,7 +56,7 @@ async function* tokensBelow(
   }
 }
 
-/** What lies directly below `at`: leases of tokens, and (with a slash at the end) what has more below it. */
+/** Lists the direct children of `folder`: token lease ids, and subfolders with a trailing slash. */
 export async function tokenLeaseNames(
   host: Host,
   { at, nowMs }: { readonly at: string; readonly nowMs: number },
@@ -66,13 +66,13 @@ export async function tokenLeaseNames(
     let looked = 0;
     for await (const page of tokensBelow(host, source, { at, nowMs })) {
       for (const token of page.tokens) names.add(nameBelow(`${token.path}/${token.id}`, at));
-      // Above a mount there is nothing more to be told of it.
+      // Above the mount's path, all of its tokens yield the same folder name.
       if (page.tokens.length > 0 && at.length < source.path.length) break;
       looked += page.looked;
       if (looked > listedTokensMax)
         throw new LockstepError(
           'failed-precondition',
-          `more than ${listedTokensMax} tokens came from ${source.path}: they can be revoked below a path, but are not listed`,
+          `cannot list more than ${listedTokensMax} tokens of ${source.path}; they can still be revoked by prefix`,
         );
     }
   }
@@ -85,7 +85,7 @@ function nameBelow(id: string, at: string): string {
   return slash < 0 ? rest : rest.slice(0, slash + 1);
 }
 
-/** Ends all tokens that were given out below a path, some at a time. */
+/** Revokes all expiring tokens issued under a path, in batches. */
 export async function revokeTokensBelow(host: Host, at: string, call: LeaseCall): Promise<void> {
   for (const source of sourcesAround(host, at)) {
     for await (const { tokens } of tokensBelow(host, source, { at, nowMs: call.now })) {

@@ -10,8 +10,10 @@ import { requestDeadlineMs, unmountLookMs, unmountWaitMs } from '../../limits.ts
 import type { Host } from '../../request/host.ts';
 
 /**
- * Ends what a closed mount gave out, and waits until it is taken back and the mount is gone. Where that takes longer than whoever unmounts
- * should wait, the leader goes on with it, and this rejects: a mount is not told to be gone while an account of it lives.
+ * Revokes the tokens and leases of a closed mount and waits until the mount is removed.
+ *
+ * @throws {LockstepError} `outcome-unknown` if credentials remain after `unmountWaitMs`. The leader continues in the
+ * background.
  */
 export async function untilGone(
   host: Host,
@@ -34,7 +36,7 @@ export async function untilGone(
 function stillClosing(host: Host, { id, path }: Pick<MountRecord, 'id' | 'path'>): LockstepError {
   const left = countLeases(host.state(host.mounts.lease), id);
   const hint = host.mayCallOutside()
-    ? 'to wait for that, disable it again; `lockstep lease stuck` tells what stands in the way'
+    ? 'disable the mount again to keep waiting; `lockstep lease stuck` lists failed revocations'
     : outsideCallsRefused().message;
   return new LockstepError(
     'outcome-unknown',

@@ -5,13 +5,13 @@ import type { RegisteredPlugin } from '@lockstep/engine-system/facts.generated';
 import { type CatalogedPlugin, readPlugins } from '@lockstep/engine-system/plugin-catalog';
 
 export interface PluginSettings {
-  /** Of this node's configuration alone. */
+  /** Plugins declared in this node's configuration file. */
   readonly databasePlugins: readonly PluginFile[];
-  /** Where the files are that the catalog names. */
+  /** Directory that contains the executables of registered plugins. */
   readonly pluginDirectory: string | undefined;
 }
 
-/** The plugins of databases that this node may start: its configuration names some, the catalog others. */
+/** The database plugins that this node may start, from its configuration and from the replicated catalog. */
 export class KnownPlugins {
   readonly settings: PluginSettings;
   readonly #system: () => Pick<ReadableState, 'get'>;
@@ -24,7 +24,7 @@ export class KnownPlugins {
     this.#list = settings.databasePlugins;
   }
 
-  /** The same list until it changes. What the configuration names goes before the catalog. */
+  /** Returns configured plugins, then registered ones. The same array is returned until the catalog changes. */
   list(): readonly PluginFile[] {
     const cataloged = readPlugins(this.#system());
     if (cataloged === this.#cataloged) return this.#list;

@@ -1,4 +1,4 @@
-// START HERE: one row for each route of sys/plugins. What is registered is a database's plugin; engines and logins are built in.
+// Only database plugins can be registered. Secrets engines and auth methods are built in.
 import { basename } from 'node:path';
 import {
   type Call,
@@ -25,26 +25,26 @@ import type { KnownPlugins } from './known-plugins.ts';
 const route = routesOf<SystemFact>();
 
 const named = {
-  type: textField({ description: 'auth, database or secret', required: true, max: 16 }),
-  name: textField({ description: 'Name of the plugin: what plugin_name says', required: true, max: 128 }),
-  version: textField({ description: 'Version of the plugin, such as v1.2.3; none unless given', default: '', max: 64 }),
+  type: textField({ description: 'Plugin type: auth, database or secret', required: true, max: 16 }),
+  name: textField({ description: 'Name of the plugin, as used in plugin_name', required: true, max: 128 }),
+  version: textField({ description: 'Optional version of the plugin, such as v1.2.3', default: '', max: 64 }),
 };
 
 const registration = {
   ...named,
   sha256: textField({ description: 'SHA-256 of the file, in hexadecimal', default: '', max: 64 }),
-  sha_256: aliasField('sha256', textField({ description: 'The same', default: '', max: 64 })),
+  sha_256: aliasField('sha256', textField({ description: 'Alias of sha256', default: '', max: 64 })),
   command: textField({ description: "The file's name in the plugin directory", default: '', max: 256 }),
-  args: listField({ description: 'What it is started with', default: [], max: pluginSettingsMax }),
-  env: listField({ description: 'Settings of its environment, as NAME=value', default: [], max: pluginSettingsMax }),
-  oci: booleanField({ description: 'Not offered: plugins are files', default: false }),
+  args: listField({ description: 'Command-line arguments', default: [], max: pluginSettingsMax }),
+  env: listField({ description: 'Environment variables, as NAME=value', default: [], max: pluginSettingsMax }),
+  oci: booleanField({ description: 'Not supported: plugins must be local files', default: false }),
 };
 
-/** `sys/plugins/…`: which programs the nodes may start for databases. */
+/** Returns the `sys/plugins` routes, which manage the catalog of database plugins. */
 export function pluginRoutes(plugins: KnownPlugins): Engine {
   return defineEngine<SystemFact>({
     kind: 'plugins',
-    description: 'programs that connect databases',
+    description: 'database plugin catalog',
     facts: systemFacts,
     routes: [...readingRoutes(plugins), ...changingRoutes(plugins)],
     apply: () => {
@@ -58,7 +58,7 @@ function readingRoutes(plugins: KnownPlugins): readonly Route<SystemFact>[] {
     route({
       operation: 'read',
       path: 'plugins/catalog',
-      summary: 'List all plugins, built-in ones too',
+      summary: 'List all plugins, including built-in ones',
       fields: {},
       handle: (call) => {
         const entries = types.flatMap((type) => entriesOf(call, plugins, type));
@@ -79,7 +79,7 @@ function readingRoutes(plugins: KnownPlugins): readonly Route<SystemFact>[] {
     route({
       operation: 'read',
       path: 'plugins/catalog/:type/:name',
-      summary: 'Show a plugin',
+      summary: 'Read a plugin',
       needsSudo: true,
       fields: named,
       handle: (call, { type, name, version }) => {
@@ -98,7 +98,7 @@ function changingRoutes(plugins: KnownPlugins): readonly Route<SystemFact>[] {
     route({
       operation: 'write',
       path: 'plugins/catalog/:type/:name',
-      summary: 'Allow a program of the plugin directory to be started for databases',
+      summary: 'Register a database plugin from the plugin directory',
       needsSudo: true,
       fields: registration,
       handle: async (call, fields) => await register(call, plugins, fields),
@@ -106,7 +106,7 @@ function changingRoutes(plugins: KnownPlugins): readonly Route<SystemFact>[] {
     route({
       operation: 'delete',
       path: 'plugins/catalog/:type/:name',
-      summary: 'Take a plugin out of the catalog: it is not started any more',
+      summary: 'Remove a plugin from the catalog',
       needsSudo: true,
       fields: named,
       handle: (call, { type, name, version }) => {
@@ -120,11 +120,11 @@ function changingRoutes(plugins: KnownPlugins): readonly Route<SystemFact>[] {
     route({
       operation: 'write',
       path: 'plugins/reload/backend',
-      summary: 'Have each node start a plugin anew',
+      summary: 'Restart a plugin on every node',
       fields: {
         plugin: textField({ description: 'Name of the plugin', default: '', max: 128 }),
-        mounts: listField({ description: 'Not offered: what is mounted is built in', default: [] }),
-        scope: textField({ description: 'All nodes, whatever is said', default: '' }),
+        mounts: listField({ description: 'Not supported: mounted engines are built in', default: [] }),
+        scope: textField({ description: 'Ignored: a reload always applies to all nodes', default: '' }),
       },
       handle: (call, { plugin, mounts }) => {
         if (plugin !== '' && mounts.length > 0) refuse('plugin and mounts cannot be set at the same time');
@@ -138,21 +138,24 @@ function changingRoutes(plugins: KnownPlugins): readonly Route<SystemFact>[] {
   ];
 }
 
-/** In Vault's words, and in its order. The node that is asked must have the file; the others say so when they need it. */
+/**
+ * Registers a plugin, with Vault's error messages and validation order. This node must have the file. Other nodes check
+ * on first use.
+ */
 async function register(
   call: Call,
   plugins: KnownPlugins,
   fields: FieldValues<typeof registration>,
 ): Promise<Decision<SystemFact>> {
   if (requireType(fields.type) !== 'database')
-    refuse(`plugins of the type ${fields.type} are built in: there are others for databases only`);
-  if (fields.oci) throw fieldError('oci', 'is not offered: plugins are files');
+    refuse(`${fields.type} plugins are built in; only database plugins can be registered`);
+  if (fields.oci) throw fieldError('oci', 'is not supported: plugins must be local files');
   const plugin = checkedPlugin(fields);
   if (plugins.settings.pluginDirectory === undefined)
     throw new LockstepError('failed-precondition', "plugin_directory is not set in this node's configuration");
   const registered = readPlugins(call.state);
   if (registered.length >= pluginsMax)
-    throw new LockstepError('invalid-input', `there are at most ${pluginsMax} plugins`);
+    throw new LockstepError('invalid-input', `at most ${pluginsMax} plugins can be registered`);
   await checkPlugin(plugins.fileOf(plugin));
   return { facts: [{ type: 'pluginRegistered', ...plugin }], expects: [unchanged(call.state, pluginsKey)], reply: {} };
 }
@@ -160,7 +163,7 @@ async function register(
 function checkedPlugin(fields: FieldValues<typeof registration>): RegisteredPlugin {
   const { name, version, env } = fields;
   if (!/^[\w.-]+$/.test(name)) throw fieldError('name', 'must have letters, digits, dots, dashes and underscores only');
-  // As in Vault, the arguments may stand behind the command.
+  // As in Vault, arguments may follow the command.
   const [command = '', ...more] = fields.command.split(' ').filter((word) => word !== '');
   if (command === '') refuse('missing command value');
   const sha256 = (fields.sha256 || fields.sha_256).toLowerCase();
@@ -194,7 +197,7 @@ function requireType(asked: string): PluginType {
 
 type Entry = JsonObject & { readonly name: string };
 
-/** By the names of Vault's replies. What a plugin's environment holds is shown to nobody. */
+/** Lists catalog entries with Vault's field names. Environment variables are omitted because they may hold secrets. */
 function entriesOf(call: Call, plugins: KnownPlugins, type: PluginType): readonly Entry[] {
   if (type !== 'database')
     return (

@@ -28,23 +28,23 @@ import type { FactRecord, HostExpect } from '../../apply/transaction.ts';
 import { type DueKey, deferredKey, dueKeys } from '@lockstep/storage/wakes';
 
 /**
- * Does what has fallen due, on the leader: leases that end, keys that engines are woken for. What fails is tried again, ever later, for as
- * long as it takes.
+ * Runs scheduled jobs on the leader: lease expiry and engine jobs. Failed jobs are retried indefinitely with
+ * exponential backoff.
  */
 export class DueWorker {
   readonly #host: Host;
   readonly #isDue: () => boolean;
   readonly #onFault: (error: unknown) => void;
-  /** Of what may wait for other systems. */
+  /** Queue for jobs that may block on external systems. */
   readonly #queue: FairQueue;
-  /** Of what waits for this cluster alone: a hundred thousand leases that end together are gone soon. */
+  /** Queue for jobs that depend only on this cluster, so that a mass expiry of leases finishes quickly. */
   readonly #ownQueue: FairQueue;
-  /** Of what looks at what strangers name, and hangs where they want it to. */
+  /** Queue for jobs that contact hosts chosen by unauthenticated clients, which may stall them on purpose. */
   readonly #strangersQueue: FairQueue;
   readonly #closing = new AbortController();
   #timer: NodeJS.Timeout | undefined;
   #look: Promise<void> | undefined;
-  /** In the index: what lies before it is known, or had no room. */
+  /** Scan position in the schedule index. Earlier jobs are queued, or were skipped because their queue was full. */
   #from = '';
   #hadNoRoom = false;
   #doneCount = 0;
@@ -52,7 +52,7 @@ export class DueWorker {
 
   constructor(of: {
     readonly host: Host;
-    /** Whether this node should work now: it leads, and is unsealed. */
+    /** Returns true if this node is the leader and is unsealed. */
     readonly isDue: () => boolean;
     readonly onFault: (error: unknown) => void;
   }) {
@@ -70,7 +70,7 @@ export class DueWorker {
     this.#lookIn(dueEveryMs);
   }
 
-  /** Since this process started. */
+  /** Job counts since process start. */
   get counts(): { readonly done: number; readonly failed: number; readonly running: number } {
     return {
       done: this.#doneCount,
@@ -79,7 +79,7 @@ export class DueWorker {
     };
   }
 
-  /** Resolves once nothing is under way any more: outside calls are told to stop. */
+  /** Aborts outbound calls and waits for running jobs to finish. */
   async close(): Promise<void> {
     this.#closing.abort();
     clearTimeout(this.#timer);
@@ -95,7 +95,7 @@ export class DueWorker {
     }, ms);
   }
 
-  /** The next stretch of what is due; from the beginning again once the end was reached. */
+  /** Queues the next page of due jobs. The scan restarts after it reaches the end. */
   async #lookNow(): Promise<void> {
     const from = this.#from;
     this.#from = '';
@@ -107,7 +107,7 @@ export class DueWorker {
       for (const due of keys) if (!this.#add(due, now)) this.#hadNoRoom = true;
       if (keys.length === dueKeysMax) this.#from = `${keys.at(-1)?.indexKey}\0`;
     } catch (error) {
-      // No leader, or no quorum: the next look finds the same.
+      // Errors such as a lost leader or quorum are expected. The next scan finds the same jobs.
       if (!(error instanceof LockstepError)) this.#onFault(error);
     }
   }
@@ -140,7 +140,7 @@ export class DueWorker {
       this.#failedCount++;
       if (!(error instanceof LockstepError)) this.#onFault(error);
       await this.#defer(due, now, error).catch((cause: unknown) => {
-        // Without a quorum nothing is remembered, and the key is due as before.
+        // Without a quorum the backoff cannot be recorded, and the job stays due.
         if (!(cause instanceof LockstepError)) this.#onFault(cause);
       });
     }
@@ -164,8 +164,8 @@ export class DueWorker {
   }
 
   /**
-   * A renewal that was recorded before the lease's end may not be applied yet. Whichever comes first holds: the lease is over for who
-   * renews it, or lives on, and nothing outside is touched.
+   * Records the facts if `expect` holds, and returns false on a conflict. This resolves the race between a lease's
+   * expiry and a renewal that is not yet applied: the first in the log wins, before any external system is changed.
    */
   async #recordIf(expect: HostExpect, facts: readonly FactRecord[], { deadline }: At): Promise<boolean> {
     try {

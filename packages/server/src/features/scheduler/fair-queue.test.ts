@@ -3,7 +3,7 @@ import { FairQueue, type Work } from './fair-queue.ts';
 
 const bounds = { runningMax: 6, sharedMax: 4, runningPerGroupMax: 2, waitingPerGroupMax: 3 };
 
-/** Work that is told when to end, and tells that it has begun. */
+/** Creates jobs that record their start and finish on demand. */
 function workshop() {
   const begun: string[] = [];
   const ends = new Map<string, () => void>();
@@ -18,7 +18,7 @@ function workshop() {
   return { begun, work, end: (name: string) => ends.get(name)?.() };
 }
 
-it('a group that hangs holds up no other', () => {
+it('a hung group does not block other groups', () => {
   const { begun, work } = workshop();
   const queue = new FairQueue(bounds, () => undefined);
   for (const name of ['a1', 'a2', 'a3', 'a4']) queue.add(work('a', name));
@@ -26,7 +26,7 @@ it('a group that hangs holds up no other', () => {
   expect(begun).toEqual(['a1', 'a2', 'b1']);
 });
 
-it('what ends makes room for the next of its group, and tells when none waits', async () => {
+it('starts a group’s next job when one finishes, and reports when the group is drained', async () => {
   const { begun, work, end } = workshop();
   let rooms = 0;
   const queue = new FairQueue(bounds, () => void rooms++);
@@ -39,7 +39,7 @@ it('what ends makes room for the next of its group, and tells when none waits', 
   await expect.poll(() => rooms).toBe(1);
 });
 
-it('takes each name once, and no more than it has room for', async () => {
+it('deduplicates jobs by name and rejects jobs when the group is full', async () => {
   const { begun, work, end } = workshop();
   const queue = new FairQueue(bounds, () => undefined);
   expect(['a1', 'a1', 'a2', 'a3', 'a4', 'a5', 'a6'].map((name) => queue.add(work('a', name)))).toEqual([

@@ -1,8 +1,8 @@
-/** A piece of work, which names itself and the group that it belongs to. */
+/** A job in a `FairQueue`. Jobs are deduplicated by name. */
 export interface Work {
   readonly name: string;
   readonly group: string;
-  /** Never rejects. */
+  /** Runs the job. Must not reject. */
   readonly run: () => Promise<void>;
 }
 
@@ -24,11 +24,11 @@ export class FairQueue {
   readonly #bounds: FairQueueBounds;
   readonly #onRoom: () => void;
   readonly #groups = new Map<string, Group>();
-  /** What waits or runs, by name. */
+  /** Waiting and running jobs, by name. */
   readonly #known = new Map<string, Promise<void>>();
   #running = 0;
 
-  /** `onRoom` is told each time that a group has nothing waiting any more. */
+  /** @param onDrained - Called when a job finishes and its group has no waiting jobs. */
   constructor(bounds: FairQueueBounds, onRoom: () => void) {
     this.#bounds = bounds;
     this.#onRoom = onRoom;
@@ -38,7 +38,7 @@ export class FairQueue {
     return this.#running;
   }
 
-  /** False where the group has no room for it; what is known already is in. */
+  /** Queues a job unless it is already waiting or running. Returns false if its group is full. */
   add(work: Work): boolean {
     if (this.#known.has(work.name)) return true;
     const group = this.#groups.get(work.group) ?? { waiting: [], running: 0 };
@@ -50,7 +50,7 @@ export class FairQueue {
     return true;
   }
 
-  /** Drops what waits, and resolves once nothing runs any more. */
+  /** Drops waiting jobs and waits for running jobs to finish. */
   async close(): Promise<void> {
     for (const group of this.#groups.values()) group.waiting.length = 0;
     await Promise.all(this.#known.values());

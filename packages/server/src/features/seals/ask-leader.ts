@@ -3,12 +3,18 @@ import type { JsonObject } from '@lockstep/contract/json';
 import type { Consensus } from '@lockstep/core/port';
 import type { Ceremonies, CeremonyStep } from './ceremonies.ts';
 
-/** What nodes say to each other about ceremonies: JSON, sealed on its way by consensus. Shares are in it. */
+/**
+ * The leader's response to a rekey or generate-root step. It may contain key shares, and the consensus layer encrypts
+ * it in transit.
+ */
 type Answer =
   | { readonly reply: JsonObject }
   | { readonly refusal: { readonly code: ErrorCode; readonly message: string } };
 
-/** Has the leader take one step, wherever it is. Throws what it refuses, and `outcome-unknown` where its answer is lost. */
+/**
+ * Runs a rekey or generate-root step on the leader. Throws the leader's error, or `outcome-unknown` if the response is
+ * lost.
+ */
 export async function askLeader(consensus: Pick<Consensus, 'askLeadersHost'>, step: CeremonyStep): Promise<JsonObject> {
   const asked = Buffer.from(JSON.stringify(step));
   const data = await new Promise<Uint8Array>((resolve, reject) => {
@@ -16,7 +22,7 @@ export async function askLeader(consensus: Pick<Consensus, 'askLeadersHost'>, st
       if (outcome.kind === 'host') resolve(outcome.data);
       else if (outcome.kind === 'refused')
         reject(new LockstepError('no-leader', `${outcome.text}; nothing was changed, try again shortly`));
-      else reject(new LockstepError('outcome-unknown', 'the leader was lost before it answered: look at the progress'));
+      else reject(new LockstepError('outcome-unknown', 'the leader was lost before it responded: check the progress of the operation'));
     });
   });
   asked.fill(0);
@@ -26,12 +32,12 @@ export async function askLeader(consensus: Pick<Consensus, 'askLeadersHost'>, st
   throw new LockstepError(Object.hasOwn(errorTable, code) ? code : 'internal', message);
 }
 
-/** The leader's side of it. What comes before the node is open is refused. */
+/** Handles forwarded rekey and generate-root steps on the leader. Rejects requests until `open` is called. */
 export class CeremonyDesk {
   readonly #onFault: (error: unknown) => void;
   #ceremonies: Pick<Ceremonies, 'take'> | undefined;
 
-  /** Faults of the program are told to nobody but `onFault`. */
+  /** @param onFault - Receives unexpected errors, whose details are never sent to the client. */
   constructor(onFault: (error: unknown) => void) {
     this.#onFault = onFault;
   }

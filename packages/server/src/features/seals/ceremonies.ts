@@ -13,21 +13,21 @@ import { Rekey, type RekeyWanted } from './rekey.ts';
 import { drawOtp, generationStatus, RootGeneration } from './root-generation.ts';
 import { ShareQuorum } from './share-quorum.ts';
 
-/** One step of what operators do together, as the node that was asked has checked it. */
+/** A validated step of a key ceremony: a rekey or generate-root operation that needs a quorum of key shares. */
 export type CeremonyStep =
   | { readonly of: 'rekey'; readonly step: 'read' | 'cancel' | 'read-verification' | 'restart-verification' }
   | ({ readonly of: 'rekey'; readonly step: 'start' } & RekeyWanted)
   | { readonly of: 'rekey'; readonly step: 'update' | 'verify'; readonly key: string; readonly nonce: string }
   | { readonly of: 'generate-root'; readonly step: 'read' }
   | { readonly of: 'generate-root'; readonly step: 'start'; readonly pgpKey: PgpKey | undefined }
-  /** Who has no token may end only what nobody has given a share to. */
+  /** An unauthenticated client may cancel only before the first share is submitted. */
   | { readonly of: 'generate-root'; readonly step: 'cancel'; readonly mayEndAny: boolean }
   | { readonly of: 'generate-root'; readonly step: 'update'; readonly key: string; readonly nonce: string };
 
 export interface CeremoniesParts extends ConfigurationParts {
   readonly host: RecordingHost;
   readonly wallMs: () => number;
-  /** Monotonic milliseconds. */
+  /** Returns monotonic time in milliseconds. */
   readonly nowMs: () => number;
 }
 
@@ -37,8 +37,8 @@ interface UnderWay<T> {
 }
 
 /**
- * What operators do together by their shares. It lives in the leader's memory, whichever node they ask: shares are never written. With
- * the leader it is over, and after a time without a step; then it is begun again.
+ * Runs rekey and generate-root operations. Their state is held only in the leader's memory, so shares are never
+ * persisted. Operators must start again after a leader change or an idle timeout.
  */
 export class Ceremonies {
   readonly #parts: CeremoniesParts;
@@ -49,7 +49,7 @@ export class Ceremonies {
     this.#parts = parts;
   }
 
-  /** Does one step, on the leader. Throws what it refuses. */
+  /** Runs one step on the leader. Throws a `LockstepError` if the step is rejected. */
   async take(asked: CeremonyStep): Promise<JsonObject> {
     this.#forgetOld();
     return asked.of === 'rekey' ? await this.#takeRekey(asked) : await this.#takeGeneration(asked);
@@ -163,7 +163,7 @@ export class Ceremonies {
     const oldestMs = this.#parts.nowMs() - ceremonyIdleMs;
     const { configuration } = this.#parts.keeper;
     const setId = Buffer.from((configuration && sharesOf(configuration)?.setId) ?? []);
-    // Shares that were replaced prove nothing any more.
+    // A ceremony is also stale if the key shares were replaced after it started.
     const isOld = (one: UnderWay<{ readonly quorum: ShareQuorum }> | undefined): boolean =>
       one !== undefined && (one.lastStepMs < oldestMs || !setId.equals(one.it.quorum.guarded.setId));
     if (isOld(this.#rekey) && this.#rekey?.it.isComingIntoForce !== true) this.#endRekey();
@@ -175,7 +175,7 @@ export class Ceremonies {
     return new ShareQuorum({ clusterId, guarded: this.#shares(), random: randomBytes });
   }
 
-  /** Shares that have to be given; 0 where there are none. */
+  /** Returns the number of shares required, or 0 if the cluster has no key shares. */
   #required(): number {
     const { configuration } = this.#parts.keeper;
     return (configuration && sharesOf(configuration)?.threshold) ?? 0;

@@ -19,18 +19,21 @@ type Answering = (request: DoorRequest, body: JsonObject) => DoorReply;
 const flat: Answering = (_, body) => ({ kind: 'flat', status: 200, body });
 const enveloped: Answering = (request, data) => ({ kind: 'reply', requestId: request.requestId, reply: { data } });
 
-/** What operators do by their shares, at Vault's paths. Both kinds of rekey replace the one set of shares that there is. */
+/**
+ * Vault's rekey and generate-root routes. Rekeying unseal keys and rekeying recovery keys replace the same set of
+ * shares.
+ */
 export const ceremonyRoutes: { readonly [operationAndPath: string]: Route } = {
   ...rekeyRoutes('sys/rekey', () => undefined),
   ...rekeyRoutes('sys/rekey-recovery-key', requireRecoveryKeys),
-  // OpenBao's names for the same, whose answers are in an envelope.
+  // OpenBao's aliases for rekey, which use the response envelope.
   ...rekeyRoutes('sys/rotate/root', () => undefined, enveloped),
   ...rekeyRoutes('sys/rotate/recovery', requireRecoveryKeys, enveloped),
   'read sys/generate-root/attempt': breakGlass('read', generationRead, (node) => told(node, generationRead())),
   'write sys/generate-root/attempt': breakGlass('update', generationStart, publicly(generationStart)),
   'write sys/generate-root/update': breakGlass('update', generationUpdate, publicly(generationUpdate)),
   'delete sys/generate-root/attempt': breakGlass('delete', generationCancel, cancelPublicly),
-  // OpenBao's name for the same, by who has a token that may.
+  // OpenBao's aliases for generate-root, which always require an authorized token.
   'read sys/generate-root-token/attempt': allowed('read', generationRead, enveloped),
   'write sys/generate-root-token/attempt': allowed('update', generationStart, enveloped),
   'delete sys/generate-root-token/attempt': allowed('delete', generationCancel, enveloped),
@@ -54,7 +57,7 @@ function rekeyRoutes(
   };
 }
 
-/** For who has a token that may, and `sudo` for what changes something. */
+/** Builds a route that requires the given capability, plus `sudo` unless it is a read. */
 function allowed(
   capability: Capability,
   step: StepOf,
@@ -94,7 +97,10 @@ async function cancelPublicly(node: SealContext, request: DoorRequest): Promise<
   return { kind: 'reply', requestId: request.requestId, reply: {} };
 }
 
-/** Without a token: that the shares are the right ones is all that is asked for. Audited before and after, as every request. */
+/**
+ * Builds a route that needs no token, because the key shares authorize it. The request and response are audited as
+ * usual.
+ */
 function publicly(step: StepOf): Route {
   return async (node, request) => {
     await beginOpen(node, request);
@@ -121,7 +127,7 @@ async function rekeyStart(request: DoorRequest): Promise<CeremonyStep> {
   const { values } = parseFields(rekeyFields, request.data);
   const pgpKeys = await readPgpKeys('pgp_keys', values.pgp_keys ?? []);
   if (values.backup && pgpKeys.length === 0)
-    throw fieldError('backup', 'needs pgp_keys: nothing but encrypted shares is kept');
+    throw fieldError('backup', 'needs pgp_keys: only encrypted shares can be backed up');
   return {
     of: 'rekey',
     step: 'start',

@@ -14,8 +14,8 @@ export interface ConfigurationParts {
 }
 
 /**
- * Changes how the cluster is sealed, on any node that is unsealed: `make` takes the configuration in force one further. Where another
- * change was faster, it is made again.
+ * Commits a new seal configuration from any unsealed node. `buildNext` derives it from the current one, and is called
+ * again if a concurrent change wins.
  */
 export async function changeConfiguration(
   parts: ConfigurationParts,
@@ -24,16 +24,16 @@ export async function changeConfiguration(
   for (let attempt = 1; attempt <= decisionAttemptsMax; attempt++) {
     const seal = await make();
     const data = encodeControlEntry({ seal, bootstrap: new Uint8Array(0), restore: undefined });
-    await commitControl(parts, data, 'the change of the seals');
+    await commitControl(parts, data, 'the seal configuration change');
     if (parts.keeper.hasAdopted(seal)) return seal;
   }
   throw new LockstepError(
     'contended',
-    'the seals are being changed by others, or a restore is being put in place; nothing was changed, try again',
+    'another seal change or a restore is in progress; nothing was changed, try again',
   );
 }
 
-/** Puts a fresh key version on top of the keyring. Every older one still opens. */
+/** Adds a new key version to the keyring. Older versions remain available for decryption. */
 export async function rotateKeyring(parts: ConfigurationParts, wallMs: () => number): Promise<SealConfiguration> {
   const { keeper, consensus } = parts;
   return await changeConfiguration(parts, () =>

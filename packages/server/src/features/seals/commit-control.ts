@@ -4,8 +4,10 @@ import { requestDeadlineMs } from '../../limits.ts';
 import type { PendingWrites } from '../../apply/pending-writes.ts';
 
 /**
- * Has a control entry appended, and resolves once it is in force here. Rejects with `no-leader` where it certainly is not, and with
- * `outcome-unknown` otherwise. `what` stands in the messages: `the initialization`.
+ * Proposes a control entry and resolves once it takes effect on this node.
+ *
+ * @param description - Names the operation in error messages, such as `the initialization`.
+ * @throws {LockstepError} `no-leader` if the entry was definitely not committed, otherwise `outcome-unknown`.
  */
 export function commitControl(
   node: { readonly consensus: Pick<Consensus, 'proposeControl'>; readonly pendingWrites: PendingWrites },
@@ -14,7 +16,7 @@ export function commitControl(
 ): Promise<void> {
   const unknown = new LockstepError(
     'outcome-unknown',
-    `${what} was not confirmed: look at seal-status before trying again`,
+    `${what} was not confirmed: check seal-status before trying again`,
   );
   const refused = (why: string): LockstepError =>
     new LockstepError('no-leader', `${why} ${what}; nothing was changed, try again`);
@@ -22,12 +24,12 @@ export function commitControl(
     performance.now() + requestDeadlineMs,
     (resolve, reject) =>
       node.consensus.proposeControl(data, (outcome) => {
-        if (outcome.kind === 'refused') reject(refused('the cluster has no leader to take'));
+        if (outcome.kind === 'refused') reject(refused('the cluster has no leader to accept'));
         else if (outcome.kind === 'unknown') reject(unknown);
         else {
           node.pendingWrites.whenControl(outcome.index, outcome.term, (isOurs) => {
             if (isOurs) resolve();
-            else reject(refused('another entry took the place of'));
+            else reject(refused('another log entry replaced'));
           });
         }
       }),

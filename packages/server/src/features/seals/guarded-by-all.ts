@@ -7,7 +7,10 @@ import type { WrappedRootKey } from '@lockstep/contract/log.generated';
 import { ceremonySealMs } from '../../limits.ts';
 import type { SealKeeper } from '../../apply/seal-keeper.ts';
 
-/** A new root key, guarded by each of the cluster's seals but its shares. All of them must do it: one that is left out opens nothing any more. */
+/**
+ * Wraps a new root key with every auto-unseal seal of the cluster. All must succeed, because an omitted seal could no
+ * longer unseal.
+ */
 export async function guardedByAll(
   { seals, clusterId }: Pick<SealConfiguration, 'seals' | 'clusterId'>,
   by: { readonly keeper: Pick<SealKeeper, 'autoSeals'>; readonly rootKey: Secret; readonly random: Random },
@@ -22,7 +25,7 @@ export async function guardedByAll(
         if (seal === undefined)
           throw new LockstepError(
             'failed-precondition',
-            `the node that replaces the root key is not configured with seal "${name}", which has to guard it too: configure it, or remove the seal first`,
+            `the node that replaces the root key is not configured with seal "${name}", which must wrap the new key: configure it, or remove the seal first`,
           );
         return (await guardRootKey({ rootKey, clusterId, by: { kind: 'auto', seal }, random, signal })).guarded;
       }),

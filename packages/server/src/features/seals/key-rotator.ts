@@ -9,7 +9,10 @@ import type { SealContext } from './seal-context.ts';
 
 type Parts = Pick<SealContext, 'keeper' | 'consensus' | 'pendingWrites' | 'host' | 'log' | 'wallMs'>;
 
-/** Rotates the keyring on the leader once its newest key version has done its time. Audited, as an operator's request is. */
+/**
+ * Rotates the keyring on the leader when the active key reaches its age or usage limit. Each rotation is audited like
+ * an operator's request.
+ */
 export class KeyRotator {
   readonly #parts: Parts;
   readonly #setTimer: (ms: number, run: () => void) => () => void;
@@ -23,7 +26,7 @@ export class KeyRotator {
     this.#wait();
   }
 
-  /** Resolves once nothing is under way any more. */
+  /** Stops the timer and waits for any rotation in progress. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#stopTimer();
@@ -42,7 +45,7 @@ export class KeyRotator {
     try {
       if (this.#isDue()) await this.#rotate();
     } catch (error) {
-      // No leader any more, or no quorum: the next leader finds the same.
+      // If leadership or the quorum was lost, the next leader retries the rotation.
       if (error instanceof LockstepError) log.info('keyring-not-rotated', { reason: error.message });
       else log.error('keyring-not-rotated', faultFields(error));
     }

@@ -4,7 +4,7 @@ import type { AutoSeal } from '@lockstep/contract/seal';
 import { patientSeal, type SealCall } from '@lockstep/seal/patient-seal';
 import type { ConfiguredSeal } from '@lockstep/seal/seal-kind';
 
-/** The seals that this node is configured with. Asks none of them anything yet; a cloud's SDK is loaded only for its own. */
+/** Creates this node's configured seals without contacting them. A cloud SDK is loaded only if a seal needs it. */
 export async function openSeals(
   seals: readonly ConfiguredSeal[],
   of: { readonly wallMs: () => number; readonly onCall: (call: SealCall) => void },

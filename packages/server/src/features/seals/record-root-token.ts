@@ -10,7 +10,7 @@ import type { Host } from '../../request/host.ts';
 
 export type RecordingHost = Pick<Host, 'state' | 'mounts' | 'record' | 'factVersion' | 'restoredIndex'>;
 
-/** A new root token. The caller has made sure that whoever gets it may have it. */
+/** Creates and stores a root token. The caller must have authorized the request. */
 export async function recordRootToken(host: RecordingHost, nowMs: number): Promise<Secret> {
   const { token, facts } = createRootToken({
     random: randomBytes,
@@ -39,6 +39,6 @@ export async function recordFacts(
   if (kind === 'applied') return;
   throw new LockstepError(
     kind === 'unknown' ? 'outcome-unknown' : 'contended',
-    `${what} could not be recorded: give the keys again`,
+    `${what} could not be recorded: submit the key shares again`,
   );
 }

@@ -15,20 +15,20 @@ import { ShareQuorum } from './share-quorum.ts';
 export interface RekeyWanted {
   readonly shares: number;
   readonly threshold: number;
-  /** The new shares come into force only once so many of them were given that they would open the cluster. */
+  /** If true, the new shares take effect only after a threshold of them is submitted for verification. */
   readonly requiresVerification: boolean;
-  /** One for each share, or none. */
+  /** PGP keys that encrypt the new shares: one per share, or empty. */
   readonly pgpKeys: readonly PgpKey[];
-  /** The encrypted shares are kept as well. */
+  /** Whether to store a backup of the PGP-encrypted shares. */
   readonly backsUp: boolean;
 }
 
 export interface RekeyParts {
   readonly keeper: SealKeeper;
   readonly random: Random;
-  /** Puts it into force. */
+  /** Commits a new seal configuration. */
   readonly change: (make: () => Promise<SealConfiguration>) => Promise<SealConfiguration>;
-  /** Seals what is written from then on by a key that who held the old root key can't read. */
+  /** Rotates the keyring, so that a holder of the old root key cannot decrypt later writes. */
   readonly rotate: () => Promise<unknown>;
   readonly backUp: (backup: ShareBackup) => Promise<void>;
 }
@@ -39,7 +39,7 @@ interface Made {
   verification: ShareQuorum;
 }
 
-/** Replaces the shares, and the root key with them, once a quorum of the present ones has agreed. */
+/** Replaces the root key and its shares once a quorum of the current shares is submitted. */
 export class Rekey {
   readonly quorum: ShareQuorum;
   readonly #wanted: RekeyWanted;
@@ -71,12 +71,12 @@ export class Rekey {
     };
   }
 
-  /** While the seals are given the new root key it must stay as it is, and nothing may end or repeat that. */
+  /** True while the seals wrap the new root key. The rekey must not be cancelled or repeated during that time. */
   get isComingIntoForce(): boolean {
     return this.#isComingIntoForce;
   }
 
-  /** Takes one of the present shares. With the last one needed it answers the new ones, which are shown this once. */
+  /** Submits a current share. At the threshold, returns the new shares, which are shown only once. */
   async update(share: string): Promise<{ readonly reply: JsonObject; readonly isOver: boolean }> {
     if (this.#made !== undefined)
       throw new LockstepError(
@@ -128,7 +128,7 @@ export class Rekey {
     return this.verificationStatus();
   }
 
-  /** Takes one of the new shares. With the last one needed they come into force. */
+  /** Submits a new share for verification. At the threshold, activates the new shares. */
   async verify(given: { readonly key: string; readonly nonce: string }): Promise<{
     readonly reply: JsonObject;
     readonly isOver: boolean;

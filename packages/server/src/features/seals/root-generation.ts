@@ -4,26 +4,26 @@ import { encryptedFor, type PgpKey } from '@lockstep/seal/pgp-keys';
 import type { Random } from '@lockstep/seal/random';
 import type { ShareQuorum } from './share-quorum.ts';
 
-/** Of a token, which the one-time password must cover. */
+/** Length of the one-time password. Equals the length of a token, because the two are XORed. */
 export const otpLength = 36;
 
 const letters = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789';
 
-/** A one-time password of letters and digits, each as likely as any other. */
+/** Generates a uniformly random alphanumeric one-time password. */
 export function drawOtp(random: Random): string {
   let otp = '';
   while (otp.length < otpLength) {
     const [byte = 255] = random(1);
-    // 248 is the largest multiple of 62 in a byte: what is above would make some letters likelier.
+    // Reject bytes from 248 (4 × 62) upward to avoid modulo bias.
     if (byte < 4 * letters.length) otp += letters.charAt(byte % letters.length);
   }
   return otp;
 }
 
-/** What makes the token readable to who began only. */
+/** One-time password or PGP key that makes the token readable only to the operator who started the attempt. */
 type Cover = { readonly otp: string } | PgpKey;
 
-/** A new root token for operators who have lost theirs: they prove by their shares that they may. */
+/** A generate-root attempt, which creates a root token once a quorum of key shares is submitted. */
 export class RootGeneration {
   readonly quorum: ShareQuorum;
   readonly #cover: Cover;
@@ -35,7 +35,7 @@ export class RootGeneration {
     this.#createToken = of.createToken;
   }
 
-  /** Only who began is told the password, once. */
+  /** Returns the status for the initiating request, the only response that includes the one-time password. */
   started(): JsonObject {
     return 'otp' in this.#cover ? { ...this.status(), otp: this.#cover.otp } : this.status();
   }
@@ -46,7 +46,7 @@ export class RootGeneration {
     return 'otp' in this.#cover ? told : { ...told, pgp_fingerprint: this.#cover.fingerprint, otp_length: 0 };
   }
 
-  /** With the last share needed it answers the token, which only the one-time password makes readable. */
+  /** Submits a share. At the threshold, returns the root token, encrypted with the one-time password or PGP key. */
   async update(share: string): Promise<{ readonly reply: JsonObject; readonly isOver: boolean }> {
     if (!this.quorum.give(share)) return { reply: { ...this.status(), otp_length: 0 }, isOver: false };
     const token = await this.#createToken();
@@ -67,7 +67,7 @@ export class RootGeneration {
   }
 }
 
-/** As Vault tells it, also while there is none. */
+/** Builds the generate-root status in Vault's format. An empty nonce means that no attempt is in progress. */
 export function generationStatus(of: {
   readonly nonce: string;
   readonly progress: number;
@@ -87,10 +87,10 @@ export function generationStatus(of: {
   };
 }
 
-/** Exclusive or, in base64 without padding, as Vault's clients decode it. */
+/** XORs the token with the one-time password and encodes it as unpadded base64, as Vault clients expect. */
 function covered(token: Secret, otp: string): string {
   const bytes = token.reveal();
-  if (bytes.length !== otp.length) throw new Error('invariant broken: a one-time password is as long as a token');
+  if (bytes.length !== otp.length) throw new Error('invariant broken: the one-time password and the token must have the same length');
   const password = Buffer.from(otp);
   return Buffer.from(bytes.map((byte, at) => byte ^ (password[at] ?? 0)))
     .toString('base64')

@@ -15,7 +15,7 @@ import type { SealContext } from './seal-context.ts';
 
 type Route = (node: SealContext, request: DoorRequest) => Promise<DoorReply>;
 
-/** The keyring: what is written is sealed by its newest key version, and every older one still opens. */
+/** Routes for key rotation. The newest key version encrypts new data, and older versions still decrypt. */
 export const rotationRoutes: { readonly [operationAndPath: string]: Route } = {
   'write sys/rotate': rotate,
   'write sys/rotate/keyring': rotate,
@@ -41,7 +41,7 @@ async function rotate(node: SealContext, request: DoorRequest): Promise<DoorRepl
   return answer(request);
 }
 
-/** Where seals alone guard the root key: nobody has to agree but who may ask. */
+/** Rotates the root key without a quorum of share holders. Allowed only if the cluster has no key shares. */
 async function rotateRoot(node: SealContext, request: DoorRequest): Promise<DoorReply> {
   await requireCapability(node, request, ['update', 'sudo']);
   const { keeper } = node;
@@ -68,7 +68,10 @@ async function readConfig(node: SealContext, request: DoorRequest): Promise<Door
   return answer(request, { enabled: isEnabled, interval, max_operations: operationsMax });
 }
 
-/** `encryptions` are the log's entries since then: each is sealed once. */
+/**
+ * Builds the response of `sys/key-status`. `encryptions` counts log entries since the last rotation, because each is
+ * encrypted once.
+ */
 function keyStatus(node: SealContext): JsonObject {
   const { state } = node.keeper.barrier;
   const newest = state.state === 'unsealed' ? state.keyring.versions().at(-1) : undefined;
@@ -80,12 +83,12 @@ function keyStatus(node: SealContext): JsonObject {
   };
 }
 
-/** Entries that the newest key version has sealed. */
+/** Returns the number of log entries encrypted with the newest key version. */
 export function operationsOf({ keeper, consensus }: Pick<SealContext, 'keeper' | 'consensus'>): number {
   return Math.max(0, consensus.status().raft.commit - (keeper.configuration?.keyFromIndex ?? 0));
 }
 
-/** Vault's bound. */
+/** Minimum automatic rotation interval, as in Vault. */
 const intervalSecondsMin = 86_400;
 
 async function configure(node: SealContext, request: DoorRequest): Promise<DoorReply> {

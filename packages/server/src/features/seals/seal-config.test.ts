@@ -20,13 +20,13 @@ const read = (seal: unknown, env: Environment = {}): readonly object[] =>
     ...settings,
   }));
 
-describe('the seals of a node', () => {
-  test('are none where nobody names one: operators unseal by shares', () => {
+describe('seal configuration', () => {
+  test('defaults to Shamir shares without auto-unseal', () => {
     expect(read(undefined)).toEqual([]);
     expect(read({ type: 'shamir' })).toEqual([]);
   });
 
-  test("are named by the variables that Vault's users have set", () => {
+  test('reads Vault\'s environment variables', () => {
     const env = { VAULT_SEAL_TYPE: 'awskms', VAULT_AWSKMS_SEAL_KEY_ID: 'alias/unseal', AWS_REGION: 'eu-central-1' };
     expect(read(undefined, env)).toMatchObject([{ type: 'awskms', kmsKeyId: 'alias/unseal', region: 'eu-central-1' }]);
     const azure = {
@@ -41,7 +41,7 @@ describe('the seals of a node', () => {
     expect(JSON.stringify(found)).not.toContain('canary');
   });
 
-  test('come before the environment, and may be several of one type', () => {
+  test('overrides the environment and allows several seals of one type', () => {
     const seals = [
       { type: 'awskms', name: 'frankfurt', region: 'eu-central-1', kms_key_id: 'a' },
       { type: 'awskms', name: 'dublin', region: 'eu-west-1', kms_key_id: 'b' },
@@ -56,12 +56,12 @@ describe('the seals of a node', () => {
 
   test.each([
     [{ type: 'pkcs11' }, /seal\.type must be shamir, awskms/],
-    [{ type: 'awskms' }, /seal\.kms_key_id must be given, here or by the environment's VAULT_AWSKMS_SEAL_KEY_ID/],
-    [{ type: 'awskms', kms_key_id: 'a', access_key: 'b' }, /access_key and secret_key must be given both, or neither/],
+    [{ type: 'awskms' }, /seal\.kms_key_id must be set here or in the environment variable VAULT_AWSKMS_SEAL_KEY_ID/],
+    [{ type: 'awskms', kms_key_id: 'a', access_key: 'b' }, /access_key and secret_key must be set together/],
     [{ type: 'awskms', kms_key_id: 'a', disabled: true }, /unknown keys: disabled/],
-    [{ type: 'static', key_file: 'data/k' }, /seal.key_file must not lie in the data directory/],
-    [{ type: 'static', key_file: 'data/..key' }, /seal.key_file must not lie in the data directory/],
-    [[], /must be one, or a list of 1 to 8/],
+    [{ type: 'static', key_file: 'data/k' }, /seal.key_file must not be inside the data directory/],
+    [{ type: 'static', key_file: 'data/..key' }, /seal.key_file must not be inside the data directory/],
+    [[], /must be one seal, or a list of 1 to 8/],
     [
       [
         { type: 'awskms', kms_key_id: 'a' },
@@ -69,7 +69,7 @@ describe('the seals of a node', () => {
       ],
       /must have a different name in each/,
     ],
-  ])('%j is refused', (seal, message) => {
+  ])('rejects %j', (seal, message) => {
     expect(() => read(seal)).toThrow(message);
   });
 });

@@ -39,7 +39,7 @@ export function sealsSchema(context: ConfigContext): z.ZodType<readonly Configur
       ...all.map((kind) =>
         section({
           type: z.literal(kind.type).describe('Type of the seal.'),
-          name: matching(sealNameShape, 'at most 32 small letters, digits and dashes')
+          name: matching(sealNameShape, 'at most 32 lowercase letters, digits and dashes')
             .nullish()
             .describe('Unique name of the seal. Default: its type.'),
           ...Object.fromEntries(
@@ -53,7 +53,7 @@ export function sealsSchema(context: ConfigContext): z.ZodType<readonly Configur
     ],
     `must be ${['shamir', ...all.map(({ type }) => type)].join(', ')}`,
   );
-  const countRule = `must be one, or a list of 1 to ${sealsMax}`;
+  const countRule = `must be one seal, or a list of 1 to ${sealsMax}`;
   return z
     .union([entry, list(entry).min(1, countRule).max(sealsMax, countRule)], 'must be an object or a list')
     .prefault({ type: context.env['LOCKSTEP_SEAL_TYPE'] ?? context.env['VAULT_SEAL_TYPE'] ?? 'shamir' })
@@ -82,12 +82,12 @@ function entryOf(
     env,
     setting,
     required: (key, variable) =>
-      setting(key, variable) ?? refuse(key, `must be given, here or by the environment's ${variable}`),
+      setting(key, variable) ?? refuse(key, `must be set here or in the environment variable ${variable}`),
     file: (key, variable) => {
       const path = setting(key, ...(variable === undefined ? [] : [variable]));
       return path === undefined ? undefined : readReferencedFile(file, path, [key]);
     },
-    path: (key) => resolve(dirname(file), given[key] ?? refuse(key, 'must be a string, not empty')),
+    path: (key) => resolve(dirname(file), given[key] ?? refuse(key, 'must be a non-empty string')),
     refuse,
   };
 }

@@ -6,7 +6,7 @@ import { expect, test, vi } from 'vitest';
 import { openLog } from '../../telemetry/log.ts';
 import { SealWatch } from './seal-watch.ts';
 
-test('a seal that would not open the node any more is told while it is unsealed, again and again', async () => {
+test('logs a failing seal on every check while the node is unsealed', async () => {
   let asked = 0;
   let isDisabled = false;
   const seal: AutoSeal = {

@@ -10,8 +10,8 @@ interface Parts {
 }
 
 /**
- * Has each seal of an unsealed node unwrap the root key now and then. So a key that was disabled, or a token that ended, is known before
- * the power cut after which it is needed; and a token that lives by being used goes on living.
+ * Periodically checks that each seal of an unsealed node can unwrap the root key. This detects a disabled key or
+ * expired token before a restart needs it, and keeps periodic tokens renewed.
  */
 export class SealWatch {
   readonly #parts: Parts;
@@ -26,7 +26,7 @@ export class SealWatch {
     this.#wait();
   }
 
-  /** Resolves once nothing is under way any more. */
+  /** Stops the monitor and waits for any check in progress. */
   async close(): Promise<void> {
     this.#closing.abort();
     this.#stopTimer();

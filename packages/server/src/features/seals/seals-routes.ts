@@ -19,7 +19,7 @@ import type { SealContext } from './seal-context.ts';
 
 const prefix = 'sys/seals/';
 
-/** `sys/seals` and `sys/seals/<name>`: which seals open the cluster. Undefined for what is none of these. */
+/** Returns the handler for `sys/seals` or `sys/seals/<name>`, or undefined for any other request. */
 export function sealsRoute(
   request: Pick<DoorRequest, 'operation' | 'path'>,
 ): ((node: SealContext, request: DoorRequest) => Promise<DoorReply>) | undefined {
@@ -51,11 +51,13 @@ async function changed(node: SealContext, request: DoorRequest, change: () => Pr
 }
 
 const shareFields = {
-  secret_shares: integerField({ description: 'Shares to make', min: 1, max: 255, default: 5 }),
+  secret_shares: integerField({ description: 'Number of shares to generate', min: 1, max: 255, default: 5 }),
   secret_threshold: integerField({ description: 'Shares needed to unseal', min: 1, max: 255, default: 3 }),
 } as const;
 
-/** The root key is guarded by one seal more, as this node is configured with it; or anew, by the key that it names now. */
+/**
+ * Wraps the root key with a seal from this node's configuration. An existing seal is rewrapped with its current key.
+ */
 async function add(node: SealContext, request: DoorRequest, name: string): Promise<Reply> {
   if (name === shamirKind) return await addShares(node, request);
   const { keeper, log } = node;
@@ -70,7 +72,7 @@ async function add(node: SealContext, request: DoorRequest, name: string): Promi
     keeper.barrier.resealed(async (rootKey, { clusterId, seals }) => {
       const by = { kind: 'auto', seal } as const;
       const { guarded } = await guardRootKey({ rootKey, clusterId, by, random: randomBytes, signal });
-      // Those that need no operator come first: they are what the cluster is said to be sealed by.
+      // Auto-unseal seals come first, because the first seal is reported as the cluster's seal type.
       return [guarded, ...seals.filter((other) => other.name !== name)].sort(sharesLast);
     }),
   );
@@ -100,7 +102,7 @@ async function addShares(node: SealContext, request: DoorRequest): Promise<Reply
   return { data: { keys: texts.map(({ hex }) => hex), keys_base64: texts.map(({ base64 }) => base64) } };
 }
 
-/** One that is left must open the cluster, or nobody ever could. */
+/** Removes a seal after checking that a remaining one can still unseal the cluster. */
 async function remove(node: SealContext, name: string): Promise<Reply> {
   const { keeper, log, wallMs } = node;
   const without = (inForce: SealConfiguration): readonly WrappedRootKey[] => {
@@ -122,7 +124,7 @@ async function remove(node: SealContext, name: string): Promise<Reply> {
   if (keepsShares)
     await changeConfiguration(node, () => keeper.barrier.resealed(async (_, inForce) => without(inForce)));
   else {
-    // Without shares nobody has to come for a new root key, which the removed seal never guarded.
+    // With no share holders to involve, replace the root key now with one that the removed seal never wrapped.
     const rootKey = freshKey(randomBytes);
     await changeConfiguration(node, () =>
       keeper.barrier.rekeyed(

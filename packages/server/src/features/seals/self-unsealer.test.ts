@@ -4,8 +4,8 @@ import { openLog } from '../../telemetry/log.ts';
 import { SelfUnsealer } from './self-unsealer.ts';
 
 test.each([
-  ['a node that stays sealed says why, and tries again', true, ['unseal-failed'], 1],
-  ['a node that was opened by shares meanwhile says nothing of its seals', false, [], 0],
+  ['logs the error and retries if the node is still sealed', true, ['unseal-failed'], 1],
+  ['ignores a seal failure if key shares have unsealed the node', false, [], 0],
 ])('%s', async (_claim, isStillSealed, told, again) => {
   const events: string[] = [];
   const timers: number[] = [];
@@ -21,7 +21,7 @@ test.each([
   });
   unsealer.wake();
   keeper.opensByItself = isStillSealed;
-  refusal.reject(new Error('the cloud is away'));
+  refusal.reject(new Error('the KMS is unreachable'));
   await setImmediate();
   expect([events, timers.length]).toEqual([told, again]);
   await unsealer.close();

@@ -2,7 +2,10 @@ import { unsealPauseMs, unsealPauseMsMax, unsealTryMs } from '../../limits.ts';
 import { faultFields, type Log } from '../../telemetry/log.ts';
 import type { SealKeeper } from '../../apply/seal-keeper.ts';
 
-/** Unseals a node by its own seals, and tries again for as long as none of them opens it: after a power cut nobody has to come. */
+/**
+ * Unseals a node with its auto-unseal seals, retrying with backoff until one succeeds, so that a restart needs no
+ * operator.
+ */
 export class SelfUnsealer {
   readonly #keeper: Pick<SealKeeper, 'opensByItself' | 'openByItself'>;
   readonly #log: Log;
@@ -22,7 +25,7 @@ export class SelfUnsealer {
     this.#setTimer = of.setTimer;
   }
 
-  /** There may be something to open now. */
+  /** Starts an unseal attempt if one is needed and none is running. */
   wake(): void {
     if (this.#underWay !== undefined || this.#closing.signal.aborted || !this.#keeper.opensByItself) return;
     this.#stopTimer?.();
@@ -31,7 +34,7 @@ export class SelfUnsealer {
     });
   }
 
-  /** Resolves once nothing is under way any more. */
+  /** Stops retrying and waits for any attempt in progress. */
   async close(): Promise<void> {
     this.#closing.abort();
     this.#stopTimer?.();
@@ -42,10 +45,10 @@ export class SelfUnsealer {
     try {
       await this.#keeper.openByItself(AbortSignal.any([this.#closing.signal, AbortSignal.timeout(unsealTryMs)]));
       this.#pauseMs = unsealPauseMs;
-      // Sealed by another configuration that came meanwhile, it has to open that one.
+      // A new seal configuration may have sealed the node again during the attempt.
       if (this.#keeper.opensByItself) this.#again(0);
     } catch (error) {
-      // Somebody may have opened it by shares meanwhile.
+      // An operator may have unsealed the node with key shares in the meantime.
       if (this.#closing.signal.aborted || !this.#keeper.opensByItself) return;
       this.#log.error('unseal-failed', { ...faultFields(error), again_in_ms: this.#pauseMs });
       this.#again(this.#pauseMs);

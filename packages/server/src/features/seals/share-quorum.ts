@@ -5,9 +5,9 @@ import { unwrapWithKey } from '@lockstep/seal/root-key';
 import type { WrappedRootKey } from '@lockstep/contract/log.generated';
 import { ShareCollection } from '@lockstep/seal/shamir/share-collection';
 
-/** Collects the shares by which operators prove together that they may, for one purpose. */
+/** Collects the key shares that authorize one rekey or generate-root operation. */
 export class ShareQuorum {
-  /** Names what the shares are given for, so that none is given for something else. */
+  /** Identifies the operation, so that a share cannot be applied to a different one. */
   readonly nonce: string = randomUUID();
   readonly guarded: WrappedRootKey;
   readonly #clusterId: string;
@@ -27,7 +27,10 @@ export class ShareQuorum {
     return this.guarded.threshold;
   }
 
-  /** Whether that was the last one needed. Refuses what is no share of the set, and, with the last one, a set that opens nothing. */
+  /**
+   * Submits a share and returns true once the threshold is reached. Throws if the share is invalid or repeated, or if
+   * the combined shares do not unwrap the root key.
+   */
   give(share: string): boolean {
     if (share === '') throw fieldError('key', 'must be one share, in hexadecimal or base64');
     const outcome = this.#collection.give(share);
@@ -35,7 +38,7 @@ export class ShareQuorum {
       throw new LockstepError('invalid-input', 'given key has already been provided during this generation operation');
     if (outcome.kind === 'collecting') return false;
     try {
-      // Only that they rebuild what wraps the root key proves them.
+      // The shares are valid only if the reconstructed key unwraps the root key.
       unwrapWithKey({ clusterId: this.#clusterId, guarded: this.guarded }, outcome.key).wipe();
     } finally {
       outcome.key.wipe();

@@ -4,7 +4,7 @@ import { KeyRotator } from './key-rotator.ts';
 import { SealWatch } from './seal-watch.ts';
 import type { SealContext } from './seal-context.ts';
 
-/** Opens what sees to keys on a node: operators' ceremonies, the rotation that comes by itself, and the watch over its seals. */
+/** Starts a node's key management: rekey and generate-root handling, automatic key rotation and seal health checks. */
 export function turnKeys(
   node: SealContext,
   of: {

@@ -14,7 +14,7 @@ import type { StateDb } from '@lockstep/storage/state-db';
 import { requestDeadlineMs } from '../../limits.ts';
 import type { PendingRestore } from '../../apply/control-entry.ts';
 
-// How a node's snapshots for operators are put together; open-node.ts opens all the rest.
+// Assembles a node's snapshot save and restore components for open-node.ts.
 
 export interface OpenRestores {
   readonly restores: Restores;
@@ -47,7 +47,7 @@ export async function openRestores(of: {
   return { restores, folder };
 }
 
-/** What other nodes ask this one for: its state's snapshots, and the files that restores are made from. */
+/** Creates the source from which peers download Raft snapshots and restore files. */
 export function snapshotSource(of: {
   readonly machine: Machine;
   readonly restores: Restores;
@@ -66,14 +66,14 @@ export function snapshotSource(of: {
   };
 }
 
-/** The leader first: it ordered what is asked for. */
+/** Lists the other members, leader first, because it is the most likely to have a restore file. */
 export function otherMembers(consensus: ConsensusNode): readonly NodeId[] {
   const { id, membership, raft } = consensus.status();
   const others = [...membership.voters, ...membership.learners].filter((node) => node !== id && node !== raft.leader);
   return raft.leader === 0 || raft.leader === id ? others : [raft.leader, ...others];
 }
 
-/** Undefined while nobody leads, or nobody said where the leader is. */
+/** Returns the leader's API address, or undefined if there is no leader or its address is unknown. */
 function leaderAddressOf({ raft, members }: DriverStatus): string | undefined {
   const address = members.find(({ node }) => node === raft.leader)?.apiAddress;
   return address === '' ? undefined : address;
@@ -92,7 +92,7 @@ export interface SnapshotParts extends OpenRestores {
   readonly setTimer: (ms: number, run: () => void) => () => void;
 }
 
-/** What answers an operator. */
+/** Creates the services behind the snapshot save and restore routes. */
 export function snapshotsForOperators(parts: SnapshotParts): {
   readonly saver: SnapshotSaver;
   readonly restorer: Restorer;

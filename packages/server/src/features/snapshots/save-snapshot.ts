@@ -28,18 +28,18 @@ export interface SavingParts {
   readonly clusterId: string;
 }
 
-/** A snapshot on its way to an operator. */
+/** An encrypted snapshot file that is being streamed to a client. */
 export interface SavedStream {
   readonly saved: SavedSnapshot;
-  /** How many bytes `chunks` come to. */
+  /** Total size of `chunks` in bytes. */
   readonly bytes: number;
-  /** Throws where the node is sealed meanwhile. */
+  /** The file's content. Iteration throws `sealed` if the node is sealed during the download. */
   readonly chunks: AsyncIterable<Uint8Array>;
-  /** A file is open until then. */
+  /** Closes the underlying file. The caller must always call this. */
   readonly close: () => Promise<void>;
 }
 
-/** Saves snapshots of this node's state, a bounded number at once. */
+/** Saves snapshots of this node's state, with limited concurrency. */
 export class SnapshotSaver {
   readonly #parts: SavingParts;
   #underWay = 0;
@@ -49,9 +49,11 @@ export class SnapshotSaver {
   }
 
   /**
-   * The state as of now, sealed, as a stream that holds one chunk in memory. The caller has confirmed that this node's state is as
-   * new as it must be. Refuses with `sealed`, with `rate-limited` beyond `savesAtOnceMax`, and with `unavailable` when none can be
-   * taken. It counts until it is closed.
+   * Returns an encrypted snapshot of the current state as a stream that buffers one chunk. The caller must first
+   * confirm that the local state is up to date. The stream counts toward the concurrency limit until it is closed.
+   *
+   * @throws {LockstepError} `sealed`, `rate-limited` above `concurrentSnapshotSavesMax`, or `unavailable` if no
+   * snapshot can be taken.
    */
   async save(): Promise<SavedStream> {
     if (this.#underWay >= savesAtOnceMax)
@@ -78,7 +80,7 @@ async function openStream(parts: SavingParts): Promise<SavedStream> {
   const file = await parts.state.openSnapshot(id);
   try {
     if (file === undefined || term === undefined)
-      throw new LockstepError('unavailable', 'the snapshot was overtaken while it was taken; try again');
+      throw new LockstepError('unavailable', 'the snapshot was superseded before it could be read; try again');
     const { size: bytes } = await file.stat();
     const trailer = Buffer.alloc(trailerBytes);
     await file.read(trailer, 0, trailerBytes, bytes - trailerBytes);
@@ -121,7 +123,7 @@ function savedOf(parts: SavingParts, snapshot: Taken): { readonly saved: SavedSn
   return { saved, keyVersion: barrier.keyring.activeVersion };
 }
 
-/** One snapshot is taken at a time, and a follower may need one just now. */
+/** Takes a snapshot, retrying while another is in progress, for example for a follower. */
 async function taken(state: StateDb): Promise<{ readonly id: string; readonly index: LogIndex }> {
   const deadline = performance.now() + takeDeadlineMs;
   while (performance.now() < deadline) {
@@ -131,7 +133,7 @@ async function taken(state: StateDb): Promise<{ readonly id: string; readonly in
     if (snapshot !== undefined) return snapshot;
     await new Promise((resolve) => setTimeout(resolve, takeRetryMs));
   }
-  throw new LockstepError('unavailable', "no snapshot could be taken: the node's log tells why; try again");
+  throw new LockstepError('unavailable', 'no snapshot could be taken: check the node\'s log and try again');
 }
 
 async function* sealedChunks(of: {
@@ -146,11 +148,12 @@ async function* sealedChunks(of: {
   const headHash = sha256(head);
   yield head;
   const count = chunksOf(bytes);
-  // The newest that the keyring in the head has, which is all that a restore by force opens the file with.
+  // Use the key version from the header even if the keyring rotates, because a forced restore has only the header's
+  // keyring.
   const { keyVersion } = of;
   for (let number = 0; number < count; number++) {
     const plain = await exactly(file, Math.min(savedChunkBytes, bytes - number * savedChunkBytes));
-    // Asked for each time: the node may be sealed.
+    // Get the sealer for each chunk, because the node may be sealed at any time.
     const sealer = keeper.barrier.snapshots();
     if (sealer === undefined) throw new LockstepError('sealed', 'Vault is sealed');
     const sealed = sealer.startBatch(keyVersion).seal(chunkPlace(headHash, number, number === count - 1), plain);
@@ -169,7 +172,7 @@ async function exactly(file: FileHandle, length: number): Promise<Buffer> {
   const target = Buffer.alloc(length);
   for (let at = 0; at < length; ) {
     const { bytesRead } = await file.read(target, at, length - at, null);
-    assert(bytesRead > 0, 'a snapshot file keeps its length');
+    assert(bytesRead > 0, 'the snapshot file was truncated while being read');
     at += bytesRead;
   }
   return target;

@@ -12,9 +12,12 @@ interface SnapshotContext extends AuthContext {
   readonly log: Log;
 }
 
-/** `sys/storage/raft/snapshot`: the state as of now, sealed, from any unsealed node. */
+/**
+ * Handles `sys/storage/raft/snapshot` by streaming an encrypted snapshot of the current state. Works on any unsealed
+ * node.
+ */
 export async function save(node: SnapshotContext, request: DoorRequest): Promise<DoorReply> {
-  // It waits until this node's state holds every write that was acknowledged before.
+  // The capability check also waits until the local state includes every acknowledged write.
   await requireCapability(node, request, ['read', 'sudo']);
   const { saved, close, ...file } = await node.saver.save();
   const { bytes, chunks } = archived(file);
@@ -31,12 +34,12 @@ export async function save(node: SnapshotContext, request: DoorRequest): Promise
   };
 }
 
-/** Replaces the state of the whole cluster by what a saved file holds. Only the leader orders it. */
+/** Replaces the cluster's state with an uploaded snapshot. Runs only on the leader. */
 export async function restore(node: SnapshotContext, request: DoorRequest): Promise<DoorReply> {
   return await replaceState(node, request, false);
 }
 
-/** The same, whichever cluster's file it is. */
+/** Restores an uploaded snapshot even if it belongs to another cluster. */
 export async function restoreByForce(node: SnapshotContext, request: DoorRequest): Promise<DoorReply> {
   return await replaceState(node, request, true);
 }
@@ -45,7 +48,7 @@ async function replaceState(node: SnapshotContext, request: DoorRequest, force: 
   await requireCapability(node, request, ['update', 'sudo']);
   const { body, requestId, signal } = request;
   if (body === undefined)
-    throw new LockstepError('invalid-input', 'the file is sent as the body, or in pieces by RestoreSnapshot');
+    throw new LockstepError('invalid-input', 'send the snapshot as the HTTP request body, or stream it with RestoreSnapshot');
   const leader = node.restorer.leaderElsewhere();
   if (request.door === 'http' && leader !== undefined) return redirect(request, leader);
   const verifiedId = request.headerValues?.('x-lockstep-verified-snapshot')[0];
@@ -58,7 +61,7 @@ async function replaceState(node: SnapshotContext, request: DoorRequest, force: 
   };
 }
 
-/** As Vault's standbys answer: its clients send the file again, to where they are told. */
+/** Redirects to the leader like a Vault standby. Vault clients then upload the file again. */
 function redirect({ path, requestId }: DoorRequest, leader: string): DoorReply {
   const errors = [`this node is not the leader; send the restore to ${leader}`];
   const raw = { contentType: 'application/json', body: Buffer.from(JSON.stringify({ errors })) };

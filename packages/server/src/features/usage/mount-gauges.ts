@@ -7,13 +7,13 @@ import * as engines from '../../engines.ts';
 import type { Host } from '../../request/host.ts';
 
 export interface MountGaugesSource {
-  /** A sealed node can't read a state, and tells nothing of it. */
+  /** A sealed node cannot read the state, so it omits these gauges. */
   readonly keeper: { readonly isSealed: boolean };
   readonly host: Pick<Host, 'mounts' | 'state'>;
   readonly wallMs: () => number;
 }
 
-/** What engines tell of their mounts, each number added up over all mounts of its kind. */
+/** Registers the gauges that engines define. Each value is summed over all mounts of the engine. */
 export function watchMounts(registry: Registry, source: MountGaugesSource): void {
   const registered: readonly Engine[] = Object.values(engines);
   for (const engine of registered) {

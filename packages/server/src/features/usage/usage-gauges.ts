@@ -11,11 +11,13 @@ const countEveryMs = 10 * 60_000;
 const countedMax = 250_000;
 const keysPerRead = 1_000;
 
-/** Vault's gauges of what the cluster stores. Only the leader reports them, since dashboards sum over all nodes. */
+/**
+ * Registers Vault's lease, token and entity gauges. Only the leader reports them, since dashboards sum over all nodes.
+ */
 export function watchUsage(registry: Registry, source: MountGaugesSource, isReporting: () => boolean): void {
   const { host, keeper, wallMs } = source;
   const rows = [
-    ['vault_expire_num_leases', 'Leases of secrets', async () => countLeases(host.state(host.mounts.lease))],
+    ['vault_expire_num_leases', 'Secret leases', async () => countLeases(host.state(host.mounts.lease))],
     ['vault_token_count', 'Stored tokens', cached(() => countKeys(host.state(host.mounts.token), tokenPrefix), wallMs)],
     [
       'vault_identity_num_entities',

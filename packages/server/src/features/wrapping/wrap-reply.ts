@@ -14,7 +14,7 @@ import type { DoorRequest } from '../../request/door.ts';
 import type { Host } from '../../request/host.ts';
 import type { Asked } from '../../request/tell.ts';
 
-/** How long the caller wants the answer to wait for whoever it is for; undefined where it wants the answer itself. */
+/** Returns the requested response wrapping TTL in seconds, or undefined if wrapping is not requested. */
 export function wrapSecondsOf(request: Pick<DoorRequest, 'wrapTtl'>): number | undefined {
   if (request.wrapTtl === undefined || request.wrapTtl === '') return undefined;
   const seconds = parseDuration('X-Vault-Wrap-TTL', request.wrapTtl);
@@ -24,14 +24,14 @@ export function wrapSecondsOf(request: Pick<DoorRequest, 'wrapTtl'>): number | u
 }
 
 /**
- * Keeps an answer in the cubbyhole of a new token that can be used once, and answers with that token instead. So who passes the answer on
- * never sees it, and who it is for notices when somebody else has.
+ * Stores a reply in the cubbyhole of a new single-use token and returns that token instead. Intermediaries never see
+ * the secret, and the recipient can detect interception.
  */
 export async function wrapReply(
   host: Host,
   of: {
     readonly reply: Reply;
-    /** The path whose answer it is. */
+    /** Path of the request whose reply is wrapped. */
     readonly path: string;
     readonly ttlSeconds: number;
     readonly now: TimeMs;

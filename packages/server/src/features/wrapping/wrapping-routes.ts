@@ -22,37 +22,37 @@ import { noWrappingToken } from '../../request/no-wrapping-token.ts';
 import { wrapReply } from './wrap-reply.ts';
 
 const token = textField({
-  description: "The wrapping token; without it, the caller's own",
+  description: 'Wrapping token; defaults to the calling token',
   default: '',
   max: tokenLengthMax,
 });
 const route = routesOf<TokenFact>();
 
-/** `sys/wrapping/…`: of the tokens' mount, since unwrapping is the end of a token. */
+/** Returns the `sys/wrapping` routes. They use the token mount, because unwrapping revokes a token. */
 export function wrappingRoutes(host: Host): Engine {
   return defineEngine<TokenFact>({
     kind: 'wrapping',
-    description: 'answers that are passed on without being seen',
+    description: 'response wrapping',
     facts: tokenFacts,
     routes: [
       route({
         operation: 'write',
         path: 'wrapping/wrap',
-        summary: 'Wrap the given values: X-Vault-Wrap-TTL says for how long',
-        fields: { values: bodyField({ description: 'What to wrap' }) },
+        summary: 'Wrap the given values for the duration in X-Vault-Wrap-TTL',
+        fields: { values: bodyField({ description: 'Values to wrap' }) },
         handle: (_call, fields) => ({ reply: { data: fields.values }, isSecret: true }),
       }),
       route({
         operation: 'write',
         path: 'wrapping/unwrap',
-        summary: 'Get the wrapped answer; the token ends with it',
+        summary: 'Unwrap a response and revoke its wrapping token',
         fields: { token },
         handle: (call, fields) => unwrap(host, call, fields.token),
       }),
       route({
         operation: 'write',
         path: 'wrapping/rewrap',
-        summary: 'Get another wrapping token in place of one, for as long again',
+        summary: 'Replace a wrapping token with a new one of the same TTL',
         fields: { token },
         handle: async (call, fields) => {
           const { path, ttlSeconds } = requireWrapping(host, call, fields.token).found;
@@ -80,7 +80,7 @@ function lookingUp(host: Host): readonly Route<TokenFact>[] {
     route({
       operation,
       path: 'wrapping/lookup',
-      summary: 'Tell when and by which path an answer was wrapped',
+      summary: 'Look up the creation time, path and TTL of a wrapping token',
       fields: { token },
       isPublic: true,
       handle: (call, fields) => {

@@ -33,7 +33,7 @@ beforeAll(async () => {
     nowMs: Date.now,
     newRequestId: () => '5f2b0c1e-0000-4000-8000-000000000000',
     onFault: (fault) => faults.push(fault),
-    onRefused: async ({ refusal }) => refusal,
+    onRefused: async (rejected) => rejected.refusal,
     handle: async (request) => {
       last = request;
       return await answer(request);
@@ -79,7 +79,7 @@ const refusal = async (...parts: Parameters<typeof call>): Promise<ServiceError>
   } catch (fault) {
     return fault as ServiceError;
   }
-  throw new Error('was not refused');
+  throw new Error('expected the call to fail');
 };
 
 const sys = 'lockstep.sys.v1.SysService';
@@ -87,7 +87,7 @@ const kv = 'lockstep.kv.v1.KvService';
 const pki = 'lockstep.pki.v1.PkiService';
 const token = 'lockstep.auth.v1.TokenService';
 
-describe('refusals of the call as such', () => {
+describe('invalid calls', () => {
   test.each<[string, string, Message, Options, string]>([
     [pki, 'IssueCertificate', {}, {}, 'role is required'],
     [pki, 'IssueCertificate', { role: 'a/b' }, {}, 'role must not contain a slash'],
@@ -124,7 +124,7 @@ describe('refusals of the call as such', () => {
       'Get',
       { path: 'a' },
       { metadata: { 'x-vault-wrap-ttl': '5s' } },
-      'only SysService.Call wraps its answer (x-vault-wrap-ttl)',
+      'only SysService.Call supports response wrapping (x-vault-wrap-ttl)',
     ],
     [sys, 'Call', { operation: 'OPERATION_READ', path: 'a/../b' }, {}, 'path contains relative segments'],
     [
@@ -154,13 +154,13 @@ describe('refusals of the call as such', () => {
     expect(last).toBeUndefined();
   });
 
-  test('a message beyond the bound', async () => {
+  test('rejects an oversized message', async () => {
     const message = { path: 'a', data_json: Buffer.alloc(4000, 0x20) };
     expect(await refusal(kv, 'Put', message)).toMatchObject({ code: status.RESOURCE_EXHAUSTED });
     expect(last).toBeUndefined();
   });
 
-  test('metadata that is there twice', async () => {
+  test('rejects duplicate token metadata', async () => {
     const metadata = new Metadata();
     metadata.add('x-vault-token', 'a');
     metadata.add('x-vault-token', 'b');
@@ -179,7 +179,7 @@ describe('refusals of the call as such', () => {
     expect(details).toBe('malformed token');
   });
 
-  test('bytes that are not the message', async () => {
+  test('rejects an undecodable message', async () => {
     const bytes = Buffer.alloc(2000, 0xff);
     const code = await new Promise((resolve) => {
       client.makeUnaryRequest(
@@ -196,7 +196,7 @@ describe('refusals of the call as such', () => {
   });
 });
 
-describe('calls reach routes', () => {
+describe('routing', () => {
   test.each<[string, string, Message, object]>([
     [
       pki,
@@ -263,12 +263,12 @@ describe('calls reach routes', () => {
     );
   });
 
-  test('metadata, address and deadline', async () => {
+  test('passes metadata, address and deadline to the handler', async () => {
     answer = reply({ keys: ['a'] });
     const metadata = { authorization: 'Bearer hvs.x', 'idempotency-key': 'k', 'x-vault-namespace': 'root' };
     await call(kv, 'List', {}, { metadata, deadlineMs: 5000 });
     expect(last).toMatchObject({
-      door: 'grpc',
+      transport: 'grpc',
       remoteAddress: '127.0.0.1',
       idempotencyKey: 'k',
       namespace: 'root',
@@ -282,10 +282,10 @@ describe('calls reach routes', () => {
     expect(last?.deadlineMs).toBeUndefined();
   });
 
-  /** Those that are no route, or whose messages are pieces of one. */
+  /** The generic and streaming methods, which are not in the RPC table. */
   const beside = ['Call', 'SaveSnapshot', 'RestoreSnapshot', 'Subscribe'];
 
-  test('every method of every service is in the table, and the table has no other', () => {
+  test('the RPC table lists exactly the typed methods of each service', () => {
     for (const [service, rpcs] of Object.entries(rpcTable)) {
       const methods = Object.keys(serviceOf(protos, service)).filter((method) => !beside.includes(method));
       expect(Object.keys(rpcs).toSorted()).toEqual(methods.toSorted());
@@ -294,7 +294,7 @@ describe('calls reach routes', () => {
 });
 
 describe('replies', () => {
-  test('members of the data by their names; unknown ones and nulls stay behind', async () => {
+  test('maps data fields by name and omits unknown fields and nulls', async () => {
     answer = reply(
       { certificate: 'C', ca_chain: ['A'], expiration: 4102444800, serial_number: '0a', other: 1, issuing_ca: null },
       { warnings: ['w'] },
@@ -308,7 +308,7 @@ describe('replies', () => {
     });
   });
 
-  test('JSON, nested messages and maps', async () => {
+  test('encodes JSON, nested messages and maps', async () => {
     answer = reply({ data: { a: [1] }, metadata: { version: 3, created_time: 't', custom_metadata: null } });
     expect(await call(kv, 'Get', { path: 'a' })).toEqual({
       data_json: Buffer.from('{"a":[1]}'),
@@ -326,7 +326,7 @@ describe('replies', () => {
     });
   });
 
-  test('a token and what is known of one', async () => {
+  test('encodes auth and token lookup responses', async () => {
     const auth = {
       clientToken: 't',
       accessor: 'a',
@@ -358,7 +358,7 @@ describe('replies', () => {
     expect(await call(token, 'LookupSelf', {})).toEqual({ token: { accessor: 'a', ttl: 7, policies: ['root'] } });
   });
 
-  test('raw bytes, flat bodies and nothing', async () => {
+  test('encodes raw, flat and empty responses', async () => {
     answer = reply(undefined, { raw: { contentType: 'application/x-pem-file', body: Buffer.from('PEM') } });
     expect(await call(pki, 'GetCrl', {})).toEqual({ raw: Buffer.from('PEM'), content_type: 'application/x-pem-file' });
     answer = () => ({ kind: 'flat', status: 503, body: { sealed: true, initialized: true, version: '1.21.4' } });
@@ -367,7 +367,7 @@ describe('replies', () => {
     expect(await call(sys, 'Seal', {})).toEqual({});
   });
 
-  test('a generic call carries all that the envelope has', async () => {
+  test('a generic call returns the full envelope', async () => {
     answer = reply({ a: 1 }, { warnings: ['w'] });
     expect(await call(sys, 'Call', { operation: 'OPERATION_READ', path: 'x' })).toMatchObject({
       request_id: '5f2b0c1e-0000-4000-8000-000000000000',
@@ -381,7 +381,7 @@ describe('replies', () => {
     });
   });
 
-  test('a wrapped answer is told by a generic call', async () => {
+  test('a generic call returns the wrap info', async () => {
     const wrapped = { token: 'hvs.w', accessor: 'a', ttlSeconds: 5, createdMs: 0, path: 'x' };
     answer = reply(undefined, { wrapped });
     const message = { operation: 'OPERATION_READ', path: 'x' };
@@ -390,7 +390,7 @@ describe('replies', () => {
     expect(JSON.parse(String(got['wrap_info_json']))).toMatchObject({ token: 'hvs.w', ttl: 5, creation_path: 'x' });
   });
 
-  test('a lease beside the data', async () => {
+  test('returns lease fields with the data', async () => {
     answer = reply({ username: 'v-a' }, { lease: { id: 'database/creds/a/1', ttlSeconds: 5, isRenewable: true } });
     expect(await call('lockstep.database.v1.DatabaseService', 'GetCredentials', { role: 'a' })).toEqual({
       username: 'v-a',
@@ -401,14 +401,14 @@ describe('replies', () => {
     expect(last).toMatchObject({ operation: 'read', path: 'database/creds/a' });
   });
 
-  test('reading nothing, or listing nothing, is NOT_FOUND', async () => {
+  test('returns NOT_FOUND for an empty read or list', async () => {
     answer = reply();
     expect(await refusal(kv, 'Get', { path: 'a' })).toMatchObject({ code: status.NOT_FOUND });
     answer = reply({ keys: [] });
     expect(await refusal(kv, 'List', {})).toMatchObject({ code: status.NOT_FOUND });
   });
 
-  test('a fault of the program is "internal error", and its text goes to the log only', async () => {
+  test('logs an unexpected error and returns only "internal error"', async () => {
     const fault = new Error('secret detail');
     answer = () => Promise.reject(fault);
     expect(await refusal(kv, 'List', {})).toMatchObject({ code: status.INTERNAL, details: 'internal error' });
@@ -441,7 +441,7 @@ describe('deadlines', () => {
     await expect.poll(() => last?.signal.aborted).toBe(true);
   });
 
-  test('a caller who hung up shows no certificate any more, and that is no fault', async () => {
+  test('returns no client certificate after a disconnect, without throwing', async () => {
     answer = untilAborted;
     const session = connectHttp2(`https://127.0.0.1:${door.port}`, { ca: testCertificate.cert });
     session.on('error', () => undefined);
@@ -459,7 +459,7 @@ describe('deadlines', () => {
     expect(shown()).toBeUndefined();
   });
 
-  test('one that has passed already starts nothing', async () => {
+  test('does not start a call whose deadline has passed', async () => {
     let wasStarted = false;
     const late = await openGrpcDoor({
       host: '127.0.0.1',
@@ -467,7 +467,7 @@ describe('deadlines', () => {
       nowMs: () => Date.now() + 60_000,
       isServing: () => true,
       onFault: () => {},
-      onRefused: async ({ refusal }) => refusal,
+      onRefused: async (rejected) => rejected.refusal,
       handle: async (request) => {
         wasStarted = true;
         return reply({})(request);
@@ -505,7 +505,7 @@ describe('health', () => {
     expect(await refusal(health, 'Check', { service: 'x' })).toMatchObject({ code: status.NOT_FOUND });
   });
 
-  test('watch tells the state, and each change of it', async () => {
+  test('Watch streams the current status and each change', async () => {
     const watch = serviceOf(protos, health)['Watch'];
     if (watch === undefined) throw new Error('no Watch');
     const seen: unknown[] = [];
@@ -520,8 +520,8 @@ describe('health', () => {
   });
 });
 
-describe('bounds of a connection', () => {
-  test('streams and session memory are bounded, which grpc-js does only when asked', async () => {
+describe('connection limits', () => {
+  test('limits streams and session memory', async () => {
     expect(serverOptions(1)).toMatchObject({
       'grpc-node.max_session_memory': grpcSessionMegabytesMax,
       'grpc.max_concurrent_streams': grpcStreamsMax,
@@ -533,7 +533,7 @@ describe('bounds of a connection', () => {
     expect(settings).toMatchObject({ maxConcurrentStreams: grpcStreamsMax });
   });
 
-  test('TLS below 1.3 is refused, and so is plain HTTP/2', async () => {
+  test('rejects TLS below 1.3 and plaintext HTTP/2', async () => {
     const failed = (url: string, options: object): Promise<string> =>
       new Promise((resolve) => {
         const session = connectHttp2(url, options);
@@ -549,7 +549,7 @@ describe('bounds of a connection', () => {
     expect(await call(kv, 'List', {})).toEqual({ keys: ['a'] });
   });
 
-  test('hundreds of calls at once on one connection all end', async () => {
+  test('completes hundreds of concurrent calls on one connection', async () => {
     answer = reply({ keys: ['a'] });
     const all = await Promise.all(Array.from({ length: grpcStreamsMax * 3 }, () => call(kv, 'List', {})));
     expect(all).toHaveLength(grpcStreamsMax * 3);

@@ -1,4 +1,4 @@
-// The gRPC door. rpc-table.ts has the calls; here they are served.
+// The gRPC listener. It serves the RPCs defined in rpc-table.ts.
 import { randomUUID } from 'node:crypto';
 import {
   logVerbosity,
@@ -44,36 +44,41 @@ import { strictService, Undecodable } from './strict-message.ts';
 
 export interface GrpcDoorOptions {
   readonly host: string;
-  /** 0 lets the system choose. */
+  /** Port to listen on. 0 selects a free port. */
   readonly port: number;
-  /** PEM. Without it the door speaks plain HTTP/2, which only `dev` on loopback may ask for. */
+  /**
+   * PEM key and certificate. If omitted, the listener uses plaintext HTTP/2, which is allowed only in `dev` mode on
+   * loopback.
+   */
   readonly tls?: { readonly key: string | Buffer; readonly cert: string | Buffer } | undefined;
   readonly handle: Handle;
   readonly onRefused: OnRefused;
-  /** Without it nobody has a token, and all are strangers. */
+  /** Token lookup for the connection limits. If omitted, all clients count as unauthenticated. */
   readonly callers?: Callers;
-  /** What the health service answers. */
+  /** Returns the status that the health service reports. */
   readonly isServing: () => boolean;
   readonly bodyBytesMax?: number;
   readonly strangersMax?: number;
   readonly closeGraceMs?: number;
   readonly handshakeTimeoutMs?: number;
   readonly newRequestId?: () => string;
-  /** The wall clock, in milliseconds: grpc-js gives deadlines by it. */
+  /** Returns the wall-clock time in milliseconds, which grpc-js uses for deadlines. */
   readonly nowMs: () => number;
-  /** Gets what `handle` threw that was no refusal: a fault of the program, whose text no caller sees. */
+  /** Receives unexpected errors from `handle`. Their messages are never sent to the client. */
   readonly onFault: (fault: unknown, requestId: string) => void;
 }
 
 export interface GrpcDoor {
   readonly port: number;
-  /** Takes no more connections, lets the calls it has end (for at most `closeGraceMs`), then cuts what is left. */
+  /**
+   * Stops accepting connections, waits up to `closeGraceMs` for calls in flight, then closes the remaining connections.
+   */
   readonly close: () => Promise<void>;
 }
 
-/** Listens; resolves once it does. */
+/** Starts the gRPC listener and resolves once it accepts connections. */
 export async function openGrpcDoor(options: GrpcDoorOptions): Promise<GrpcDoor> {
-  // It prints headers that it can't read, and one may be a token.
+  // grpc-js logs headers that it cannot parse, which may include a token.
   setLogVerbosity(logVerbosity.NONE);
   const strangersMax = options.strangersMax ?? strangerConnectionsMax;
   const visitors = new Visitors(options.callers ?? noCallers, { connectionsMax, strangersMax });
@@ -108,7 +113,7 @@ export async function openGrpcDoor(options: GrpcDoorOptions): Promise<GrpcDoor> 
   };
 }
 
-/** grpc-js sets neither a bound on streams nor one on a session's memory unless asked (CVE-2024-37168). */
+/** Returns the server's limits. By default grpc-js limits neither streams nor session memory (CVE-2024-37168). */
 export function serverOptions(messageBytesMax: number): ServerOptions {
   return {
     'grpc.max_receive_message_length': messageBytesMax,
@@ -135,7 +140,7 @@ type Answered = Parameters<typeof callResponse>[0];
 interface Method {
   readonly isTyped: boolean;
   readonly target: (message: Message) => Target;
-  readonly response: (answer: Answered, requestId: string) => Message;
+  readonly response: (result: Answered, requestId: string) => Message;
 }
 
 function implementationOf(door: OpenDoor, name: string, service: ServiceDefinition): UntypedServiceImplementation {
@@ -166,7 +171,7 @@ function implementationOf(door: OpenDoor, name: string, service: ServiceDefiniti
   return implementation;
 }
 
-/** Where not even a refusal could be made. */
+/** Status sent if building the error response itself fails. */
 const lastWords = { code: status.INTERNAL, details: 'internal error' };
 
 function streamingCall(door: OpenDoor, name: string): UntypedServiceImplementation[string] {
@@ -199,7 +204,7 @@ function streamingCall(door: OpenDoor, name: string): UntypedServiceImplementati
   }
 }
 
-/** One call. Rejects only where no answer can be sent. */
+/** Serves a unary call. Rejects only if no response can be sent. */
 async function serve(
   door: OpenDoor,
   method: Method,
@@ -210,16 +215,16 @@ async function serve(
   const gone = new AbortController();
   let target: Target | undefined;
   let isAnswered = false;
-  // Also when the deadline passes, and, with nothing left to abort, when an answered call's stream closes.
+  // This event also fires when the deadline passes, and when the stream of a completed call closes.
   call.once('cancelled', () => {
     if (!isAnswered) gone.abort();
   });
   try {
     const context = callContext(call, door.nowMs());
     if (call.request instanceof Undecodable) throw call.request.refusal;
-    // A typed response has no place for it, and what was wrapped would be lost.
+    // Typed responses have no wrap info field, so the wrapping token would be lost.
     if (method.isTyped && context.wrapTtl !== undefined)
-      throw new LockstepError('invalid-input', 'only SysService.Call wraps its answer (x-vault-wrap-ttl)');
+      throw new LockstepError('invalid-input', 'only SysService.Call supports response wrapping (x-vault-wrap-ttl)');
     target = method.target(call.request);
     const reply = await door.handle({ ...context, ...target, requestId, signal: gone.signal });
     isAnswered = true;
@@ -229,11 +234,11 @@ async function serve(
       refuse({
         kind: 'error',
         code: 'unsupported-operation',
-        messages: ['this is too large for one message: SaveSnapshot streams it'],
+        messages: ['the response is too large for one message: use SaveSnapshot to stream it'],
       });
     } else if (reply.kind === 'events') {
-      // Refused before there is one: nobody has said that he takes them.
-      throw new Error('events were answered to who takes none');
+      // Unreachable: the handler rejects a subscription unless `takesEvents` is set.
+      throw new Error('the handler returned an event stream for a unary call');
     } else if (reply.kind === 'reply' && isNothing(target.operation, reply.reply))
       refuse({ kind: 'error', code: 'not-found', messages: [] });
     else answer(null, method.response(reply, requestId));

@@ -4,7 +4,7 @@ import { bytes, embed, message, repeatedEmbed, text, uint } from '@lockstep/cont
 import { statusMessageBytesMax } from '../limits.ts';
 import type { ErrorReply } from '../../request/reply-shape.ts';
 
-// google/rpc/status.proto and google/rpc/error_details.proto, as far as we fill them.
+// The fields that we use from google/rpc/status.proto and google/rpc/error_details.proto.
 const any = message({ type_url: text(1), value: bytes(2) });
 const rpcStatus = message({ code: uint(1), message: text(2), details: repeatedEmbed(3, any) });
 const metadataEntry = message({ key: text(1), value: text(2) });
@@ -14,10 +14,10 @@ const retryInfo = message({ retry_delay: embed(1, duration) });
 const fieldViolation = message({ field: text(1), description: text(2) });
 const badRequest = message({ field_violations: repeatedEmbed(1, fieldViolation) });
 
-/** The reason in ErrorInfo: the code in the form that google.rpc asks for. */
+/** Converts an error code to the UPPER_SNAKE_CASE reason that google.rpc.ErrorInfo requires. */
 export const reasonOf = (code: ErrorCode): string => code.toUpperCase().replaceAll('-', '_');
 
-/** An error as gRPC's clients see it: the status of the error table, and in the trailers what exactly happened. */
+/** Converts an error response to a gRPC status, with google.rpc error details in the trailers. */
 export function grpcError(answer: ErrorReply, requestId: string): Pick<StatusObject, 'code' | 'details' | 'metadata'> {
   const code = status[errorTable[answer.code].grpc];
   const details = cut(answer.messages.join('; ').toWellFormed() || answer.code);

@@ -14,7 +14,10 @@ type Stream = ServerWritableStream<Message, Message>;
 
 const targetOf = typedTarget('read', pathTemplate('sys/events/subscribe/{event_types*}'), []);
 
-/** `EventService.Subscribe`. It uses the WebSocket's route, so policies, limits and audit are the same. Never rejects. */
+/**
+ * Serves `EventService.Subscribe` through the same route as the WebSocket, so policies, limits and auditing are
+ * identical. Never rejects.
+ */
 export async function serveEvents(door: StreamingDoor, call: Stream, closing: AbortSignal): Promise<void> {
   const requestId = door.newRequestId();
   const gone = new AbortController();
@@ -41,10 +44,11 @@ export async function serveEvents(door: StreamingDoor, call: Stream, closing: Ab
   if (!call.cancelled) call.emit('error', cutShort(door, reason, requestId));
 }
 
-/** Resolves when `ended` aborts. Always closes the subscription. */
+/** Streams events until `ended` aborts. Always closes the subscription. */
 async function send(call: Stream, subscription: Subscription, ended: AbortSignal): Promise<void> {
   const close = (): void => void subscription.close();
-  // Without these, a client whose filter rarely matches would resume from a position that is no longer stored.
+  // Without periodic position updates, a client whose filter rarely matches would resume from a position that is no
+  // longer stored.
   const sendPosition = (): void => {
     if (!call.writableNeedDrain) call.write({ position: subscription.position() });
   };

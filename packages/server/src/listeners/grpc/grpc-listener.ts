@@ -8,12 +8,13 @@ import type { Visitors } from '../visitors.ts';
 
 export interface GrpcListener {
   readonly port: number;
-  /** Takes no more connections; resolves once the last one has ended. */
+  /** Stops accepting connections and resolves once the last one has closed. */
   readonly close: () => Promise<void>;
 }
 
 /**
- * Listens in gRPC's place, which bounds no connections, and allows TLS 1.2. It gets each connection once TLS is up.
+ * Accepts connections and passes them to grpc-js after the TLS handshake. The listener built into grpc-js has no
+ * connection limit and allows TLS 1.2.
  */
 export async function openGrpcListener(
   server: Server,
@@ -45,7 +46,7 @@ export async function openGrpcListener(
             minVersion: 'TLSv1.3',
             // A resumed session would allow a certificate login without the private key.
             secureOptions: constants.SSL_OP_NO_TICKET,
-            // Asked for, and never demanded: who logs in by one shows it.
+            // A client certificate is optional. It is used for certificate login.
             requestCert: true,
             rejectUnauthorized: false,
             handshakeTimeout: handshakeTimeoutMs,

@@ -5,7 +5,10 @@ import type { Message } from './grpc-request.ts';
 
 type Answer = Exclude<WholeReply, { kind: 'error' }>;
 
-/** The response of a typed call: the reply's members by their names. Members that the response has no field for stay behind. */
+/**
+ * Returns a function that maps a reply to a typed RPC's response by field name. Fields that the message lacks are
+ * dropped on encoding.
+ */
 export function typedResponse(
   dataField: string | undefined,
   jsonFields: readonly string[],
@@ -30,7 +33,7 @@ export function typedResponse(
   };
 }
 
-/** The response of a generic call. */
+/** Builds the response message of the generic `SysService.Call`. */
 export function callResponse(answer: Answer, requestId: string): Message {
   if (answer.kind === 'flat') return { request_id: requestId, status: answer.status, data_json: json(answer.body) };
   const { data, auth, warnings, raw, lease, wrapped, refreshSeconds = 0 } = answer.reply;

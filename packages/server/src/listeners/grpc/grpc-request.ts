@@ -7,11 +7,11 @@ import { deadlineMsMax, headerValueBytesMax, idempotencyKeyBytesMax } from '../l
 import { checkedPath } from '../request-path.ts';
 import type { PathTemplate } from './path-template.ts';
 
-/** A decoded message: absent members were not sent. */
+/** A decoded protobuf message. Fields that were not sent are absent. */
 export type Message = { readonly [field: string]: unknown };
 export type Target = Pick<DoorRequest, 'operation' | 'path' | 'data'>;
 
-/** What a typed call asks for. */
+/** Returns a function that converts a typed RPC's message to an operation, path and data. */
 export function typedTarget(
   operation: DoorRequest['operation'],
   fill: PathTemplate,
@@ -42,10 +42,10 @@ const operations: { readonly [name: string]: DoorRequest['operation'] } = {
   OPERATION_SCAN: 'scan',
 };
 
-/** What a generic call asks for. */
+/** Extracts the operation, path and data from a `SysService.Call` message. */
 export function callTarget(message: Message): Target {
   const name = message['operation'];
-  // A number that is no operation comes as a number.
+  // An unknown enum value is decoded as a number.
   const operation = typeof name === 'string' && Object.hasOwn(operations, name) ? operations[name] : undefined;
   if (operation === undefined)
     throw new LockstepError('invalid-input', `operation must be one of ${Object.keys(operations).join(', ')}`);
@@ -54,7 +54,7 @@ export function callTarget(message: Message): Target {
   return { operation, path: checkedPath(path), data: jsonOf('data', message['data_json'] ?? Buffer.alloc(0)) };
 }
 
-/** A call of whichever kind, as far as its head goes. */
+/** The metadata and connection accessors shared by unary and streaming calls. */
 export interface AnyCall {
   readonly metadata: Metadata;
   readonly getPeer: () => string;
@@ -63,7 +63,7 @@ export interface AnyCall {
   readonly getAuthContext: () => { readonly sslPeerCertificate?: { readonly raw?: Uint8Array } };
 }
 
-/** What the metadata and connection of a call say. */
+/** Extracts the request properties that come from a call's metadata and connection. */
 export function callContext(
   call: AnyCall,
   nowMs: number,
@@ -82,7 +82,7 @@ export function callContext(
   };
 }
 
-/** What can be told of a call that is refused: for one whose path could not be made, the call's own name. Throws nothing. */
+/** Describes a rejected call for the audit log. Uses the RPC name if no path could be built. Never throws. */
 export function readableCall(call: AnyCall, target: Target | undefined): Omit<RefusedRequest, 'requestId' | 'refusal'> {
   return {
     operation: target?.operation,
@@ -93,22 +93,25 @@ export function readableCall(call: AnyCall, target: Target | undefined): Omit<Re
   };
 }
 
-/** Undefined also where it is none. */
+/** Returns the client token, or undefined if it is missing or invalid. */
 export function readableToken(metadata: Metadata): DoorRequest['token'] {
   try {
     return callerToken(single(metadata, 'x-vault-token'), single(metadata, 'authorization'));
   } catch {
-    // Two that differ, or what is no token: the refusal says so.
+    // Conflicting or malformed tokens are reported when the call is parsed.
     return undefined;
   }
 }
 
-/** HTTP/2 joins repeated ones with commas, as it does for headers. */
+/** Returns a metadata key's first value. Repeated values arrive already joined by commas. */
 function single(metadata: Metadata, name: string): string | undefined {
   return metadata.get(name)[0]?.toString();
 }
 
-/** Undefined when the caller set none. Refuses one that has passed: nothing is started for it. */
+/**
+ * Returns the milliseconds until the deadline, or undefined if there is none. Throws `deadline-exceeded` if it has
+ * passed.
+ */
 function deadlineOf(deadline: Date | number, nowMs: number): number | undefined {
   const at = Number(deadline);
   if (at === Number.POSITIVE_INFINITY) return undefined;
@@ -117,7 +120,7 @@ function deadlineOf(deadline: Date | number, nowMs: number): number | undefined 
   return Math.min(left, deadlineMsMax);
 }
 
-/** grpc-js says `address:port`. */
+/** Extracts the address from grpc-js's `address:port` peer string. */
 function addressOf(peer: string): string {
   const colon = peer.lastIndexOf(':');
   return remoteAddress(colon < 0 ? peer : peer.slice(0, colon));

@@ -86,13 +86,13 @@ const streamed = (request: DoorRequest, chunks: AsyncIterable<Uint8Array>): Door
 });
 const denied: DoorReply = { kind: 'error', code: 'denied', messages: ['permission denied'] };
 
-test('what is refused is refused as any call is', async () => {
+test('returns handler errors on streaming calls', async () => {
   answer = async () => denied;
   await expect(download()).rejects.toMatchObject({ code: status.PERMISSION_DENIED, details: 'permission denied' });
   await expect(upload([{ data: Buffer.alloc(10) }])).rejects.toMatchObject({ code: status.PERMISSION_DENIED });
 });
 
-test('what never becomes a request is refused by the door, and told', async () => {
+test('rejects and reports a call with invalid metadata', async () => {
   refused.length = 0;
   const twoTokens = token();
   twoTokens.set('authorization', 'Bearer other');
@@ -101,7 +101,7 @@ test('what never becomes a request is refused by the door, and told', async () =
   expect(refused).toEqual(['sys/storage/raft/snapshot', 'lockstep.sys.v1.SysService/RestoreSnapshot']);
 });
 
-test('a stream is not an answer to a call of one message', async () => {
+test('rejects a streamed response to a unary call', async () => {
   closed = 0;
   answer = async (request) =>
     streamed(
@@ -119,7 +119,7 @@ test('a stream is not an answer to a call of one message', async () => {
   expect(closed).toBe(1);
 });
 
-test('a download comes in messages of a bounded size', async () => {
+test('splits a download into messages of bounded size', async () => {
   closed = 0;
   answer = async (request) =>
     streamed(
@@ -132,10 +132,10 @@ test('a download comes in messages of a bounded size', async () => {
   const sizes = await download();
   expect(sizes.slice(0, 4)).toEqual([grpcMessageDataBytes, grpcMessageDataBytes, 1, grpcMessageDataBytes]);
   expect([sizes.length, closed]).toEqual([43, 1]);
-  expect(last).toMatchObject({ operation: 'read', path: 'sys/storage/raft/snapshot', door: 'grpc' });
+  expect(last).toMatchObject({ operation: 'read', path: 'sys/storage/raft/snapshot', transport: 'grpc' });
 });
 
-test('a download that fails in the middle ends with the reason', async () => {
+test('ends a failed download with its error', async () => {
   closed = 0;
   answer = async (request) =>
     streamed(
@@ -149,7 +149,7 @@ test('a download that fails in the middle ends with the reason', async () => {
   expect(closed).toBe(1);
 });
 
-test('an upload is handed on as it comes, with force or without', async () => {
+test('streams an upload to the handler, with or without force', async () => {
   answer = async (request) => ({
     kind: 'reply',
     requestId: request.requestId,
@@ -162,7 +162,7 @@ test('an upload is handed on as it comes, with force or without', async () => {
   expect(last?.path).toBe('sys/storage/raft/snapshot-force');
 });
 
-test('an upload that is refused in the middle gets its answer', async () => {
+test('returns the error of an upload that is rejected midway', async () => {
   answer = async (request) => {
     for await (const _data of request.body ?? []) throw new LockstepError('invalid-input', 'the file is no snapshot');
     return denied;
@@ -171,7 +171,7 @@ test('an upload that is refused in the middle gets its answer', async () => {
   await expect(upload(pieces)).rejects.toMatchObject({ code: status.INVALID_ARGUMENT });
 });
 
-test('an upload whose caller goes away is refused, and no fault', async () => {
+test('treats a cancelled upload as a rejection, not an internal error', async () => {
   faults.length = 0;
   refused.length = 0;
   const { path, requestSerialize, responseDeserialize } = method('RestoreSnapshot');
@@ -186,7 +186,7 @@ test('an upload whose caller goes away is refused, and no fault', async () => {
   expect(faults).toEqual([]);
 });
 
-test('a piece that can not be decoded is refused, not left out', async () => {
+test('rejects an undecodable chunk instead of skipping it', async () => {
   answer = async (request) => ({
     kind: 'reply',
     requestId: request.requestId,

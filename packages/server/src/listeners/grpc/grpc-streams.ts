@@ -8,7 +8,7 @@ import { type AnyCall, callContext, type Message, readableCall, type Target } fr
 import { Undecodable } from './strict-message.ts';
 import { grpcMessageDataBytes } from '../limits.ts';
 
-/** What a streaming call needs of the door. */
+/** The listener callbacks that streaming calls use. */
 export interface StreamingDoor {
   readonly handle: Handle;
   readonly onRefused: OnRefused;
@@ -20,7 +20,7 @@ export interface StreamingDoor {
 type Downloading = ServerWritableStream<Message, Message>;
 type Uploading = ServerReadableStream<Message, Message>;
 
-/** `SaveSnapshot`: the reply's bytes, in messages with a field `data`. Never rejects. */
+/** Serves `SaveSnapshot`, sending the response body in the `data` field of successive messages. Never rejects. */
 export async function serveDownload(door: StreamingDoor, call: Downloading, path: string): Promise<void> {
   const requestId = door.newRequestId();
   const target: Target = { operation: 'read', path, data: {} };
@@ -48,7 +48,7 @@ export async function serveDownload(door: StreamingDoor, call: Downloading, path
     }
     call.end();
   } catch (fault) {
-    // A caller that went away hears nothing more.
+    // A cancelled call cannot receive an error.
     if (!call.cancelled) call.emit('error', cutShort(door, fault, requestId));
   } finally {
     await reply.close();
@@ -57,7 +57,10 @@ export async function serveDownload(door: StreamingDoor, call: Downloading, path
 
 export const noStream = { kind: 'error', code: 'internal', messages: ['internal error'] } as const;
 
-/** `RestoreSnapshot`: messages with a field `data`, the first with what the path depends on. Never rejects. */
+/**
+ * Serves `RestoreSnapshot`, streaming each message's `data` field to the handler. The first message determines the
+ * path. Never rejects.
+ */
 export async function serveUpload(
   door: StreamingDoor,
   upload: {
@@ -90,11 +93,11 @@ export async function serveUpload(
   } catch (fault) {
     answer(await refusalOf(door, { call, target, requestId }, fault));
   }
-  // What a refused caller still sends is thrown away.
+  // Discard any data that a rejected client is still sending.
   call.resume();
 }
 
-/** The next message. Throws where the caller went away, which is no fault of ours. */
+/** Reads the next message. Throws `invalid-input` if the client cancelled the call. */
 async function nextOf(call: Uploading, messages: AsyncIterator<Message>): Promise<IteratorResult<Message>> {
   const endedEarly = (cause?: unknown): LockstepError =>
     new LockstepError('invalid-input', 'the stream ended early', { cause });
@@ -104,7 +107,7 @@ async function nextOf(call: Uploading, messages: AsyncIterator<Message>): Promis
   } catch (cause) {
     throw endedEarly(cause);
   }
-  // A stream that is reset ends first, like any other; that it was cancelled is told a moment later.
+  // A reset stream first ends normally, and is marked as cancelled slightly later.
   if (next.done === true) await new Promise((resolve) => setImmediate(resolve));
   if (call.cancelled) throw endedEarly();
   if (next.value instanceof Undecodable) throw next.value.refusal;
@@ -121,7 +124,7 @@ async function* dataOf(call: Uploading, first: Message, rest: AsyncIterator<Mess
   }
 }
 
-/** Of a call that never became a request. */
+/** Audits a call that the listener rejected and returns its gRPC status. */
 export async function refusalOf(
   door: StreamingDoor,
   of: { readonly call: AnyCall; readonly target: Target | undefined; readonly requestId: string },
@@ -133,7 +136,7 @@ export async function refusalOf(
   return grpcError(await door.onRefused({ ...readableCall(call, target), requestId, refusal }), requestId);
 }
 
-/** Of a reply that was begun, and audited. */
+/** Returns the gRPC status for an error in a response stream that has already started and been audited. */
 export function cutShort(door: StreamingDoor, fault: unknown, requestId: string): ReturnType<typeof grpcError> {
   const refusal = errorReplyOf(fault);
   if (refusal.code === 'internal') door.onFault(fault, requestId);

@@ -12,7 +12,9 @@ import type { Message } from './grpc-request.ts';
 type Status = 'SERVING' | 'NOT_SERVING' | 'SERVICE_UNKNOWN';
 type Watch = ServerWritableStream<Message, Message>;
 
-/** grpc.health.v1.Health over one question, asked at each check and, while anyone watches, every `healthWatchMs`. */
+/**
+ * Implements grpc.health.v1.Health. Calls `isServing` on each check, and every `healthWatchMs` while there are watches.
+ */
 export class HealthService {
   readonly #isServing: () => boolean;
   readonly #services: ReadonlySet<string>;
@@ -35,7 +37,7 @@ export class HealthService {
     };
   }
 
-  /** Ends all watches: a server waits for them otherwise. */
+  /** Ends all watches, which would otherwise delay the server's shutdown. */
   close(): void {
     for (const watch of this.#watches.keys()) watch.end();
     this.#watches.clear();
@@ -57,7 +59,7 @@ export class HealthService {
     this.#timer ??= setInterval(() => this.#tell(), healthWatchMs).unref();
   }
 
-  /** The oldest of the network that has the most: nobody takes all places. */
+  /** Ends the oldest watch of the network that has the most, so that one client cannot take every slot. */
   #endOne(): void {
     const byNetwork = Map.groupBy(this.#watches.keys(), (watch) =>
       networkOf({ remoteAddress: watch.getPeer().replace(/:\d+$/, '') }),

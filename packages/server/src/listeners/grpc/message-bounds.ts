@@ -17,8 +17,8 @@ import { readableToken } from './grpc-request.ts';
 import { shownCertificate } from './shown-certificate.ts';
 
 /**
- * grpc-js bounds one message, but neither how many are unfinished nor for how long. This sees what comes before grpc-js does: counts
- * it to its connection, refuses long messages of strangers, and gives up those that don't end.
+ * Creates an interceptor that charges incoming bytes to their connection, rejects large unauthenticated messages and
+ * times out incomplete ones. grpc-js limits only the size of a single message.
  */
 export function messageBounds(visitors: Visitors): ServerInterceptor {
   return ({ requestStream }, call) => {
@@ -32,7 +32,7 @@ export function messageBounds(visitors: Visitors): ServerInterceptor {
             token: readableToken(metadata),
             isOneOfMany: requestStream,
           });
-        // Where it is refused already, no handler starts.
+        // Do not start the handler for a call that is already rejected.
         if (incoming?.begin() === true) pass(metadata);
       });
       next(listener.build());
@@ -50,13 +50,15 @@ class IncomingMessage {
   readonly #token: Secret | undefined;
   readonly #remote: string;
   readonly #held: Held;
-  /** Each is given on before the next is read, so that only the first is held. */
+  /**
+   * Whether the call is client-streaming. Each message is consumed before the next is read, so they do not accumulate.
+   */
   readonly #isOneOfMany: boolean;
   readonly #late: NodeJS.Timeout;
   readonly #pieces = new Pieces();
   #isKnown: boolean;
   #bytes = 0;
-  /** What the last piece was read with from the network, and keeps alive. */
+  /** The network read buffer that the last chunk keeps alive. */
   #pinned: ArrayBufferLike | undefined;
 
   constructor(
@@ -79,7 +81,7 @@ class IncomingMessage {
     );
   }
 
-  /** Whether there is room for it. */
+  /** Starts tracking the message. Returns false, and rejects the call, if the memory limit is reached. */
   begin(): boolean {
     this.#stream.once('end', () => clearTimeout(this.#late));
     this.#stream.once('close', () => {
@@ -92,7 +94,7 @@ class IncomingMessage {
 
   readonly #take = (chunk: Buffer): void => {
     if (this.#pieces.areTooMany(chunk)) {
-      // An answer to the call alone would let it go on sending them.
+      // Close the connection, because rejecting only the call would not stop the client from sending.
       this.#visitors.dismiss(this.#remote);
       return;
     }
@@ -100,11 +102,11 @@ class IncomingMessage {
       this.#refuse(new LockstepError('unsupported-operation', 'compressed messages are not supported'));
       return;
     }
-    // A message that comes in one piece is soon gone; of a longer one, each piece keeps alive all that was read with it.
+    // A single-chunk message is freed quickly. In a longer one, each chunk retains its entire network read buffer.
     const isNew = this.#bytes > 0 && chunk.buffer !== this.#pinned;
     this.#pinned = chunk.buffer;
     this.#bytes += chunk.length;
-    // A snapshot may take as long as it moves.
+    // A snapshot upload does not time out while it makes progress.
     if (this.#isKnown) this.#late.refresh();
     if (this.#isKnown && this.#isOneOfMany) return;
     if (!this.#hasRoom(isNew ? chunk.buffer.byteLength : chunk.length)) return;
@@ -121,7 +123,7 @@ class IncomingMessage {
     }
   }
 
-  /** Nothing more of it is taken meanwhile. */
+  /** Pauses the stream until the client's token is verified. */
   async #askWhoItIs(): Promise<void> {
     this.#stream.pause();
     try {
@@ -137,7 +139,7 @@ class IncomingMessage {
     }
   }
 
-  /** Before grpc-js has the whole message: no handler ever sees it. */
+  /** Rejects the call before grpc-js has the whole message, so no handler sees it. */
   #refuse(error: unknown): void {
     this.#stream.off('data', this.#take);
     this.#call.sendStatus(grpcError(errorReplyOf(error), ''));

@@ -3,7 +3,10 @@ import { checkedPath } from '../request-path.ts';
 
 type Fields = { readonly [name: string]: unknown };
 
-/** Fills a path from a message's fields, and gives back those that it didn't use. Refuses as HTTP would refuse the path. */
+/**
+ * Builds a path from a message's fields and returns it with the unused fields. Validates the path as the HTTP listener
+ * does.
+ */
 export type PathTemplate = (fields: Fields) => { readonly path: string; readonly rest: { [name: string]: unknown } };
 
 interface Hole {
@@ -12,7 +15,7 @@ interface Hole {
   readonly initial: string;
 }
 
-/** Compiles a template of the RPC table; see there. */
+/** Compiles a path template. See `RpcRoute` in rpc-table.ts for the syntax. */
 export function pathTemplate(template: string): PathTemplate {
   const parts: (string | Hole)[] = template
     .split(/(\{[^}]+\})/)

@@ -15,7 +15,10 @@ const files = [
   'grpc/health/v1/health.proto',
 ];
 
-/** The public protos. Names stay as they are written; what was not sent is absent, so that the route's own default applies. */
+/**
+ * Loads the public API's protos. Field names keep their case, and unset fields stay absent so that the route's defaults
+ * apply.
+ */
 export function loadProtos(): PackageDefinition {
   const root = dirname(createRequire(import.meta.url).resolve('@lockstep/protos/package.json'));
   return loadSync(files, { includeDirs: [root], keepCase: true, longs: Number, enums: String });
@@ -33,7 +36,7 @@ function isService(definition: AnyDefinition): definition is ServiceDefinition {
 
 const ending = '_json';
 
-/** The fields of a message that carry JSON text for the field without the ending `_json`, by that field's name. */
+/** Returns the names of a message's `*_json` fields, without the suffix. */
 export function jsonFieldsOf(messageType: object): readonly string[] {
   if (!('field' in messageType) || !Array.isArray(messageType.field)) throw new Error('not a message type');
   return messageType.field

@@ -1,14 +1,16 @@
 import type { Operation } from '@lockstep/contract/engine';
 
 /**
- * How a typed RPC reaches a route. `path` is filled from the message: `{role}` from its field `role`, which must be one segment;
- * `{path*}` may have several; `{mount=pki}` may too, and is `pki` when not sent. A field that is optional in the path is `{path?}`.
- * All other fields are the route's fields, by the same names.
+ * Maps a typed RPC to a route. `path` is a template filled from the message's fields: `{role}` is one segment,
+ * `{path*}` is one or more, `{mount=pki}` is one or more with a default, and `{path?}` may be empty. All other fields
+ * are passed to the route under the same names.
  */
 export interface Rpc {
   readonly operation: Operation;
   readonly path: string;
-  /** The response's field that takes the whole of the reply's data, where its members are not fields of the response. */
+  /**
+   * Response field that receives the reply's data. If omitted, the data's fields map to the top level of the response.
+   */
   readonly dataField?: string;
 }
 
@@ -17,7 +19,7 @@ const pki = (operation: Operation, path: string): Rpc => ({ operation, path: `{m
 const login = (path: string): Rpc => ({ operation: 'write', path: `auth/${path}` });
 const database = (operation: Operation, path: string): Rpc => ({ operation, path: `{mount=database}/${path}/{role}` });
 
-/** START HERE for the gRPC door: every typed RPC there is. `SysService.Call` and health are not routes, and are beside it. */
+/** The route of every typed RPC. `SysService.Call`, streaming RPCs and the health service are handled separately. */
 export const rpcTable: { readonly [service: string]: { readonly [method: string]: Rpc } } = {
   'lockstep.sys.v1.SysService': {
     Health: { operation: 'read', path: 'sys/health' },
@@ -45,7 +47,7 @@ export const rpcTable: { readonly [service: string]: { readonly [method: string]
     AutopilotConfiguration: { operation: 'read', path: 'sys/storage/raft/autopilot/configuration' },
     ConfigureAutopilot: { operation: 'write', path: 'sys/storage/raft/autopilot/configuration' },
   },
-  // Its only method is a stream: see grpc-events.ts.
+  // This service's only method is a stream: see grpc-events.ts.
   'lockstep.sys.v1.EventService': {},
   'lockstep.sys.v1.LeaseService': {
     LookupLease: { operation: 'write', path: 'sys/leases/lookup', dataField: 'lease' },

@@ -5,8 +5,8 @@ import type { ServerInterceptingCallInterface } from '@grpc/grpc-js';
 type AuthContext = ReturnType<ServerInterceptingCallInterface['getAuthContext']>;
 
 /**
- * What the client of a call's connection has shown, whoever signed it: that is for those to judge who let somebody in by it. grpc-js itself
- * tells only of certificates that the system's authorities have signed.
+ * Returns the certificate that the client presented, regardless of its issuer; the auth method verifies it. grpc-js
+ * itself exposes only certificates signed by the system's CAs.
  */
 export function shownCertificate(stream: Duplex | undefined): AuthContext {
   try {
@@ -15,7 +15,7 @@ export function shownCertificate(stream: Duplex | undefined): AuthContext {
     if (!(socket instanceof TLSSocket)) return {};
     return { transportSecurityType: 'ssl', sslPeerCertificate: socket.getPeerCertificate() };
   } catch {
-    // The caller has hung up: HTTP/2 throws where its socket is gone.
+    // HTTP/2 throws on socket access after the client has disconnected.
     return {};
   }
 }

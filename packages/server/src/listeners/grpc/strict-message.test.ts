@@ -32,7 +32,7 @@ afterAll(async () => {
   await door.close();
 });
 
-/** Sends a message as it is. */
+/** Sends raw message bytes and resolves with the call's error. */
 function call(path: string, bytes: Buffer): Promise<ServiceError> {
   return new Promise((resolve) => {
     const asItIs = (value: Buffer): Buffer => value;
@@ -44,16 +44,16 @@ const text = (field: number, bytes: Buffer): Buffer =>
 const put = '/lockstep.kv.v1.KvService/Put';
 
 test.each([
-  ['a name that is no UTF-8', put, text(2, Buffer.from([0x61, 0xff])), /must be UTF-8/],
+  ['invalid UTF-8', put, text(2, Buffer.from([0x61, 0xff])), /must be UTF-8/],
   [
-    'an integer that no double holds',
+    'an unsafe integer',
     '/lockstep.kv.v1.KvService/Get',
     Buffer.from('1201611880808080808080ff01', 'hex'),
     /below 2\^53/,
   ],
-  ['what is cut off', put, Buffer.from([0x12, 9, 0x61]), /can not be decoded/],
-  ['groups in groups without end', put, Buffer.alloc(60_000, 0x7b), /can not be decoded/],
-])('%s is refused, audited, and reaches no handler', async (_name, path, bytes, details) => {
+  ['a truncated message', put, Buffer.from([0x12, 9, 0x61]), /can not be decoded/],
+  ['deeply nested groups', put, Buffer.alloc(60_000, 0x7b), /can not be decoded/],
+])('rejects and audits %s without calling the handler', async (_name, path, bytes, details) => {
   handled.length = 0;
   refused.length = 0;
   const error = await call(path, bytes);
@@ -62,14 +62,14 @@ test.each([
   expect([handled, refused]).toEqual([[], ['invalid-input']]);
 });
 
-test('a message that quotes half a character is sent all the same', async () => {
+test('sends an error message that contains a lone surrogate', async () => {
   const json = Buffer.from(String.raw`{"\ud800":1}`);
   const bytes = Buffer.concat([Buffer.from([8, 1]), text(2, Buffer.from('a')), text(3, json)]);
   const error = await call('/lockstep.sys.v1.SysService/Call', bytes);
   expect(error).toMatchObject({ code: status.INVALID_ARGUMENT, details: '\ufffd' });
 });
 
-test('headers that can not be read are printed nowhere: one may be a token', async () => {
+test('does not log unparsable headers, which may contain a token', async () => {
   const printed: unknown[] = [];
   const print = (...words: unknown[]): void => void printed.push(words);
   setLogger({ error: print, info: print, debug: print });

@@ -3,10 +3,10 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { message } from '@lockstep/contract/wire';
 import type { Message } from './grpc-request.ts';
 
-/** Skips every field, and so sees that each is whole. */
+/** A message without known fields. Decoding skips every field, which verifies that none is truncated. */
 const anyMessage = message({});
 
-/** Stands where a call's message should be, so that its refusal goes the way of all others. */
+/** Replaces a message that failed to decode, so that the error is audited and returned like any other. */
 export class Undecodable {
   readonly refusal: LockstepError;
 
@@ -15,7 +15,7 @@ export class Undecodable {
   }
 }
 
-/** A service whose requests are decoded strictly. */
+/** Returns a copy of the service that decodes requests strictly. */
 export function strictService(service: ServiceDefinition): ServiceDefinition {
   return Object.fromEntries(
     Object.entries(service).map(([name, method]) => [
@@ -26,13 +26,13 @@ export function strictService(service: ServiceDefinition): ServiceDefinition {
 }
 
 /**
- * Decodes a message, or says why not. protobufjs puts the replacement character for what is no UTF-8, so that two names become one,
- * and rounds integers that a double can't hold: both are refused.
+ * Wraps a decoder to reject invalid UTF-8 and unsafe integers. protobufjs would substitute U+FFFD, making distinct
+ * names collide, and would round the integers.
  */
 function strictly(decode: (bytes: Buffer) => object): (bytes: Buffer) => Message | Undecodable {
   return (bytes) => {
     try {
-      // protobufjs takes text that ends before its length says.
+      // protobufjs accepts a string that is shorter than its declared length.
       anyMessage.decode(bytes);
       const decoded: Message = { ...decode(bytes) };
       for (const [field, value] of Object.entries(decoded)) check(field, value);

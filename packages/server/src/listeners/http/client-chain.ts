@@ -2,10 +2,14 @@ import type { Socket } from 'node:net';
 import { type DetailedPeerCertificate, TLSSocket } from 'node:tls';
 import { authoritiesShownMax } from '../limits.ts';
 
-/** Only a cache. Reading a long chain costs as much as the handshake, and a connection's chain never changes. */
+/**
+ * Cached chains by socket. Reading a long chain costs as much as the handshake, and a connection's chain never changes.
+ */
 const chains = new WeakMap<Socket, readonly Uint8Array[]>();
 
-/** The client's certificate, then its issuers: DER, not verified. Empty without a certificate, or after a disconnect. */
+/**
+ * Returns the client's unverified DER certificate chain, leaf first. Empty without a certificate or after a disconnect.
+ */
 export function clientChain(socket: Socket): readonly Uint8Array[] {
   if (!(socket instanceof TLSSocket) || socket.destroyed) return [];
   const chain = chains.get(socket) ?? readChain(socket);

@@ -30,7 +30,7 @@ afterAll(() => {
 const get = (path: string, method = 'GET'): Promise<Response> =>
   fetch(`${address}${path}`, { method, redirect: 'manual' });
 
-it('pages come with a policy that lets in nothing from elsewhere', async () => {
+it('serves pages with a same-origin content security policy', async () => {
   const page = await get('/ui/');
   expect([page.status, await page.text()]).toEqual([200, '<h1>console</h1>']);
   expect(page.headers.get('content-security-policy')).toMatch(
@@ -49,22 +49,22 @@ it.each([
   ['/ui', '/ui/'],
   ['/ui/vault/secrets/kv/show/team/app', '/ui/#/secrets/kv/team/app'],
   ['/ui/vault/auth?with=token', '/ui/'],
-])('%s leads to %s, as links into the console of Vault do', async (from, to) => {
+])('redirects %s to %s', async (from, to) => {
   const answer = await get(from);
   expect([answer.status, answer.headers.get('location')]).toEqual([307, to]);
 });
 
-it('a login elsewhere comes back to the console', async () => {
+it('serves the console at the OIDC callback path', async () => {
   expect((await get('/ui/vault/auth/oidc/oidc/callback?code=a&state=b')).status).toBe(200);
 });
 
-it('nothing but the built files is served, and no other path is taken', async () => {
+it('serves only the built files and ignores other paths', async () => {
   for (const path of ['/ui/none', '/ui/..%2fsecret', '/ui/assets/', '/ui/assets'])
     expect((await get(path)).status).toBe(404);
   expect((await get('/v1/sys/health')).status).toBe(418);
   expect((await get('/ui/', 'POST')).status).toBe(418);
 });
 
-it('without a built console the page says how to get one', () => {
+it('starts without a built console', () => {
   expect(() => consolePages(join(folder, 'none'))).not.toThrow();
 });

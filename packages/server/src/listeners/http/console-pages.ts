@@ -1,4 +1,4 @@
-// The console for browsers, below /ui/: files that were built, the same for everybody. They hold nothing of the cluster's, so no token is asked for.
+// Serves the web console's static files under /ui/. They contain no cluster data, so no token is required.
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { extname, join } from 'node:path';
@@ -6,11 +6,11 @@ import { extname, join } from 'node:path';
 interface Page {
   readonly type: string;
   readonly body: Buffer;
-  /** Its name changes with what is in it. */
+  /** Whether the file name includes a content hash, so that the file can be cached indefinitely. */
   readonly isForEver: boolean;
 }
 
-/** Answers a request for a page; false where it asks for something else. */
+/** Serves a console request. Returns false if the request is not for the console. */
 export type ConsolePages = (request: IncomingMessage, response: ServerResponse) => boolean;
 
 const types: { readonly [extension: string]: string } = {
@@ -21,7 +21,7 @@ const types: { readonly [extension: string]: string } = {
   '.woff2': 'font/woff2',
 };
 
-/** Scripts, styles and data come from this node alone; no other page may show the console within itself. */
+/** Content security policy: allows resources from this node only, and forbids framing. */
 const policy = [
   "default-src 'none'",
   "script-src 'self'",
@@ -40,10 +40,13 @@ const safety: readonly (readonly [string, string])[] = [
   ['X-Frame-Options', 'DENY'],
 ];
 
-/** No page that opened the console can lead it elsewhere afterwards. */
+/** Prevents a page that opened the console from navigating it afterwards. */
 const alone: readonly [string, string] = ['Cross-Origin-Opener-Policy', 'same-origin-allow-popups'];
 
-/** Reads the files once: a request opens none. Without a built console each page says how to get one. */
+/**
+ * Loads the console's files into memory and returns their handler. If the console is not built, the 404 page explains
+ * how to build it.
+ */
 export function consolePages(folder: string): ConsolePages {
   const pages = readPages(folder);
   return (request, response) => {
@@ -55,10 +58,10 @@ export function consolePages(folder: string): ConsolePages {
       response.writeHead(307, { Location: moved, 'Content-Length': 0 }).end();
       return true;
     }
-    // A login at a provider comes back to a path of its own, with what it brings in the query.
+    // An OIDC provider redirects to the callback path, with the result in the query.
     const isReturn = path.endsWith('/oidc/callback') && query !== undefined;
     const page = pages.get(path === '/ui/' || isReturn ? '/ui/index.html' : path);
-    // It closes itself, which only a window may that is still known to have been opened by the console.
+    // The callback popup must keep its opener, or the browser does not let it close itself.
     if (!isReturn) response.setHeader(...alone);
     send(request, response, page);
     return true;
@@ -80,7 +83,7 @@ function readPages(folder: string): ReadonlyMap<string, Page> {
 
 function movedTo(path: string): string | undefined {
   if (path === '/' || path === '/ui') return '/ui/';
-  // Where other programs point to a secret in Vault's own console.
+  // Other tools link to secrets with the URLs of Vault's UI.
   const secret = /^\/ui\/vault\/secrets\/([^/]+)\/(?:kv|show|edit|list)\/(.*)$/.exec(path);
   if (secret !== null) return `/ui/#/secrets/${secret[1]}/${secret[2]}`;
   return /^\/ui\/vault(?!.*\/oidc\/callback$)/.test(path) ? '/ui/' : undefined;

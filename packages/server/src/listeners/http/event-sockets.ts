@@ -18,7 +18,10 @@ type EventsReply = Extract<DoorReply, { kind: 'events' }>;
 
 const eventsTarget = '/v1/sys/events/subscribe/';
 
-/** Node takes a connection out of its hands for these requests alone. To all others `Upgrade` says nothing, as RFC 9110 allows. */
+/**
+ * Returns whether the request is a WebSocket upgrade for events. Other `Upgrade` headers are ignored, as RFC 9110
+ * allows.
+ */
 export function asksForEvents(request: IncomingMessage): boolean {
   const { method, url = '', headers } = request;
   const isWebSocket = headers.upgrade?.toLowerCase() === 'websocket';
@@ -27,17 +30,20 @@ export function asksForEvents(request: IncomingMessage): boolean {
 
 interface Awaited {
   readonly socket: Duplex;
-  /** What the client has sent already, though nobody has agreed. */
+  /** Bytes that the client sent before the upgrade was accepted. */
   readonly head: Buffer;
 }
 
-/** The WebSockets of one door. Nobody has one before his request was admitted like any other; they only tell, and take nothing. */
+/**
+ * Manages a listener's event WebSockets. A connection is upgraded only after its request is authorized, and accepts no
+ * client messages.
+ */
 export class EventSockets {
   readonly #server = new WebSocketServer({
     noServer: true,
     maxPayload: subscriberMessageBytesMax,
     perMessageDeflate: false,
-    // Whoever pings and never reads would have the answers pile up.
+    // Automatic pongs would accumulate for a client that pings but never reads.
     autoPong: false,
   });
   readonly #awaited = new WeakMap<ServerResponse, Awaited>();
@@ -47,12 +53,12 @@ export class EventSockets {
 
   constructor(parts: {
     readonly onFault: (fault: unknown, requestId: string) => void;
-    /** A client has shown that it is still there. */
+    /** Called when a client responds to a ping. */
     readonly heard: (request: IncomingMessage) => void;
   }) {
     this.#onFault = parts.onFault;
     this.#heard = parts.heard;
-    // So that who is cut off before the first event knows where to go on.
+    // Send the start position, so that a client disconnected before its first event can resume.
     this.#server.on('headers', (headers, request) =>
       headers.push(`X-Lockstep-Events-After: ${this.#beginnings.get(request) ?? ''}`),
     );
@@ -61,10 +67,10 @@ export class EventSockets {
   /** Attaches the response that can refuse an upgrade. Returns false if it had to close the connection instead. */
   await(response: ServerResponse, awaited: Awaited): boolean {
     const { socket } = awaited;
-    // Node has let go of it, and of its errors.
+    // Node no longer handles this socket's errors.
     socket.on('error', () => socket.destroy());
     try {
-      // An upgraded connection is a stream like any other, whatever its type says.
+      // The upgraded connection is typed as a Duplex, but works as a socket here.
       response.assignSocket(socket as Parameters<ServerResponse['assignSocket']>[0]);
     } catch {
       // The client pipelined the upgrade, and an earlier response still owns the socket.
@@ -83,10 +89,10 @@ export class EventSockets {
 
   open(response: ServerResponse, answer: EventsReply): void {
     const awaited = this.#awaited.get(response);
-    if (awaited === undefined) throw new Error('events were answered to who takes none');
+    if (awaited === undefined) throw new Error('the handler returned an event stream for a request without an upgrade');
     const { socket, head } = awaited;
     const { subscription, requestId } = answer;
-    // Where the handshake fails `ws` refuses it, and closes the connection.
+    // If the handshake fails, `ws` rejects it and closes the connection.
     socket.once('close', () => void subscription.close());
     if (socket.destroyed) return void subscription.close();
     response.detachSocket(socket as Parameters<ServerResponse['detachSocket']>[0]);
@@ -100,10 +106,10 @@ export class EventSockets {
     });
   }
 
-  /** Whoever listened goes to another node, and on from where he was. */
+  /** Closes all WebSockets. Clients can resume from their last position on another node. */
   close(): void {
     for (const opened of this.#server.clients) {
-      opened.close(1001, 'the node stops');
+      opened.close(1001, 'the node is stopping');
       setTimeout(() => opened.terminate(), 1_000).unref();
     }
   }
@@ -119,7 +125,7 @@ export class EventSockets {
       if (!isThere) return opened.terminate();
       isThere = false;
       receivedBytes = 0;
-      // With how far it has come, also where nothing was for this client.
+      // The ping carries the current position, which advances even if no event matched.
       opened.ping(position());
     }, eventsPingMs);
     opened.on('pong', () => {
@@ -129,9 +135,9 @@ export class EventSockets {
     opened.on('ping', (data) => {
       if (opened.bufferedAmount < eventBytesWaitingMax) opened.pong(data);
     });
-    // Nothing is taken here: a client that talks has mistaken the address.
-    opened.on('message', () => opened.close(1003, 'this node only tells'));
-    // What breaks the protocol is closed by `ws`, with the code for it.
+    // The stream is one-way, so any client message is an error.
+    opened.on('message', () => opened.close(1003, 'client messages are not supported'));
+    // `ws` closes the connection on protocol errors, with the matching close code.
     opened.on('error', () => undefined);
     opened.on('close', () => clearInterval(timer));
   }
@@ -152,7 +158,7 @@ async function tell(opened: WebSocket, { subscription }: EventsReply): Promise<v
   }
 }
 
-/** Resolves once the client has taken enough for more to be sent, or is gone. Throws where it takes too long. */
+/** Waits until the send buffer has drained or the socket has closed. Throws `rate-limited` after `slowSubscriberMs`. */
 async function room(opened: WebSocket): Promise<void> {
   const begun = performance.now();
   while (opened.bufferedAmount > eventBytesWaitingMax && opened.readyState === opened.OPEN) {
@@ -161,12 +167,15 @@ async function room(opened: WebSocket): Promise<void> {
   }
 }
 
-/** RFC 6455 7.4.1: "policy violation" for who may not, "try again later" (1013) for who may elsewhere or then. */
+/**
+ * Returns close code 1008 (policy violation, RFC 6455 section 7.4.1) for permanent errors, otherwise 1013 (try again
+ * later).
+ */
 function closeCodeOf({ code }: LockstepError): number {
   return code === 'denied' || code === 'failed-precondition' ? 1008 : 1013;
 }
 
-/** Why, and from where to go on. */
+/** Formats a close reason from the error message and the position to resume from. */
 function reasonOf({ message }: LockstepError, position: string): string {
   const place = `; after=${position}`;
   return `${message.slice(0, closeReasonBytesMax - place.length)}${place}`;

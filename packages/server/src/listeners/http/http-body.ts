@@ -6,7 +6,7 @@ import type { Held } from '../visitors.ts';
 
 const nothing = Buffer.alloc(0);
 
-/** How long a body may be, whose memory it takes, and what a longer one is refused with. */
+/** A request body's size limit, the memory reservation to charge, and the error for an oversized body. */
 export interface BodyBound {
   readonly bytesMax: number;
   readonly held: Held;
@@ -14,8 +14,8 @@ export interface BodyBound {
 }
 
 /**
- * The whole body, asked for where its sender waits for that. Refuses a longer one as soon as that is known, and lets the sender finish
- * (up to a bound) to read the answer.
+ * Reads the whole body, sending "100 Continue" if the client expects it. Rejects as soon as the body is known to be too
+ * large, then drains it (up to a limit) so that the client can read the error.
  */
 export function readBody(request: IncomingMessage, response: ServerResponse, bound: BodyBound): Promise<Buffer> {
   if (!hasBody(request)) return Promise.resolve(nothing);
@@ -33,7 +33,7 @@ export function readBody(request: IncomingMessage, response: ServerResponse, bou
       try {
         if (pieces.areTooMany(chunk)) {
           request.socket.destroy();
-          throw new LockstepError('too-large', 'request body comes in too many pieces');
+          throw new LockstepError('too-large', 'request body has too many chunks');
         }
         if (body.size + chunk.length > bytesMax) throw refusal();
         body.add(chunk);
@@ -45,7 +45,7 @@ export function readBody(request: IncomingMessage, response: ServerResponse, bou
     };
     request.on('data', take);
     const endedEarly = (): void => {
-      // Also told after a normal end.
+      // 'close' also fires after a normal end.
       if (!request.readableEnded) reject(new LockstepError('invalid-input', 'request body ended early'));
     };
     request.once('end', () => resolve(body.whole));
@@ -54,10 +54,12 @@ export function readBody(request: IncomingMessage, response: ServerResponse, bou
   });
 }
 
-/** Its first allocation: most bodies are smaller, and come in one piece, which is kept as it is. */
+/** Initial size of a body buffer. Most bodies are smaller, and arrive as one chunk that is not copied. */
 const growthBytesMin = 4096;
 
-/** Copies what comes in pieces: a piece of one byte would keep alive all that was read from the network with it. */
+/**
+ * Copies a body's chunks into one buffer, because even a one-byte chunk would retain its entire network read buffer.
+ */
 class GrowingBody {
   readonly #bytesMax: number;
   readonly #held: Held;
@@ -94,13 +96,13 @@ class GrowingBody {
   }
 }
 
-/** Undefined where it is told as it comes. */
+/** Returns the Content-Length, or undefined if the header is absent, as for a chunked body. */
 export function declaredBytes({ headers }: IncomingMessage): number | undefined {
   const declared = headers['content-length'];
   return declared === undefined ? undefined : Number(declared);
 }
 
-/** Whether the sender holds its body back for a "100 Continue" (RFC 9110 10.1.1: nobody who speaks HTTP/1.0 does). */
+/** Returns whether the client waits for "100 Continue". HTTP/1.0 clients never do (RFC 9110, section 10.1.1). */
 export function waitsToSend({ headers, httpVersion }: IncomingMessage): boolean {
   return headers.expect !== undefined && httpVersion === '1.1';
 }
@@ -110,7 +112,7 @@ export function hasBody({ headers }: IncomingMessage): boolean {
   return declared === undefined ? headers['transfer-encoding'] !== undefined : declared !== '0';
 }
 
-/** Reads and forgets. Closing at once would reset the connection, and the sender might never see why. */
+/** Discards the rest of the body. Closing immediately would reset the connection before the client reads the error. */
 export function drain(request: IncomingMessage): void {
   let left = bodyDrainBytesMax;
   const pieces = new Pieces();

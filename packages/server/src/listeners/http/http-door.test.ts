@@ -36,7 +36,7 @@ interface Got {
   readonly body: string;
 }
 
-/** Sends bytes as they are, and returns all that came back until the other side closed. */
+/** Sends raw bytes and returns everything received until the server closes the connection. */
 function exchange(...packets: readonly string[]): Promise<string> {
   return new Promise((resolve, reject) => {
     const socket = connect(door.port, '127.0.0.1');
@@ -77,20 +77,20 @@ async function send(
 
 const errorsOf = (got: Got): unknown => JSON.parse(got.body);
 
-describe('refusals of the request as such', () => {
+describe('invalid requests', () => {
   test.each<[string, string, Record<string, string>, string, number, string]>([
     ['GET', 'http://evil/v1/sys', {}, '', 400, 'absolute request target not allowed'],
     ['GET', `/v1/${'a'.repeat(targetBytesMax)}`, {}, '', 400, `request target is longer than ${targetBytesMax} bytes`],
     ['GET', '/v1/kv/%2e%2e/x', {}, '', 400, 'path contains relative segments'],
     ['GET', '/v1/a?list=maybe', {}, '', 400, 'list must be true or false'],
     ['GET', '/v1/a?list=true&list=false', {}, '', 400, 'list must be true or false'],
-    ['GET', '/v1/a?scan=true&list=true', {}, '', 400, 'list and scan exclude each other'],
+    ['GET', '/v1/a?scan=true&list=true', {}, '', 400, 'list and scan are mutually exclusive'],
     ['OPTIONS', '/v1/a', {}, '', 405, 'unsupported operation'],
     ['TRACE', '/v1/a', {}, '', 405, 'unsupported operation'],
     ['LINK', '/v1/a', {}, '', 405, 'unsupported operation'],
     ['HEAD', '/v1/a', {}, '', 405, ''],
     ['FOO', '/v1/a', {}, '', 405, 'unsupported operation'],
-    ['POST', '/v1/sys/unseal?key=x', {}, '', 400, 'query parameters are not taken by a write; send them in the body'],
+    ['POST', '/v1/sys/unseal?key=x', {}, '', 400, 'a write does not accept query parameters; send them in the body'],
     ['POST', '/v1/a', {}, '{"a":', 400, 'request body is not valid JSON'],
     ['POST', '/v1/a', {}, 'hello', 400, 'request body is not valid JSON'],
     ['POST', '/v1/a', {}, '[1]', 400, 'request body must be a JSON object'],
@@ -139,9 +139,9 @@ describe('refusals of the request as such', () => {
   });
 
   test.each([
-    ['two hosts', 'GET /v1/a HTTP/1.1\r\nHost: a\r\nHost: b\r\nConnection: close\r\n\r\n', 'duplicate host header'],
+    ['duplicate Host headers', 'GET /v1/a HTTP/1.1\r\nHost: a\r\nHost: b\r\nConnection: close\r\n\r\n', 'duplicate host header'],
     [
-      'two authorizations',
+      'duplicate Authorization headers',
       'GET /v1/a HTTP/1.1\r\nHost: a\r\nAuthorization: Bearer a\r\nAuthorization: Bearer b\r\nConnection: close\r\n\r\n',
       'duplicate authorization header',
     ],
@@ -151,19 +151,19 @@ describe('refusals of the request as such', () => {
       'malformed token',
     ],
     [
-      'two lengths',
+      'duplicate Content-Length headers',
       'POST /v1/a HTTP/1.1\r\nHost: a\r\nContent-Length: 1\r\nContent-Length: 2\r\n\r\n',
       'conflicting message length',
     ],
     [
-      'a length and chunks',
+      'Content-Length with chunked encoding',
       'POST /v1/a HTTP/1.1\r\nHost: a\r\nContent-Length: 1\r\nTransfer-Encoding: chunked\r\n\r\n',
-      'unsupported transfer-encoding, or one beside a content-length',
+      'transfer-encoding is unsupported or conflicts with content-length',
     ],
     [
       'an unknown transfer encoding',
       'POST /v1/a HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: xchunked\r\n\r\n',
-      'unsupported transfer-encoding, or one beside a content-length',
+      'transfer-encoding is unsupported or conflicts with content-length',
     ],
     ['a space before the colon', 'GET /v1/a HTTP/1.1\r\nHost : a\r\n\r\n', 'malformed request'],
     ['bytes that are not HTTP', '\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03', 'malformed request'],
@@ -174,13 +174,13 @@ describe('refusals of the request as such', () => {
     expect(errorsOf(got)).toEqual({ errors: [message] });
   });
 
-  test('headers of more than the bound', async () => {
+  test('rejects oversized headers', async () => {
     const got = await send('GET', '/v1/a', { headers: { 'X-Long': 'x'.repeat(headerBytesMax) } });
     expect(got.status).toBe(431);
     expect((await send('GET', '/v1/a', { headers: { 'X-Long': 'x'.repeat(20 * 1024) } })).status).toBe(200);
   });
 
-  test('a head that never ends, and a body that never comes', async () => {
+  test('times out incomplete headers and bodies', async () => {
     answer = echo;
     const [head, body] = await Promise.all([
       exchange('GET /v1/a HTTP/1.1\r\nHost: a\r\nX-'),
@@ -190,20 +190,20 @@ describe('refusals of the request as such', () => {
     expect(parse(body).status).toBe(408);
   });
 
-  test("a path outside /v1/ is Vault's bare 404", async () => {
+  test('returns Vault\'s empty 404 for a path outside /v1/', async () => {
     const got = await send('GET', '/ui/vault');
     expect(got.status).toBe(404);
     expect(errorsOf(got)).toEqual({ errors: [] });
   });
 
-  test('a chunked body is cut off at the bound, and its sender gets the answer', async () => {
+  test('returns 413 for an oversized chunked body', async () => {
     const chunk = `3e8\r\n${'x'.repeat(1000)}\r\n`;
     const head = 'POST /v1/a HTTP/1.1\r\nHost: a\r\nConnection: close\r\nTransfer-Encoding: chunked\r\n\r\n';
     const got = parse(await exchange(head, chunk, chunk, chunk, '0\r\n\r\n'));
     expect(got.status).toBe(413);
   });
 
-  test('who waits for 100 Continue before a body that is too large gets 413 instead', async () => {
+  test('returns 413 instead of 100 Continue for an oversized body', async () => {
     const got = await exchange(
       'POST /v1/a HTTP/1.1\r\nHost: a\r\nExpect: 100-continue\r\nContent-Length: 1001\r\n\r\n',
     );
@@ -211,13 +211,13 @@ describe('refusals of the request as such', () => {
     expect(got.toLowerCase()).toContain('connection: close');
   });
 
-  test('the door goes on serving after all of that', async () => {
+  test('keeps serving after invalid requests', async () => {
     expect((await send('GET', '/v1/a')).status).toBe(200);
     expect(faults).toEqual([]);
   });
 });
 
-describe('requests as clients send them', () => {
+describe('request parsing', () => {
   test.each<[string, string, Record<string, string>, string, object]>([
     ['GET', '/v1/a/b?version=2', {}, '', { operation: 'read', path: 'a/b', data: { version: '2' } }],
     ['GET', '/v1/a?list=True', {}, '', { operation: 'list', path: 'a', data: {} }],
@@ -273,7 +273,7 @@ describe('requests as clients send them', () => {
       {},
       '',
       {
-        door: 'http',
+        transport: 'http',
         remoteAddress: '127.0.0.1',
         token: undefined,
         deadlineMs: undefined,
@@ -291,7 +291,7 @@ describe('requests as clients send them', () => {
     { Authorization: 'Bearer hvs.abc' },
     { 'X-Vault-Token': 'hvs.abc', Authorization: 'bearer hvs.abc' },
     { 'X-Vault-Token': 'hvs.abc', Authorization: 'Basic eDp5' },
-  ] as const)('the token of %o', async (headers) => {
+  ] as const)('extracts the token from %o', async (headers) => {
     await send('GET', '/v1/a', { headers: { ...headers } });
     expect(last?.token?.revealText()).toBe('hvs.abc');
   });
@@ -302,7 +302,7 @@ describe('requests as clients send them', () => {
     );
   });
 
-  test('a caller that goes away aborts its request', async () => {
+  test('aborts the request when the client disconnects', async () => {
     let aborted: (reason: string) => void;
     const seen = new Promise<string>((resolve) => (aborted = resolve));
     answer = (request) =>
@@ -338,7 +338,7 @@ describe('replies', () => {
     auth: null,
   };
 
-  test('data comes in an envelope with every member, and the exact content type', async () => {
+  test('returns data in a complete envelope with the exact content type', async () => {
     const got = await send('GET', '/v1/a', {
       reply: reply({ reply: { data: { a: 1 }, lease: { id: 'x/1', isRenewable: true, ttlSeconds: 60 } } }),
     });
@@ -354,13 +354,13 @@ describe('replies', () => {
     expect(got.head).toContain('cache-control: no-store');
   });
 
-  test('a lease without data, as a renewal answers, is told', async () => {
+  test('returns a lease without data, as for a renewal', async () => {
     const lease = { id: 'x/1', isRenewable: true, ttlSeconds: 60 };
     const got = await send('PUT', '/v1/sys/leases/renew', { reply: reply({ reply: { lease } }) });
     expect(JSON.parse(got.body)).toEqual({ ...blank, lease_id: 'x/1', renewable: true, lease_duration: 60 });
   });
 
-  test("a login has auth in Vault's shape", async () => {
+  test('returns auth in Vault\'s format', async () => {
     const auth = {
       clientToken: 't',
       accessor: 'a',
@@ -392,7 +392,7 @@ describe('replies', () => {
     });
   });
 
-  test('nothing to say is 204 without a body, with the type that Vault Proxy needs to see a revocation', async () => {
+  test('returns 204 for an empty reply, with the content type that Vault Proxy needs to detect a revocation', async () => {
     for (const method of ['POST', 'DELETE']) {
       const got = await send(method, '/v1/a', { reply: reply({}) });
       expect(got).toMatchObject({ status: 204, body: '' });
@@ -405,18 +405,18 @@ describe('replies', () => {
     ['GET', {}],
     ['LIST', {}],
     ['LIST', { data: { keys: [] } }],
-  ])('%s of nothing (%o) is a bare 404', async (method, parts) => {
+  ])('returns 404 for an empty %s result (%o)', async (method, parts) => {
     const got = await send(method, '/v1/a', { reply: reply({ reply: parts }) });
     expect(got.status).toBe(404);
     expect(JSON.parse(got.body)).toEqual({ errors: [] });
   });
 
-  test('warnings alone are an answer', async () => {
+  test('returns a reply that has only warnings', async () => {
     const got = await send('POST', '/v1/a', { reply: reply({ reply: { warnings: ['w'] } }) });
     expect(JSON.parse(got.body)).toEqual({ ...blank, warnings: ['w'] });
   });
 
-  test('a raw reply is sent as it is', async () => {
+  test('sends a raw reply unchanged', async () => {
     const got = await send('GET', '/v1/pki/crl', {
       reply: reply({ reply: { raw: { contentType: 'application/pkix-crl', body: Buffer.from([0x30, 0xff]) } } }),
     });
@@ -424,7 +424,7 @@ describe('replies', () => {
     expect(got.body).toBe('0\xff');
   });
 
-  test('a flat reply has its own status and nothing around its body', async () => {
+  test('sends a flat reply with its own status and no envelope', async () => {
     const got = await send('GET', '/v1/sys/health', {
       reply: () => ({ kind: 'flat', status: 503, body: { sealed: true } }),
     });
@@ -432,19 +432,19 @@ describe('replies', () => {
   });
 
   test.each(['sys/mounts', 'sys/mounts/kv', 'sys/auth', 'sys/policy/x', 'sys/capabilities-self', 'sys/audit'])(
-    '%s repeats its data at the top',
+    '%s repeats its data at the top level',
     async (path) => {
       const got = await send('GET', `/v1/${path}`, { reply: reply({ reply: { data: { 'kv/': 1, data: 'hidden' } } }) });
       expect(JSON.parse(got.body)).toEqual({ ...blank, 'kv/': 1, data: { 'kv/': 1, data: 'hidden' } });
     },
   );
 
-  test.each(['sys/policies/acl/x', 'kv/sys/mounts', 'sys/mountsx', 'sys/leases'])('%s does not', async (path) => {
+  test.each(['sys/policies/acl/x', 'kv/sys/mounts', 'sys/mountsx', 'sys/leases'])('%s does not repeat its data at the top level', async (path) => {
     const got = await send('GET', `/v1/${path}`, { reply: reply({ reply: { data: { a: 1 } } }) });
     expect(JSON.parse(got.body)).toEqual({ ...blank, data: { a: 1 } });
   });
 
-  test('an error may carry data, and when to come back', async () => {
+  test('an error can include data and Retry-After', async () => {
     const deleted = await send('GET', '/v1/a', {
       reply: () => ({ kind: 'error', code: 'not-found', messages: [], body: { data: null } }),
     });
@@ -456,7 +456,7 @@ describe('replies', () => {
     expect(limited.head).toContain('retry-after: 2');
   });
 
-  test('a fault of the program is "internal error", and its text goes to the log only', async () => {
+  test('logs an unexpected error and returns only "internal error"', async () => {
     faults.length = 0;
     const fault = new Error('secret detail');
     const got = await send('GET', '/v1/a', { reply: () => Promise.reject(fault) });
@@ -465,7 +465,7 @@ describe('replies', () => {
   });
 });
 
-test('a closing door ends the requests that it has, and takes no more', async () => {
+test('a closing listener completes requests in flight, then closes their connections', async () => {
   let release: () => void = () => {};
   const closing = await openHttpDoor({
     host: '127.0.0.1',

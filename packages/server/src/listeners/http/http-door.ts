@@ -1,4 +1,4 @@
-// START HERE for the HTTP door: Vault's API under /v1/, over HTTP/1.1.
+// The HTTP listener. It serves Vault's API under /v1/ over HTTP/1.1.
 import { constants, randomUUID } from 'node:crypto';
 import { createServer, type IncomingMessage, type Server, ServerResponse } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
@@ -49,35 +49,41 @@ export interface HttpLimits {
 
 export interface HttpDoorOptions {
   readonly host: string;
-  /** 0 lets the system choose. */
+  /** Port to listen on. 0 selects a free port. */
   readonly port: number;
-  /** PEM. Without it the door speaks plain HTTP, which only `dev` on loopback may ask for. */
+  /**
+   * PEM key and certificate. If omitted, the listener uses plaintext HTTP, which is allowed only in `dev` mode on
+   * loopback.
+   */
   readonly tls?: { readonly key: string | Buffer; readonly cert: string | Buffer } | undefined;
-  /** Without it TLS 1.2 is accepted too, as in Vault. The Java driver needs that. */
+  /** Whether to reject TLS 1.2. By default it is accepted, as in Vault, because the Java driver needs it. */
   readonly requiresTls13?: boolean | undefined;
-  /** Another certificate for who asks for that name in the TLS handshake; undefined where the usual one will do. */
+  /** Returns the TLS context for an SNI server name, or undefined to use the default certificate. */
   readonly contextFor?: (serverName: string) => Promise<SecureContext | undefined>;
   readonly handle: Handle;
   readonly onRefused: OnRefused;
-  /** Without it nobody has a token, and all are strangers. */
+  /** Token lookup for the connection limits. If omitted, all clients count as unauthenticated. */
   readonly callers?: Callers;
   readonly limits?: Partial<HttpLimits>;
-  /** Without it there is nothing but the API. */
+  /** Handler for the web console. If omitted, only the API is served. */
   readonly pages?: ConsolePages | undefined;
-  /** Without it nobody is told how far the state is. */
+  /** Source of `X-Vault-Index`. If omitted, the header is neither sent nor checked. */
   readonly stateIndex?: StateIndex;
   readonly newRequestId?: () => string;
-  /** Gets what `handle` threw that was no refusal: a fault of the program, whose text no caller sees. */
+  /** Receives unexpected errors from `handle`. Their messages are never sent to the client. */
   readonly onFault: (fault: unknown, requestId: string) => void;
 }
 
 export interface HttpDoor {
   readonly port: number;
-  /** Takes no more connections, lets the requests it has end (for at most `closeGraceMs`), then closes what is left. */
+  /**
+   * Stops accepting connections, waits up to `closeGraceMs` for requests in flight, then closes the remaining
+   * connections.
+   */
   readonly close: () => Promise<void>;
 }
 
-/** Listens; resolves once it does. */
+/** Starts the HTTP listener and resolves once it accepts connections. */
 export async function openHttpDoor(options: HttpDoorOptions): Promise<HttpDoor> {
   const limits: HttpLimits = {
     bodyBytesMax,
@@ -116,9 +122,9 @@ export async function openHttpDoor(options: HttpDoorOptions): Promise<HttpDoor> 
     },
   );
   server.on('request', onRequest);
-  // Who waits for "100 Continue" gets it once its body is wanted, and a refusal of the head before that.
+  // Defer "100 Continue" until the body is needed, so that invalid headers are rejected first.
   server.on('checkContinue', onRequest);
-  // Only who may ask for events comes here; to all others the header says nothing.
+  // Only event subscriptions get here: see `isEventUpgradeRequest`.
   server.on('upgrade', (request, socket, head) => {
     const response = new ServerResponse(request);
     if (door.sockets.await(response, { socket, head })) onRequest(request, response);
@@ -153,7 +159,7 @@ interface OpenDoor {
 
 const noBody = Buffer.alloc(0);
 
-/** One request, from its head to its last byte. Rejects only where no answer can be sent. */
+/** Serves one request. Rejects only if no response can be sent. */
 async function serve(door: OpenDoor, request: IncomingMessage, response: ServerResponse): Promise<void> {
   noteRequest(request, response);
   if (door.pages?.(request, response) === true) return;
@@ -169,7 +175,7 @@ async function serve(door: OpenDoor, request: IncomingMessage, response: ServerR
     if (!response.writableFinished) gone.abort();
   });
   try {
-    // Whoever sends many at once, and waits for no answer, has them all under way.
+    // Charge a fixed cost per request, because a pipelining client can have many in flight.
     held.grow(requestBytes);
     const head = requestHead(request);
     ({ known } = head);
@@ -210,13 +216,13 @@ async function serve(door: OpenDoor, request: IncomingMessage, response: ServerR
   const { stateIndex } = door;
   const told = isRead && stateIndex !== undefined ? heldToIndex(answer, stateIndex, request) : answer;
   const reply = httpReply(operation, known?.path ?? '', told);
-  // Who only reads has nothing of its own to read again.
+  // Only writes return an index, which clients use to read their own writes.
   const isWritten = !isRead && answer.kind === 'reply';
   const index = isWritten && stateIndex !== undefined ? ['X-Vault-Index', spelledIndex(stateIndex)] : [];
   send(door, response, { ...reply, headers: [...reply.headers, ...index] });
 }
 
-/** A long body is for who has a token that lives. */
+/** Returns the body size limit for a request. Large bodies require a valid token. */
 async function bodyBound(
   door: OpenDoor,
   request: IncomingMessage,
@@ -243,7 +249,8 @@ function send(door: OpenDoor, response: ServerResponse, reply: HttpReply): void 
   const namespace = response.req.headers['x-vault-namespace'];
   if (typeof namespace === 'string' && /^[\u0020-\u007e]{1,512}$/.test(namespace))
     headers.push('X-Vault-Namespace', namespace);
-  // A client that waits for "100 Continue" was refused instead: its body will not come, or will come where a request is expected.
+  // If a client that expects "100 Continue" is rejected, its body may still arrive and be mistaken for the next
+  // request.
   if (door.isClosing || (response.req.headers.expect !== undefined && !response.req.complete))
     headers.push('Connection', 'close');
   response.writeHead(reply.status, headers);
@@ -274,7 +281,7 @@ function createServerFor(options: HttpDoorOptions, limits: HttpLimits): Server {
           // No resumption: a ticket omits the client's intermediate CAs, and allows a certificate login without the private key.
           // Node also never rotates the ticket key, which decrypts recorded TLS 1.2 connections.
           secureOptions: constants.SSL_OP_NO_RENEGOTIATION | constants.SSL_OP_NO_TICKET,
-          // Asked for, and never demanded: who logs in by one shows it.
+          // A client certificate is optional. It is used for certificate login.
           requestCert: true,
           rejectUnauthorized: false,
           handshakeTimeout: tlsHandshakeTimeoutMs,
@@ -284,7 +291,7 @@ function createServerFor(options: HttpDoorOptions, limits: HttpLimits): Server {
   server.timeout = socketIdleMs;
   server.maxRequestsPerSocket = requestsPerConnectionMax;
   server.on('connect', (_request, socket) => {
-    // Node has let go of it, and of its errors.
+    // Node no longer handles this socket's errors.
     socket.on('error', () => socket.destroy());
     socket.end('HTTP/1.1 405 Method Not Allowed\r\nConnection: close\r\nContent-Length: 0\r\n\r\n', () =>
       socket.destroy(),
@@ -293,7 +300,7 @@ function createServerFor(options: HttpDoorOptions, limits: HttpLimits): Server {
   return server;
 }
 
-/** Node takes the usual certificate where it is given none. */
+/** Adapts `contextFor` to Node's SNICallback. Node uses the default certificate if the context is undefined. */
 function serverNames(
   contextFor: NonNullable<HttpDoorOptions['contextFor']>,
 ): (name: string, done: (error: Error | null, context?: SecureContext) => void) => void {
@@ -305,12 +312,12 @@ function serverNames(
   };
 }
 
-/** Moves a connection that sends LIST to a parser of its own; refuses all else that the first parser could not read. */
+/** Handles parse errors: moves a connection that sent LIST or SCAN to a new parser, and rejects all others. */
 function acceptLists(server: Server, uploads: Uploads): void {
   const moved = new WeakSet<object>();
   const accepted = server instanceof Object && 'setSecureContext' in server ? 'secureConnection' : 'connection';
   server.on('clientError', (fault, socket) => {
-    // The parser that failed still reports that its request never came to an end.
+    // The original parser of a moved connection still reports its request as incomplete.
     if (moved.has(socket) || uploads.mayTakeLonger(fault, socket)) return;
     const bytes = socket instanceof Socket && socket.writable ? listBytesOf(fault, socket) : undefined;
     if (bytes === undefined || !(socket instanceof Socket)) {

@@ -4,19 +4,19 @@ import type { JsonObject } from '@lockstep/contract/json';
 import type { WholeReply } from '../../request/door.ts';
 import { type ErrorReply, isNothing, envelopeOf } from '../../request/reply-shape.ts';
 
-/** A whole HTTP reply. An undefined body is an empty one. */
+/** A buffered HTTP response. An undefined body is sent as empty. */
 export interface HttpReply {
   readonly status: number;
   readonly contentType: string;
   readonly body: string | Uint8Array | undefined;
-  /** Further headers, name and value in turn. */
+  /** Additional headers, as alternating names and values. */
   readonly headers: readonly string[];
 }
 
-/** Exactly this, without a charset: hvac compares the whole value before it looks for `errors`. */
+/** The JSON content type. It must have no charset, because hvac compares the whole value before it parses `errors`. */
 export const jsonType = 'application/json';
 
-/** Vault's wire form of an answer to `operation` on `path`. */
+/** Converts a response to Vault's HTTP format. */
 export function httpReply(operation: Operation, path: string, answer: WholeReply): HttpReply {
   const plain = usualReply(operation, path, answer);
   const own = answer.kind === 'reply' ? answer.reply.http : undefined;
@@ -36,7 +36,7 @@ function usualReply(operation: Operation, path: string, answer: WholeReply): Htt
   const told = [reply.data, reply.auth, reply.warnings, reply.lease, reply.wrapped];
   if (told.every((part) => part === undefined)) return empty;
   const envelope = envelopeOf(answer);
-  // Old clients read these at the top, new ones in `data`. The envelope's own members win.
+  // Old clients read these fields at the top level, new ones in `data`. Envelope fields take precedence.
   return json(200, repeatsDataAtTop(path) ? { ...reply.data, ...envelope } : envelope);
 }
 
@@ -46,23 +46,27 @@ function json(status: number, body: JsonObject, headers: readonly string[] = [])
   return { status, contentType: jsonType, body: JSON.stringify(body), headers };
 }
 
-/** An error, with its exact code in a header, since several codes share a status, and the field that was wrong in another. */
+/**
+ * Builds an error response. Headers carry the invalid field and the exact error code, since several codes share a
+ * status.
+ */
 function errorBody(answer: ErrorReply): HttpReply {
   const headers = ['X-Lockstep-Error', answer.code];
-  // A name may be the caller's own words: only what a header may hold is told there. The message has it in any case.
+  // The field name may come from the client, so send it only if it is a valid header value. The message always includes
+  // it.
   if (answer.field !== undefined && /^[\u0021-\u007e]{1,256}$/.test(answer.field))
     headers.push('X-Lockstep-Field', answer.field);
   if (answer.retryAfterSeconds !== undefined) headers.push('Retry-After', String(Math.ceil(answer.retryAfterSeconds)));
   const status = errorTable[answer.code].http;
-  // One text: HashiCorp's client sets several one after the other without a space, others show the first alone.
+  // Join the messages: HashiCorp's client concatenates several without a separator, and others show only the first.
   const errors = answer.messages.length === 0 ? [] : [answer.messages.join('\n* ')];
   if (answer.body === undefined) return json(status, { errors }, headers);
-  // A deleted secret's 404: clients parse it as an answer whose `data` has the metadata.
+  // Clients parse a deleted secret's 404 as a normal response with the metadata in `data`.
   const envelope = envelopeOf({ kind: 'reply', requestId: '', reply: { data: answer.body } });
   return json(status, errors.length === 0 ? envelope : { ...envelope, errors }, headers);
 }
 
-/** Vault's "injectDataIntoTopRoutes". */
+/** Returns whether Vault copies `data` to the top level for this path (its `injectDataIntoTopRoutes` list). */
 function repeatsDataAtTop(path: string): boolean {
   return (
     path.startsWith('sys/') &&

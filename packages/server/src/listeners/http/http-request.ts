@@ -12,24 +12,24 @@ import { clientChain } from './client-chain.ts';
 import { methodOf, networkSocket } from './list-verb.ts';
 import { pathBytesMax } from '../../limits.ts';
 
-/** What the request line and headers say. */
+/** The parsed request line and headers. */
 export interface RequestHead {
-  /** All of a DoorRequest that does not need the body. */
+  /** The properties of the `ApiRequest` that do not depend on the body. */
   readonly known: Omit<DoorRequest, 'data' | 'requestId' | 'signal'>;
   readonly query: { readonly [name: string]: string | readonly string[] };
-  /** Reads, lists and deletes take the query instead; what they send as a body is not looked at, as with Vault. */
+  /** Whether the fields come from the body. As in Vault, reads, lists and deletes use the query and ignore the body. */
   readonly takesBody: boolean;
   readonly isForm: boolean;
-  /** The body goes on as it is: see `rawTypes`. */
+  /** Whether the body is passed to the handler unparsed: see `rawTypes`. */
   readonly isRaw: boolean;
 }
 
-/** Protocols of their own, whose requests are no JSON: OCSP (RFC 6960 appendix A). */
+/** Content types whose bodies are not JSON: OCSP (RFC 6960, appendix A). */
 const rawTypes: ReadonlySet<string> = new Set(['application/ocsp-request']);
 
 export const methodsServed = 'GET, HEAD, LIST, SCAN, POST, PUT, PATCH, DELETE';
 
-/** Reads and checks the head of a request. Refuses with the code and text that the caller gets. */
+/** Parses and validates the request line and headers. Throws a `LockstepError` to return to the client. */
 export function requestHead(request: IncomingMessage): RequestHead {
   const target = request.url ?? '';
   checkTarget(target);
@@ -42,7 +42,7 @@ export function requestHead(request: IncomingMessage): RequestHead {
   refuseUnserved(request.headers);
   const takesBody = operation === 'write' || operation === 'patch';
   if (takesBody && Object.keys(query).length > 0)
-    throw new LockstepError('invalid-input', 'query parameters are not taken by a write; send them in the body');
+    throw new LockstepError('invalid-input', 'a write does not accept query parameters; send them in the body');
   return {
     known: {
       operation,
@@ -65,7 +65,7 @@ export function requestHead(request: IncomingMessage): RequestHead {
   };
 }
 
-/** What can be told of a request whose head is refused. Throws nothing. */
+/** Describes a request with an invalid request line or headers, for the audit log. Never throws. */
 export function readableHead(request: IncomingMessage): Omit<RefusedRequest, 'requestId' | 'refusal'> {
   const [sent = ''] = (request.url ?? '').split('?', 1);
   const operation = operationsByMethod[methodOf(request)];
@@ -82,7 +82,7 @@ function readableToken(request: IncomingMessage): DoorRequest['token'] {
   try {
     return callerToken(header(request, 'x-vault-token'), request.headers.authorization);
   } catch {
-    // Two that differ, or what is no token: the refusal says so.
+    // Conflicting or malformed tokens are reported by `parseRequestHead`.
     return undefined;
   }
 }
@@ -97,7 +97,10 @@ const operationsByMethod: { readonly [method: string]: Operation | undefined } =
   DELETE: 'delete',
 };
 
-/** The fields that a body holds. JSON is known by its first byte, whatever the content type says: Go's client sends none, curl a form's. */
+/**
+ * Returns the request's fields. JSON is detected by its first byte, because Go's client sends no content type and curl
+ * sends that of a form.
+ */
 export function bodyFields(head: RequestHead, body: Buffer): { readonly [name: string]: unknown } {
   if (!head.takesBody) return head.query;
   if (head.isRaw) return {};
@@ -120,7 +123,7 @@ function checkTarget(target: string): void {
     throw new LockstepError('invalid-input', 'path has bytes that must be percent-encoded');
 }
 
-/** Headers that mean something to us must be there once: Node takes the first `Host` or `Authorization`, others may take the last. */
+/** Rejects duplicate `Host` and `Authorization` headers. Node uses the first value, but a proxy may use the last. */
 function checkRepeatedHeaders(rawHeaders: readonly string[]): void {
   let hosts = 0;
   let authorizations = 0;
@@ -148,7 +151,7 @@ function operationOf(method: string, path: string, query: Parameters): Asked {
         return { path: `sys/internal/help/${path}`, operation: 'read', query: {} };
       return { path, ...readOrList(query) };
     case 'HEAD':
-      // The reply's body is left out; only health checks and ACME's clients ask for that.
+      // Only health checks and ACME clients use HEAD. The response body is omitted.
       if (path === 'sys/health' || path.endsWith('/acme/new-nonce')) return { path, operation: 'read', query };
       break;
     case 'LIST':
@@ -169,7 +172,7 @@ function operationOf(method: string, path: string, query: Parameters): Asked {
 function readOrList(query: Parameters): { operation: Operation; query: Parameters } {
   const isAsked = (name: string): boolean => Object.hasOwn(query, name) && parseBoolean(name, query[name]);
   const [isList, isScan] = [isAsked('list'), isAsked('scan')];
-  if (isList && isScan) throw new LockstepError('invalid-input', 'list and scan exclude each other');
+  if (isList && isScan) throw new LockstepError('invalid-input', 'list and scan are mutually exclusive');
   return { operation: isList ? 'list' : isScan ? 'scan' : 'read', query: without(without(query, 'list'), 'scan') };
 }
 
@@ -178,7 +181,7 @@ function without(query: Parameters, name: string): Parameters {
   return Object.fromEntries(Object.entries(query).filter(([key]) => key !== name));
 }
 
-/** Headers that change what a request means to Vault, and are not served here: to leave them unread would mislead. */
+/** Unsupported Vault headers. They change a request's meaning, so they are rejected instead of ignored. */
 const unservedHeaders = ['x-vault-mfa', 'x-vault-wrap-format', 'x-vault-policy-override'] as const;
 
 function refuseUnserved(headers: IncomingMessage['headers']): void {
@@ -189,11 +192,10 @@ function refuseUnserved(headers: IncomingMessage['headers']): void {
     throw new LockstepError('unsupported-media-type', 'content-encoding is not supported');
 }
 
-/** Whether the body may be a form. A patch must say that it is a merge patch (RFC 7396), as Vault demands. */
-/** Without its parameters. */
+/** Returns the lower-case media type of a Content-Type header, without parameters. */
 const contentType = (header: string | undefined): string => header?.split(';', 1)[0]?.trim().toLowerCase() ?? '';
 
-function checkContentType(operation: Operation, header: string | undefined): boolean {
+/** Returns whether the body may be a form. As in Vault, a patch must be a merge patch (RFC 7396). */ function checkContentType(operation: Operation, header: string | undefined): boolean {
   const type = contentType(header);
   if (operation === 'patch' && type !== 'application/merge-patch+json')
     throw new LockstepError('unsupported-media-type', 'a patch needs content type application/merge-patch+json');
@@ -205,7 +207,7 @@ function header(request: IncomingMessage, name: string): string | undefined {
   return typeof value === 'string' ? value : undefined;
 }
 
-/** `X-Lockstep-Timeout: 1500ms` or `5s`: how long the caller will wait. */
+/** Parses `X-Lockstep-Timeout`, such as `1500ms` or `5s`, into milliseconds. */
 function deadlineOf(value: string | readonly string[] | undefined): number | undefined {
   if (value === undefined) return undefined;
   const found = typeof value === 'string' ? /^(\d{1,7})(ms|s)$/.exec(value) : null;

@@ -37,7 +37,7 @@ const taken = async (request: DoorRequest): Promise<DoorReply> => done(request, 
 const denied: DoorReply = { kind: 'error', code: 'denied', messages: ['permission denied'] };
 const url = (): string => `http://127.0.0.1:${door.port}/v1/${path}`;
 
-/** A socket that sends what it is told to, and all that came back. */
+/** Opens a raw connection that can send text and wait for the received data to match a pattern. */
 function talk(): { readonly send: (text: string) => void; readonly until: (pattern: RegExp) => Promise<string> } {
   const socket = connect(door.port, '127.0.0.1');
   let got = '';
@@ -58,14 +58,14 @@ function talk(): { readonly send: (text: string) => void; readonly until: (patte
   };
 }
 
-test('a body that may not be sent is refused before a byte of it came', async () => {
+test('rejects an unauthorized upload before reading its body', async () => {
   answer = async () => denied;
   const { send, until } = talk();
   send(`POST /v1/${path} HTTP/1.1\r\nHost: a\r\nContent-Length: 100000000\r\nExpect: 100-continue\r\n\r\n`);
   expect(await until(/permission denied/)).toMatch(/^HTTP\/1\.1 403 /);
 });
 
-test('a body that is refused in the middle still gets its answer', async () => {
+test('returns the error of an upload that is rejected midway', async () => {
   answer = async (request) => {
     for await (const _data of request.body ?? []) throw new LockstepError('invalid-input', 'the file is no snapshot');
     return denied;
@@ -78,7 +78,7 @@ test('a body that is refused in the middle still gets its answer', async () => {
   expect(await until(/"bytes":3/)).toContain('the file is no snapshot');
 });
 
-test('a body that ends early is told to who reads it', async () => {
+test('reports a truncated body to the handler', async () => {
   const { promise, resolve } = Promise.withResolvers<unknown>();
   answer = async (request) => {
     await bytesOf(request.body).catch(resolve);
@@ -89,18 +89,18 @@ test('a body that ends early is told to who reads it', async () => {
   expect(await promise).toMatchObject({ code: 'invalid-input', message: 'request body ended early' });
 });
 
-test.each(['POST', 'PUT'])('a body of %s is handed on as it comes, however large', async (method) => {
+test.each(['POST', 'PUT'])('streams a large %s body to the handler', async (method) => {
   answer = taken;
   const got = await fetch(url(), { method, body: Buffer.alloc(5_000_000) });
   expect([got.status, await got.json()]).toMatchObject([200, { data: { bytes: 5_000_000 } }]);
 });
 
-test('a body may take longer than other requests, as long as it moves', async () => {
+test('lets an active upload exceed the request timeout', async () => {
   answer = taken;
   const { send, until } = talk();
   const started = performance.now();
   send(`POST /v1/${path} HTTP/1.1\r\nHost: a\r\nContent-Length: 4\r\n\r\nab`);
-  // Node looks for requests that are late once a second; one that is, shows when it was found.
+  // Node checks for timeouts once a second. The 408 of a second request shows that the check has run.
   const late = talk();
   late.send('POST /v1/a HTTP/1.1\r\nHost: a\r\nContent-Length: 4\r\n\r\nab');
   await late.until(/408/);
@@ -109,7 +109,7 @@ test('a body may take longer than other requests, as long as it moves', async ()
   expect(await until(/"bytes":4/)).toMatch(/^HTTP\/1\.1 200 /);
 });
 
-test('other bodies are bounded as before', async () => {
+test('applies the body size limit to other paths', async () => {
   answer = taken;
   const got = await fetch(`http://127.0.0.1:${door.port}/v1/sys/other`, { method: 'POST', body: Buffer.alloc(1001) });
   expect(got.status).toBe(413);
@@ -124,7 +124,7 @@ function streamed(request: DoorRequest, bytes: number, chunks: AsyncIterable<Uin
   return { kind: 'stream', requestId, contentType, fileName: 'a.snapshot', bytes, chunks, close };
 }
 
-test('a streamed reply comes whole', async () => {
+test('sends a complete streamed response', async () => {
   answer = async (request) =>
     streamed(
       request,
@@ -143,7 +143,7 @@ test('a streamed reply comes whole', async () => {
   expect(closed).toBe(1);
 });
 
-test('a streamed reply that fails in the middle is cut, and its fault is known', async () => {
+test('aborts a streamed response that fails midway and reports the error', async () => {
   faults.length = 0;
   answer = async (request) =>
     streamed(
@@ -160,7 +160,7 @@ test('a streamed reply that fails in the middle is cut, and its fault is known',
   expect(closed).toBe(1);
 });
 
-test('a caller that goes away ends the stream', async () => {
+test('ends the stream when the client disconnects', async () => {
   const { promise, resolve } = Promise.withResolvers<void>();
   faults.length = 0;
   answer = async (request) =>

@@ -6,14 +6,17 @@ import { uploadAnswerMs } from '../limits.ts';
 import { pathOfTarget } from '../request-path.ts';
 import { drain, waitsToSend } from './http-body.ts';
 
-/** Whether a request's body is handed on as it comes. */
+/** Returns whether the request's body is streamed to the handler. */
 export function isUpload(request: IncomingMessage): boolean {
   if (request.method !== 'POST' && request.method !== 'PUT') return false;
   const path = pathOfTarget(request.url ?? '');
   return path !== undefined && streamedWrites.has(path);
 }
 
-/** The uploads under way at one door. They may take as long as they move: the socket's idle time still ends those that don't. */
+/**
+ * Tracks a listener's uploads in flight. They are exempt from the request timeout, but not from the socket's idle
+ * timeout.
+ */
 export class Uploads {
   readonly #sockets = new WeakSet<object>();
 
@@ -30,32 +33,32 @@ export class Uploads {
     };
   }
 
-  /** The body, once somebody reads it; then a client that waits for "100 Continue" gets it. */
+  /** Yields the body's chunks. Sends "100 Continue" on the first read if the client expects it. */
   async *#read(request: IncomingMessage, response: ServerResponse): AsyncGenerator<Uint8Array> {
     const { socket } = request;
     this.#sockets.add(socket);
     try {
       if (waitsToSend(request)) response.writeContinue();
-      // Not destroyed when the reader stops early: the refusal must still get through.
+      // Keep the stream open if the reader stops early, so that the error response can be sent.
       yield* request.iterator({ destroyOnReturn: false });
     } catch (cause) {
       throw new LockstepError('invalid-input', 'request body ended early', { cause });
     } finally {
       this.#sockets.delete(socket);
-      // What is done with it takes its time, and nothing moves meanwhile. Node sets the socket's own time again for the next request.
+      // The socket is idle while the upload is processed, so extend its timeout. Node resets it for the next request.
       socket.setTimeout(uploadAnswerMs);
     }
   }
 
-  /** Node reports a request that isn't whole in time, once for each. */
+  /** Returns whether the error is the request timeout of an upload in flight. Node reports it once per request. */
   mayTakeLonger(fault: Error, socket: object): boolean {
     return 'code' in fault && fault.code === 'ERR_HTTP_REQUEST_TIMEOUT' && this.#sockets.has(socket);
   }
 }
 
 /**
- * Sends a reply as it is made, no faster than it is taken. Where that fails in the middle the connection is cut, so that nobody
- * takes the part for the whole.
+ * Streams a response with backpressure. Destroys the connection on failure, so that a partial body is not mistaken for
+ * a complete one.
  */
 export async function sendStream(
   response: ServerResponse,
@@ -76,7 +79,7 @@ export async function sendStream(
   try {
     await pipeline(reply.chunks, response);
   } catch (fault) {
-    // A caller that went away is no fault of ours.
+    // A client disconnect is not a server error.
     if (!isPrematureClose(fault)) onFault(fault);
     response.destroy();
   } finally {

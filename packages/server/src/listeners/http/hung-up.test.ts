@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { testCertificate } from '../test-certificate.fixture.ts';
 import { openHttpDoor } from './http-door.ts';
 
-test('who has hung up shows no certificate, and causes no fault', async () => {
+test('returns no client certificate after a disconnect, without throwing', async () => {
   const faults: unknown[] = [];
   const shown = Promise.withResolvers<Uint8Array | undefined>();
   await using closing = new AsyncDisposableStack();

@@ -30,7 +30,7 @@ afterAll(async () => {
   await Promise.all([plain.close(), tls.close()]);
 });
 
-/** A connection on which each packet is sent once the answers due before it have come. */
+/** A raw connection that waits for each response before it sends the next request. */
 class Talk {
   readonly #socket: Socket;
   #got = '';
@@ -50,7 +50,7 @@ class Talk {
     });
   }
 
-  /** Separate packets: each is written only once the one before has left, and the loop has turned often enough for it to arrive. */
+  /** Sends each string as a separate packet, yielding to the event loop in between, and returns the response. */
   async send(...packets: readonly string[]): Promise<string> {
     const due = this.answers.length + 1;
     for (const packet of packets) {
@@ -101,7 +101,7 @@ test.each([
   ['LIST', ' /v1/a'],
   ['LIST /v1', '/a'],
   ['L', 'I', 'S', 'T', ' ', '/v1/a'],
-])('a first LIST that comes as %s|%s', async (...parts) => {
+])('accepts a first LIST split as %s|%s', async (...parts) => {
   const talk = new Talk(plain.port);
   expect(await talk.send(...parts.slice(0, -1), `${parts.at(-1)} HTTP/1.1\r\nHost: a\r\n\r\n`)).toBe('list a {}');
   talk.end();
@@ -114,7 +114,7 @@ test.each([
   ['SCA', 'N /v1/a'],
   ['SCAN', ' /v1/a'],
   ['S', 'C', 'A', 'N', ' ', '/v1/a'],
-])('a first SCAN that comes as %s|%s', async (...parts) => {
+])('accepts a first SCAN split as %s|%s', async (...parts) => {
   const talk = new Talk(plain.port);
   expect(await talk.send(...parts.slice(0, -1), `${parts.at(-1)} HTTP/1.1\r\nHost: a\r\n\r\n`)).toBe('scan a {}');
   expect(await talk.send('LIST /v1/b HTTP/1.1\r\nHost: a\r\n\r\n')).toBe('list b {}');
@@ -133,13 +133,13 @@ test.each([
   'LISTEN /v1/a',
   'list /v1/a',
   'LIS /v1/a',
-])('%s is no LIST', async (line) => {
+])('rejects %s', async (line) => {
   const talk = new Talk(plain.port);
   expect(await talk.send(`${line} HTTP/1.1\r\nHost: a\r\n\r\n`)).toMatch(/^4/);
   talk.end();
 });
 
-test('LIST over TLS, and TLS below 1.3 is refused where the listener requires 1.3', async () => {
+test('serves LIST over TLS, and rejects TLS 1.2 if the listener requires 1.3', async () => {
   const list = (maxVersion: 'TLSv1.2' | 'TLSv1.3'): Promise<string> =>
     new Promise((resolve, reject) => {
       const sent = httpsRequest(
@@ -178,7 +178,7 @@ test('LIST over TLS, and TLS below 1.3 is refused where the listener requires 1.
   expect(said).toContain('list a');
 });
 
-test('thousands of LISTs on few connections leave nothing behind', async () => {
+test('serves thousands of LIST requests on a few connections', async () => {
   const agent = new Agent({ keepAlive: true, maxSockets: 4 });
   const one = (method: string): Promise<number> =>
     new Promise((resolve, reject) => {

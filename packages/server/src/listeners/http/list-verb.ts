@@ -2,17 +2,17 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 
-// Vault's clients send `LIST /v1/…`, OpenBao's also `SCAN /v1/…`. Node's HTTP/1 parser has a fixed table of methods, and refuses these
-// before any handler runs. So the first one on a connection arrives as a parse error that carries its bytes: from then on that connection
-// is fed to a new parser through a ListSocket, which writes a method of the table, of the same length, where a request starts with such a
-// verb. All other connections stay as fast as they were.
+// Vault clients send `LIST /v1/…`, and OpenBao clients also `SCAN /v1/…`. Node's HTTP/1 parser has a fixed method table
+// and rejects both. The first such request on a connection therefore arrives as a parse error that carries its bytes.
+// The connection is then fed to a new parser through a CustomVerbSocket, which replaces the verb with a known method of
+// the same length. Other connections have no overhead.
 
 interface Verb {
   readonly name: string;
-  /** With the space behind it. */
+  /** The verb followed by a space. */
   readonly spelled: string;
   readonly standIn: string;
-  /** The letter at which the parser gives up: LI could still become LINK, but nothing begins with SC. */
+  /** Offset at which the parser fails: LI could still become LINK, but no known method starts with SC. */
   readonly failsAt: number;
 }
 
@@ -21,29 +21,31 @@ const verbs: readonly Verb[] = [
   { name: 'SCAN', spelled: 'SCAN ', standIn: 'LOCK', failsAt: 1 },
 ];
 
-/** The method as the client wrote it. */
+/** Returns the method that the client sent, undoing the substitution of LIST and SCAN. */
 export function methodOf(request: IncomingMessage): string {
   const method = request.method ?? '';
   if (!(request.socket instanceof ListSocket)) return method;
   return verbs.find(({ standIn }) => standIn === method)?.name ?? method;
 }
 
-/** The network's own socket (for its address and certificate). */
+/** Returns the underlying TCP or TLS socket, which has the client's address and certificate. */
 export function networkSocket(request: IncomingMessage): Socket {
   return request.socket instanceof ListSocket ? request.socket.network : request.socket;
 }
 
-/** Must be called for every request, before it is answered: a moved connection has to know where its requests start and end. */
+/** Lets a `CustomVerbSocket` track request boundaries. Must be called for every request before responding. */
 export function noteRequest(request: IncomingMessage, response: ServerResponse): void {
   if (request.socket instanceof ListSocket) request.socket.requestStarted(request, response);
 }
 
-/** Whether this parse error is a LIST or SCAN on a connection that was not moved yet; then its bytes, from the verb on. */
+/**
+ * Returns the request's bytes if the parse error was caused by a connection's first LIST or SCAN, otherwise undefined.
+ */
 export function listBytesOf(fault: Error, socket: Duplex): Buffer | undefined {
   if (!('code' in fault) || fault.code !== 'HPE_INVALID_METHOD' || socket instanceof ListSocket) return undefined;
   if (!('rawPacket' in fault) || !Buffer.isBuffer(fault.rawPacket) || !('bytesParsed' in fault)) return undefined;
   for (const verb of verbs) {
-    // How much of the verb came in earlier packets.
+    // Number of the verb's bytes that arrived in earlier packets.
     const missing = verb.failsAt - Number(fault.bytesParsed);
     if (missing < 0 || missing > verb.failsAt) continue;
     const before = Buffer.from(verb.spelled.slice(0, missing));
@@ -59,29 +61,32 @@ function startsWith({ spelled }: Verb, bytes: Buffer): 'yes' | 'no' | 'perhaps' 
   return length === spelled.length ? 'yes' : 'perhaps';
 }
 
-/** Takes a socket from the parser that failed on it. `bytes` are what that parser had from the failed request. */
+/** Detaches a socket from its failed parser. `bytes` is the part of the request that the parser already consumed. */
 export function moveToListSocket(network: Socket, bytes: Buffer): ListSocket {
-  // The failed parser listens for data, and for the pauses and drains of its replies. Its 'close' listener stays: it frees the parser.
+  // Remove the failed parser's listeners, except for 'close', which frees the parser.
   for (const event of ['data', 'end', 'drain', 'error', 'timeout']) network.removeAllListeners(event);
   network.setTimeout(0);
   return new ListSocket(network, bytes);
 }
 
-/** A connection whose requests may be LISTs or SCANs. Requests sent before the last one was answered are not looked at (no client does that). */
+/**
+ * A socket wrapper that rewrites LIST and SCAN for Node's parser. Pipelined requests are not rewritten; no Vault client
+ * sends them.
+ */
 export class ListSocket extends Duplex {
   readonly network: Socket;
-  /** The start of a verb, when a packet ended within it. */
+  /** The start of a verb that is split across packets. */
   #held: Buffer | undefined;
-  /** Bytes of a request were passed on, and the parser has not announced it yet. */
+  /** Whether the parser has received bytes of a request that it has not emitted yet. */
   #isStarting = false;
   #current: { readonly request: IncomingMessage; readonly response: ServerResponse } | undefined;
 
   constructor(network: Socket, bytes: Buffer) {
     super({ allowHalfOpen: true });
     this.network = network;
-    // Node lets go of a socket at CONNECT, and of its errors; each has closed it already.
+    // Node stops handling a socket's errors after CONNECT. An error has already closed the socket, so ignore it.
     this.on('error', () => undefined);
-    // Adding a 'data' listener is also what makes Node's server give the handle back, if the parser was reading from it directly.
+    // Adding a 'data' listener also stops the old parser from reading directly from the socket's handle.
     network.on('data', (chunk: Buffer) => this.#feed(chunk));
     network.on('end', () => this.push(null));
     network.on('error', (fault) => this.destroy(fault));
@@ -135,7 +140,7 @@ export class ListSocket extends Duplex {
     done(fault);
   }
 
-  // What Node's HTTP server asks of a socket beyond a stream.
+  // Socket methods that Node's HTTP server needs in addition to those of a stream.
   setTimeout(ms: number): this {
     this.network.setTimeout(ms);
     return this;

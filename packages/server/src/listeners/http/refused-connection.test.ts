@@ -4,9 +4,9 @@ import { refuseConnection } from './refused-connection.ts';
 
 test.each([
   ['HPE_INVALID_URL', /^HTTP\/1\.1 400 /],
-  // Node would send it as soon as the handshake is over after all, as if it were the answer to a request.
+  // If the handshake completed late, the client would mistake an error written now for the response to its request.
   ['ERR_TLS_HANDSHAKE_TIMEOUT', /^$/],
-])('%s is answered with %s', async (code, answer) => {
+])('responds to %s with %s', async (code, answer) => {
   const socket = new PassThrough();
   let got = '';
   socket.on('data', (chunk) => (got += chunk));

@@ -1,9 +1,12 @@
 import type { Duplex } from 'node:stream';
 import { methodsServed } from './http-request.ts';
 
-/** Answers what never became a request (a parse error, a timeout, a broken handshake) in the same form as any error, and closes. */
+/**
+ * Sends a JSON error for a connection-level failure (parse error, timeout or failed handshake) and closes the
+ * connection.
+ */
 export function refuseConnection(fault: Error, socket: Duplex): void {
-  // Words in plain would be taken for an answer once TLS is up.
+  // Data written now would be mistaken for a response if the TLS handshake completed later.
   const hasNoTls = 'code' in fault && fault.code === 'ERR_TLS_HANDSHAKE_TIMEOUT';
   if (hasNoTls || !socket.writable) {
     socket.destroy();
@@ -43,14 +46,14 @@ function refusalFor(fault: Error): Refusal {
     case 'ERR_HTTP_REQUEST_TIMEOUT':
       return refusal(408, 'Request Timeout', 'request was not complete in time');
     case 'HPE_INVALID_METHOD':
-      // An unknown word where the method should be, rather than bytes that are not HTTP at all.
+      // Distinguish an unknown method from data that is not HTTP.
       if (hasRequestLine(fault)) return refusal(405, 'Method Not Allowed', 'unsupported operation', true);
       return refusal(400, 'Bad Request', 'malformed request');
     case 'HPE_INVALID_CONTENT_LENGTH':
     case 'HPE_UNEXPECTED_CONTENT_LENGTH':
       return refusal(400, 'Bad Request', 'conflicting message length');
     case 'HPE_INVALID_TRANSFER_ENCODING':
-      return refusal(400, 'Bad Request', 'unsupported transfer-encoding, or one beside a content-length');
+      return refusal(400, 'Bad Request', 'transfer-encoding is unsupported or conflicts with content-length');
     default:
       return refusal(400, 'Bad Request', 'malformed request');
   }

@@ -2,26 +2,30 @@ import type { IncomingMessage } from 'node:http';
 import type { WholeReply } from '../../request/door.ts';
 
 /**
- * How far a node's state is. Vault's clients keep it from an answer and send it with the next request, to read their own writes on any
- * node. Here every read does that by itself; who asks with an index that this cluster never had is told so with 412, which they know.
+ * The source of the `X-Vault-Index` header, which Vault clients echo to read their own writes on any node. Reads here
+ * are always linearizable, so only an index that the cluster has never reached gets Vault's 412.
  */
 export interface StateIndex {
   readonly clusterId: string;
-  /** The place in the log that this node's state holds. */
+  /** Returns the last log index applied to this node's state. */
   readonly applied: () => number;
 }
 
 const header = 'x-vault-index';
 const valuesMax = 8;
 
-/** `v1:CLUSTER:INDEX:0:`, where Vault has a MAC at the end: a wrong index harms only who sends it. */
+/**
+ * Returns `v1:CLUSTER:INDEX:0:` in base64. Vault's trailing MAC is omitted, because a forged index affects only its
+ * sender.
+ */
 export function spelledIndex({ clusterId, applied }: StateIndex): string {
   return Buffer.from(`v1:${clusterId}:${applied()}:0:`).toString('base64');
 }
 
 /**
- * What the caller gets. A read was answered from a state that holds all that was acknowledged before, so an index that is still to come
- * is of no state that there was. What a node tells of itself needs none, and what was given out is told in any case.
+ * Replaces a read's response with a `state-behind` error if the client's `X-Vault-Index` is ahead of the state. Since
+ * reads are linearizable, such an index was never acknowledged. Node status responses, and those that issue a lease or
+ * token, are returned unchanged.
  */
 export function heldToIndex(answer: WholeReply, state: StateIndex, request: IncomingMessage): WholeReply {
   if (answer.kind !== 'reply' || answer.reply.lease !== undefined || answer.reply.auth !== undefined) return answer;

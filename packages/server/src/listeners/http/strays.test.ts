@@ -15,7 +15,7 @@ beforeAll(async () => {
     onFault: (fault) => faults.push(fault),
     onRefused: async ({ refusal }) => refusal,
     handle: async ({ path, requestId }) => {
-      // What a door can't send is a fault of the program, and no reason to end.
+      // An unsendable response is a bug, but must not crash the process.
       if (path === 'unsendable') return { kind: 'flat', status: 99_999, body: {} };
       return { kind: 'reply', requestId, reply: { data: { path } } };
     },
@@ -40,7 +40,7 @@ function open(kind: 'plain' | 'TLS'): Caller {
   return { socket: connectTls({ socket: network, ca: testCertificate.cert, host: '127.0.0.1' }), reset };
 }
 
-/** Sends, takes what comes until `upTo` is in it or the other side closes, then resets the connection. */
+/** Sends `bytes`, reads until `upTo` matches or the server closes, then resets the connection. */
 function sendAndReset({ socket, reset }: Caller, bytes: string, upTo: RegExp): Promise<string> {
   return new Promise((resolve) => {
     let got = '';
@@ -54,7 +54,7 @@ function sendAndReset({ socket, reset }: Caller, bytes: string, upTo: RegExp): P
   });
 }
 
-/** The door's own side has seen everything that came before, once it answers a new connection. */
+/** Returns whether both listeners respond on a new connection. By then they have processed all earlier input. */
 async function isServing(): Promise<boolean> {
   const asked = (['plain', 'TLS'] as const).map((kind) =>
     sendAndReset(open(kind), 'GET /v1/a HTTP/1.1\r\nHost: a\r\n\r\n', /"path":"a"/),
@@ -65,18 +65,18 @@ async function isServing(): Promise<boolean> {
 const host = 'HTTP/1.1\r\nHost: a\r\n';
 const strays: readonly (readonly [name: string, bytes: string, upTo: RegExp])[] = [
   [
-    'a path that is no UTF-8, from who waits for 100 Continue',
+    'a path with invalid UTF-8 and Expect: 100-continue',
     `POST /v1/%ff ${host}Expect: 100-continue\r\nContent-Length: 1\r\n\r\n`,
     /HTTP\/1.1 400[^]*errors.*\}/,
   ],
   ['CONNECT', `CONNECT a:1 ${host}\r\n`, /405/],
   ['an upgrade', `GET /v1/a ${host}Connection: upgrade\r\nUpgrade: h2c\r\n\r\n`, /200/],
   ['an unknown expectation', `GET /v1/a ${host}Expect: the-worst\r\n\r\n`, /417/],
-  ['no HTTP', 'garbage\r\n\r\n', /400/],
-  ['an answer that no door can send', `GET /v1/unsendable ${host}\r\n`, /$never/],
+  ['non-HTTP data', 'garbage\r\n\r\n', /400/],
+  ['an unsendable response', `GET /v1/unsendable ${host}\r\n`, /$never/],
 ];
 
-// What nobody catches ends a node; here it fails the run.
+// An uncaught exception, which would crash a node, fails the test run.
 test.each(
   strays.flatMap(([name, bytes, upTo]) =>
     (['plain', 'TLS'] as const).flatMap((kind) => [
@@ -84,7 +84,7 @@ test.each(
       { name, bytes, upTo, kind, first: `LIST /v1/a ${host}\r\n` },
     ]),
   ),
-)('$name over $kind ($first) ends that connection and no more', async ({ bytes, upTo, kind, first }) => {
+)('$name over $kind ($first) affects only its own connection', async ({ bytes, upTo, kind, first }) => {
   const caller = open(kind);
   if (first !== '')
     await new Promise<void>((resolve) => {

@@ -12,13 +12,15 @@ import { waitForToken } from './waiting-node.ts';
 export interface Entering {
   readonly log: Log;
   readonly wallMs: () => number;
-  /** The process is to stop. */
+  /** Aborted when the process is shutting down. */
   readonly signal: AbortSignal;
 }
 
 /**
- * Who a node is: as its configuration says; or, where it keeps that itself, as its data directory says; or, in an empty one, what a join
- * token makes of it, its configuration's or one that an operator sends to its doors. Resolves once it may start as that.
+ * Resolves the node's identity and returns the configuration to start with.
+ *
+ * The identity comes from the configuration file or the data directory. A node without one first joins a cluster, by
+ * auto-join, with a configured join token, or with a token sent by an operator.
  */
 export async function enterCluster(start: StartConfig, of: Entering): Promise<NodeConfig | 'stopping'> {
   if (start.kind === 'configured') return start.config;
@@ -46,7 +48,10 @@ async function enterKept(config: KeptNodeConfig, of: Entering): Promise<NodeConf
   return configOf(config, await joinCluster(token, { config, ...of }));
 }
 
-/** Meanwhile its doors answer the others, who ask as well; they are closed again before it starts as a member. */
+/**
+ * Runs auto-join while temporary listeners serve the other nodes' auto-join requests. Closes the listeners before
+ * returning.
+ */
 async function gatherAtDoors(config: KeptNodeConfig, gathering: Gathering, of: Entering): Promise<NodeIdentity> {
   const isOver = new AbortController();
   const signal = AbortSignal.any([of.signal, isOver.signal]);
@@ -59,7 +64,7 @@ async function gatherAtDoors(config: KeptNodeConfig, gathering: Gathering, of: E
   }
 }
 
-/** The configuration of a node that founded or joined. */
+/** Builds the full configuration of a node that has bootstrapped or joined a cluster. */
 export function configOf(config: KeptNodeConfig, identity: NodeIdentity): NodeConfig {
   const { name, http, grpc, peer, advertised: _, joinTokenFile: __, ...common } = config;
   const { keyPem, certificatePem, authorityPem } = new IdentityFolder(config.dataDirectory).readKeys();

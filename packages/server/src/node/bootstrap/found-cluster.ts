@@ -18,8 +18,10 @@ export interface Founded {
 }
 
 /**
- * Makes this node the first of a new cluster: its id, its key, the cluster's authority. Once in the life of a cluster, and never by
- * itself: a node that lost its disk must not found another cluster under the same addresses. Refuses a data directory that holds anything.
+ * Bootstraps a new cluster on this node by generating the node id, node key and cluster CA. This is an explicit,
+ * one-time step, so that a node that lost its disk does not create a second cluster at the same addresses.
+ *
+ * @throws {LockstepError} `failed-precondition` if the data directory is not empty or the configuration lists members.
  */
 export async function foundCluster(
   source: ConfigSource,
@@ -30,20 +32,20 @@ export async function foundCluster(
   if (start.kind === 'configured')
     throw new LockstepError(
       'failed-precondition',
-      `${configFile}: members are configured: such nodes found their cluster when they are started`,
+      `${configFile}: members are configured: such nodes bootstrap their cluster on startup`,
     );
   const { dataDirectory, advertised } = start.config;
   if (existsSync(dataDirectory) && readdirSync(dataDirectory).length > 0)
     throw new LockstepError(
       'failed-precondition',
-      `data directory ${dataDirectory} is not empty: a cluster is founded once`,
+      `data directory ${dataDirectory} is not empty: a cluster can be bootstrapped only once`,
     );
   const clusterId = newClusterId();
   const node = isDryRun ? newNodeId() : (await foundOnDisk(start.config, { clusterId, nowMs })).node;
   return { clusterId, node, dataDirectory, advertised };
 }
 
-/** Durable before it resolves. */
+/** Generates the cluster CA and the first node's identity, and writes both durably to the data directory. */
 export async function foundOnDisk(
   { dataDirectory, name, advertised }: KeptNodeConfig,
   { clusterId, nowMs }: { readonly clusterId: string; readonly nowMs: number },

@@ -29,13 +29,15 @@ interface Gatherer {
 interface Heard {
   readonly address: string;
   readonly answer: Answer | 'silent';
-  /** Of one that is silent, where it says why. */
+  /** Explanation for an unusable response, if the node responded at all. */
   readonly why?: string;
 }
 
 /**
- * Makes a node of one that belongs to no cluster yet: it asks all others again and again. One that is a member lets it in. Only when each of
- * them says that it belongs to none either does the first of the list found the cluster: so a node that lost its disk founds no second one.
+ * Polls the configured nodes until this node can join or bootstrap a cluster, and returns its identity.
+ *
+ * If any node is a member, this node joins its cluster. The first node in the list bootstraps only after all others
+ * report that they have no cluster, so a node that lost its disk does not create a second one.
  */
 export async function gather(of: Gatherer): Promise<NodeIdentity> {
   const { config, gathering, log, signal } = of;
@@ -62,7 +64,7 @@ export async function gather(of: Gatherer): Promise<NodeIdentity> {
   }
 }
 
-/** What once held a node must not found a cluster, nor join one under another name. */
+/** Throws if the directory holds data of an earlier node, which must not bootstrap or join under a new identity. */
 function requireFresh(dataDirectory: string): void {
   let names: readonly string[] = [];
   try {
@@ -78,7 +80,7 @@ function requireFresh(dataDirectory: string): void {
     );
 }
 
-/** A node that doesn't answer, or with what the secret doesn't open, is silent. */
+/** Sends an auto-join request to one node. A missing or undecryptable response counts as `silent`. */
 async function ask(
   address: string,
   { keys }: Gathering,
@@ -100,13 +102,13 @@ async function ask(
   }
 }
 
-/** A stranger may say it: it is for people to read, cut short. */
+/** Formats an error response for the log. The text is unauthenticated, so it is truncated and used only for display. */
 function whyOf(status: number, { errors }: { readonly [name: string]: unknown }): string {
   const said = Array.isArray(errors) ? errors.map(String).join('; ') : '';
   return said === '' ? `status ${status}` : said.slice(0, 300);
 }
 
-/** The invitation that the first member made, at the doors of all members that answered. */
+/** Builds a join token from the derived invitation and the addresses of the members that responded. */
 function tokenFrom(gathering: Gathering, nonce: string, heard: readonly Heard[]): JoinToken {
   const members = heard.flatMap(({ address, answer }) =>
     answer !== 'silent' && answer.is === 'member' ? [{ address, ...answer }] : [],

@@ -16,8 +16,11 @@ import { type PinnedAnswer, pinnedPost } from '../../features/cluster/pinned-req
 import { newNodeId } from '../../features/cluster/node-id.ts';
 
 /**
- * Joins the cluster that the token is of: makes this node's key, asks the members one after the other until one lets it in, and keeps what
- * it was told, durably. Rejects with what a member refuses it for, and when the token has ended before anybody could be asked.
+ * Joins a cluster with a join token. Generates the node key, tries each member until one admits this node, and durably
+ * stores the identity.
+ *
+ * @throws {LockstepError} `denied` if a member rejects the node, or `unavailable` if the token expires before any
+ * member is reached.
  */
 export async function joinCluster(
   token: JoinToken,
@@ -63,12 +66,15 @@ export async function joinCluster(
   }
 }
 
-/** It may go better with another member, or a moment later. */
+/** Returns true if the join may succeed with another member or on a later attempt. */
 function isPassing({ code }: LockstepError): boolean {
   return code === 'unavailable';
 }
 
-/** The same id and key however often it tries: its invitation is for one node. */
+/**
+ * Returns the node's id and CSR, generating the id and key on first use. Retries must reuse both, because an invitation
+ * is bound to one node.
+ */
 export async function claimOn(
   folder: IdentityFolder,
   name: string,
@@ -125,12 +131,15 @@ async function ask(address: string, token: JoinToken, claim: JoinClaim): Promise
   };
 }
 
-/** 4xx but for "too many": asking again would not help. An unknown outcome is asked for again: the same node may. */
+/**
+ * Converts a failed response to an error. Statuses 400, 403, 404 and 405 are final. Others, including an unknown
+ * outcome, are safe for the same node to retry.
+ */
 function refusalOf(address: string, { status, body }: PinnedAnswer): LockstepError {
   const errors: unknown = body['errors'];
   const text = Array.isArray(errors) ? errors.map(String).join('; ') : `status ${status}`;
   const isFinal = status === 400 || status === 403 || status === 404 || status === 405;
-  return new LockstepError(isFinal ? 'denied' : 'unavailable', `the member at ${address} refuses: ${text}`);
+  return new LockstepError(isFinal ? 'denied' : 'unavailable', `the member at ${address} rejected the join request: ${text}`);
 }
 
 function memberOf(value: unknown, address: string): MemberConfig {

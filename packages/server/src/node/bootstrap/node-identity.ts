@@ -7,23 +7,24 @@ import { NodeId } from '@lockstep/contract/ids';
 import { syncDirectory } from '@lockstep/core/log/sync-directory';
 import type { MemberConfig } from '../config.ts';
 
-// <data_dir>/identity/node.key      made first: this node's key, which never leaves the machine
-//                     claim.json    who it wants to be; the same however often it tries to join
-//                     node.pem      its certificate, and ca.pem that of the cluster's authority
-//                     authority.key only of the node that founded the cluster, until its first invitation brings it into the state
-//                     node.json     made last: from then on the node is who it says
+// Files in `<data_dir>/identity`:
+// - `node.key`: the node's private key. Written first, and never leaves the machine.
+// - `claim.json`: the node's id and incarnation, reused across join attempts.
+// - `node.pem`, `ca.pem`: the certificates of the node and the cluster CA.
+// - `authority.key`: the CA key. Only on the first node, until an invitation stores it in the state.
+// - `node.json`: the identity. Written last, so it marks a completed bootstrap or join.
 
-/** Who a node is, once it has founded a cluster or joined one. */
+/** Identity of a node that has bootstrapped or joined a cluster. */
 export interface NodeIdentity {
   readonly clusterId: string;
   readonly node: NodeId;
   readonly incarnation: number;
   readonly isFounder: boolean;
-  /** The founder alone; or those that a newcomer was told of. */
+  /** Initial members: only this node after a bootstrap, or the peers from the join response. */
   readonly members: readonly MemberConfig[];
 }
 
-/** What a node draws for itself, before anybody knows it. */
+/** Id and disk incarnation that a node generates before it joins. */
 export interface NodeClaim {
   readonly node: NodeId;
   readonly incarnation: number;
@@ -35,7 +36,7 @@ export interface NodeKeys {
   readonly authorityPem: string;
 }
 
-/** The part of a data directory that says whose it is. */
+/** Reads and writes the node's identity files in the data directory. */
 export class IdentityFolder {
   readonly path: string;
 
@@ -43,7 +44,7 @@ export class IdentityFolder {
     this.path = join(dataDirectory, 'identity');
   }
 
-  /** Undefined in a directory whose node has neither founded nor joined yet. */
+  /** Returns the identity, or undefined if the node has not bootstrapped or joined a cluster yet. */
   read(): NodeIdentity | undefined {
     const text = this.#read('node.json');
     return text === undefined ? undefined : identityOf(JSON.parse(text), this.path);
@@ -63,12 +64,12 @@ export class IdentityFolder {
     return this.#read('node.key');
   }
 
-  /** The key of the cluster's authority, in PEM, where this node founded the cluster and has invited nobody yet. */
+  /** Returns the cluster CA's PEM key, if this node bootstrapped the cluster and still has the key on disk. */
   readAuthorityKey(): string | undefined {
     return this.#read('authority.key');
   }
 
-  /** Throws where there is an identity, and not all that belongs to it. */
+  /** Returns the node's key and certificates. Throws `failed-precondition` if a file is missing. */
   readKeys(): NodeKeys {
     const [keyPem, certificatePem, authorityPem] = ['node.key', 'node.pem', 'ca.pem'].map((name) => this.#read(name));
     if (keyPem === undefined || certificatePem === undefined || authorityPem === undefined)
@@ -79,7 +80,7 @@ export class IdentityFolder {
     return { keyPem, certificatePem, authorityPem };
   }
 
-  /** Durable before it resolves: a node that asks to join must come back as the same one. */
+  /** Durably stores the node's id and key, so that a joining node keeps them after a crash. */
   async claim(claim: NodeClaim, keyPem: string): Promise<void> {
     await mkdir(this.path, { recursive: true, mode: 0o700 });
     await this.write('node.key', asFile(keyPem));
@@ -92,7 +93,7 @@ export class IdentityFolder {
     await this.write('node.json', `${JSON.stringify(identity, undefined, 2)}\n`);
   }
 
-  /** Under its name only when it is whole. */
+  /** Writes a file atomically and durably. */
   async write(name: string, text: string): Promise<void> {
     await mkdir(this.path, { recursive: true, mode: 0o700 });
     const unfinished = join(this.path, `${name}.new`);
@@ -117,7 +118,7 @@ export class IdentityFolder {
   }
 }
 
-/** With a newline at the end: chains are files put one behind the other. */
+/** Ends PEM text with a newline, so that files can be concatenated into a chain. */
 function asFile(pem: string): string {
   return `${pem.trimEnd()}\n`;
 }
@@ -164,5 +165,5 @@ function numberOf(value: unknown, where: string): number {
 }
 
 function unreadable(where: string): LockstepError {
-  return new LockstepError('damaged', `${where} holds no identity that can be read: put back the files as they were`);
+  return new LockstepError('damaged', `the node identity in ${where} is corrupt: restore the original files`);
 }

@@ -24,14 +24,14 @@ interface Waiting {
   readonly log: Log;
   readonly wallMs: () => number;
   readonly signal: AbortSignal;
-  /** One attempt at a time. */
+  /** The join attempt in progress. Only one may run at a time. */
   underWay: Promise<NodeIdentity> | undefined;
   readonly joined: (identity: NodeIdentity) => void;
 }
 
 /**
- * A node that belongs to no cluster yet: its doors say so, and take a join token. Resolves with who it is once a token made it a member,
- * and its doors are closed again.
+ * Runs temporary listeners on a node that has no cluster yet. They report its status and accept a join token. Resolves
+ * with the node's identity once it has joined and the listeners are closed.
  */
 export async function waitForToken(
   config: KeptNodeConfig,
@@ -40,7 +40,7 @@ export async function waitForToken(
   const { log, wallMs, signal } = of;
   await using opened = new AsyncDisposableStack();
   const joined = Promise.withResolvers<NodeIdentity>();
-  // It may be told to stop before anybody waits for this, where a door can't be opened.
+  // Avoid an unhandled rejection if a listener fails to open and the promise is never awaited.
   joined.promise.catch(() => {});
   signal.addEventListener('abort', () => joined.reject(new LockstepError('unavailable', 'the node is stopping')), {
     once: true,
@@ -68,7 +68,10 @@ export async function waitForToken(
 
 type Tls = { readonly cert: string; readonly key: string };
 
-/** Until it has a certificate of its cluster, one that vouches for nothing: who sends a token here looks at the address. */
+/**
+ * Creates a self-signed certificate for use until the node has joined. It does not authenticate the node, so the
+ * operator who sends a token must trust the address.
+ */
 async function passingTls({ name, advertised }: KeptNodeConfig, nowMs: number): Promise<Tls> {
   const random = (size: number): Buffer => randomBytes(size);
   const key = await newNodeKey(random);
@@ -120,7 +123,7 @@ function about(): JsonObject {
 
 const joinFields = {
   token: textField({ description: 'A join token', required: true, max: 16_384 }),
-  dry_run: booleanField({ description: 'Only tell whether its members can be reached', default: false }),
+  dry_run: booleanField({ description: 'Only check whether the members in the token are reachable', default: false }),
 };
 
 async function join(waiting: Waiting, { data, requestId }: DoorRequest): Promise<DoorReply> {
@@ -139,12 +142,12 @@ async function join(waiting: Waiting, { data, requestId }: DoorRequest): Promise
   const token = decodeJoinToken(given);
   if (isDryRun) return replyTo(requestId, await tryToken(token));
   if (waiting.underWay !== undefined)
-    throw new LockstepError('failed-precondition', 'this node is joining already: wait for that');
+    throw new LockstepError('failed-precondition', 'a join is already in progress on this node: wait for it to finish');
   const { config, log, wallMs, signal } = waiting;
   waiting.underWay = joinCluster(token, { config, log, wallMs, signal });
   try {
     const identity = await waiting.underWay;
-    // The answer is sent before the doors close.
+    // Defer, so that the response is sent before the listeners close.
     setImmediate(() => waiting.joined(identity));
     const body = { joined: true, node: String(identity.node), cluster_id: identity.clusterId };
     return replyTo(requestId, body);
@@ -153,7 +156,7 @@ async function join(waiting: Waiting, { data, requestId }: DoorRequest): Promise
   }
 }
 
-/** Tells who has the same secret that this node belongs to no cluster: then one may be founded. */
+/** Replies to an auto-join request that this node has no cluster, which allows the first node to bootstrap one. */
 function answerWaiting({ config: { gathering, advertised } }: Waiting, { data, requestId }: DoorRequest): DoorReply {
   if (gathering === undefined) throw new LockstepError('not-initialized', notJoined);
   const { question } = parseFields({ question: questionField }, data).values;
@@ -167,7 +170,7 @@ function answerWaiting({ config: { gathering, advertised } }: Waiting, { data, r
   });
 }
 
-/** Which cluster it is of, and who of those that it names could let this node in. */
+/** Reports the token's cluster and which of its members are reachable, without joining. */
 async function tryToken({ clusterId, pin, addresses, expiresMs }: JoinToken): Promise<JsonObject> {
   const whys = await Promise.all(addresses.map((address) => whyNoPost({ address, pin })));
   return {

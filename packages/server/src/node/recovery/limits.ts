@@ -1,2 +1,4 @@
-/** Bytes of a command line that the log keeps: the paths of a configuration and a directory, and the names of nine survivors. */
+/**
+ * Maximum size of the recovery command line recorded in the log. Fits two paths and the names of nine surviving nodes.
+ */
 export const commandBytesMax = 2048;

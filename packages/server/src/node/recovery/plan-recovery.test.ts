@@ -19,7 +19,7 @@ function membership(of: Partial<Membership> = {}): Membership {
 
 const node = NodeId(1);
 
-/** A log of entries 11 to 20, of which 17 are known to be committed, and a state that holds 15. */
+/** Builds a disk with log entries 11 to 20, commit index 17 and applied index 15. */
 function disk(
   change: Partial<FoundDisk> & { readonly membership?: Membership; readonly term?: number } = {},
 ): FoundDisk {
@@ -67,12 +67,12 @@ const restore = (index: number): FoundDisk['controls'][number] => ({
 const state = (of: Partial<FoundDisk['state']>): Pick<FoundDisk, 'state'> => ({ state: { ...disk().state, ...of } });
 const joint = membership({ voters: ids(1, 4, 5), votersOutgoing: ids(1, 2, 3) });
 
-describe('a recovery is refused', () => {
+describe('rejects a recovery', () => {
   test.each<readonly [string, FoundDisk, readonly string[], RegExp]>([
-    ['where two of three survive', disk(), ['node-2'], /^1, 2 are a quorum of the voters/],
-    ['where the others are a quorum without it', disk(), ['2', '3'], /are a quorum/],
-    ['where both halves of a joint membership survive', disk({ membership: joint }), ['4', '2'], /are a quorum/],
-    ['of a damaged state', disk({ damage: 'a value was moved' }), [], /copy of the state is damaged \(a value was/],
+    ['if two of three voters survive', disk(), ['node-2'], /^1, 2 are a quorum of the voters/],
+    ['if the other survivors form a quorum', disk(), ['2', '3'], /are a quorum/],
+    ['if both halves of a joint configuration have a quorum', disk({ membership: joint }), ['4', '2'], /are a quorum/],
+    ['of a corrupt state', disk({ damage: 'a value was moved' }), [], /copy of the state is corrupt \(a value was/],
     [
       'of a state ahead of the log',
       disk(state({ applied: LogIndex(21) })),
@@ -86,20 +86,20 @@ describe('a recovery is refused', () => {
       /ends at entry 9, but the log begins after 10/,
     ],
     [
-      'of a snapshot half installed, beyond the log',
+      'with a partly installed snapshot beyond the log',
       disk(state({ installed: installed(30, 6) })),
       [],
       /being installed/,
     ],
     [
-      'of a snapshot half installed, of another term',
+      'with a partly installed snapshot from another term',
       disk(state({ installed: installed(19, 6) })),
       [],
       /being installed/,
     ],
-    ['of a restore whose file is elsewhere', disk({ controls: [restore(16)] }), [], /put it there as restores\/abab/],
+    ['with a pending restore whose file is missing', disk({ controls: [restore(16)] }), [], /put it there as restores\/abab/],
     [
-      'of a log that does not say who this is',
+      'if the log has no member record for this node',
       disk({
         membership: {
           ...membership(),
@@ -113,27 +113,27 @@ describe('a recovery is refused', () => {
     expect(planRecovery(found, surviving).refusals).toEqual([expect.stringMatching(why)]);
   });
 
-  test('for a survivor that is no member', () => {
-    expect(() => planRecovery(disk(), ['node-9'])).toThrow('surviving: "node-9" is no member: 1, 2, 3 are');
+  test('if a listed survivor is not a member', () => {
+    expect(() => planRecovery(disk(), ['node-9'])).toThrow('surviving: "node-9" is not a member; the members are 1, 2, 3');
   });
 });
 
-describe('a recovery is allowed', () => {
+describe('allows a recovery', () => {
   test.each<readonly [string, FoundDisk, readonly string[]]>([
-    ['where it is the only one', disk(), []],
-    ['where it names itself', disk(), ['node-1']],
-    ['where one of four others survives', disk({ membership: membership({ voters: ids(1, 2, 3, 4, 5) }) }), ['5']],
-    ['where learners survive', disk({ membership: membership({ learners: ids(4, 5) }) }), ['4', '5']],
-    ['where one half of a joint membership survives', disk({ membership: joint }), ['2', '3']],
-    ['after an installation that the log has', disk(state({ installed: installed(10, 4) })), []],
-    ['after an installation that the log holds the entry of', disk(state({ installed: installed(19, 5) })), []],
-    ['of a restore whose file is here', disk({ controls: [restore(16)], holds: (id) => id === savedId }), []],
-    ['of a restore that is in place', disk({ controls: [restore(2)] }), []],
+    ['if this node is the only survivor', disk(), []],
+    ['if this node is listed as a survivor', disk(), ['node-1']],
+    ['if one of four other voters survives', disk({ membership: membership({ voters: ids(1, 2, 3, 4, 5) }) }), ['5']],
+    ['if only learners survive', disk({ membership: membership({ learners: ids(4, 5) }) }), ['4', '5']],
+    ['if only one half of a joint configuration has a quorum', disk({ membership: joint }), ['2', '3']],
+    ['after a snapshot installation that the log has recorded', disk(state({ installed: installed(10, 4) })), []],
+    ['after installing a snapshot whose last entry is in the log', disk(state({ installed: installed(19, 5) })), []],
+    ['with a pending restore whose file is present', disk({ controls: [restore(16)], holds: (id) => id === savedId }), []],
+    ['after a completed restore', disk({ controls: [restore(2)] }), []],
   ])('%s', (_, found, surviving) => {
     expect(planRecovery(found, surviving).refusals).toEqual([]);
   });
 
-  test('and tells who goes on, what is kept, and whom it leaves behind', () => {
+  test('and reports the remaining member, retained entries and removed nodes', () => {
     const { self, forced, unconfirmed, stateApplied } = planRecovery(disk(), []);
     expect([self, unconfirmed, stateApplied]).toEqual([member(1), 3, 15]);
     expect(forced.after).toMatchObject({ voters: [1], roster: { epoch: 1, index: 21, members: [member(1)] } });
@@ -144,6 +144,6 @@ describe('a recovery is allowed', () => {
   });
 });
 
-test('a quorum in a term that nothing can follow elects nobody: then a node is recovered although the others are there', () => {
+test('allows a recovery despite a surviving quorum if the term is too high for an election', () => {
   expect(planRecovery(disk({ term: Number.MAX_SAFE_INTEGER }), ['node-2', 'node-3']).refusals).toEqual([]);
 });

@@ -19,37 +19,39 @@ import { commandBytesMax } from './limits.ts';
 import { planRecovery, type RecoveryPlan } from './plan-recovery.ts';
 
 export type RecoverAt =
-  /** A node's configuration. */
+  /** Selects the node by its configuration file. */
   | { readonly configFile: string }
-  /** A node's data directory. */
+  /** Selects the node by its data directory. */
   | { readonly directory: string };
 
 export interface RecoverOptions {
   readonly at: RecoverAt;
-  /** The other nodes that are still there, by id or name. */
+  /** Ids or names of the other nodes that still exist. */
   readonly surviving: readonly string[];
-  /** False only tells what would be. */
+  /** If false, only the plan is returned and nothing is changed. */
   readonly isConfirmed: boolean;
-  /** What the log is told: by this machine's clock, the command as it was typed, and who ran it where. */
+  /** Local time, recorded in the log with the command line and the `user@host` that ran it. */
   readonly nowMs: number;
   readonly command: string;
   readonly by: string;
-  /** The user that this program runs as; undefined where the system has none. */
+  /** User id of this process, or undefined on platforms without user ids. */
   readonly uid: number | undefined;
 }
 
 export interface RecoveredNode extends RecoveryPlan {
   readonly clusterId: string;
   readonly dataDirectory: string;
-  /** When the log last told its floor: about when this node last took an entry. */
+  /** Modification time of the log's marker file, which approximates the time of the last append. */
   readonly lastWrittenMs: number;
   readonly isDone: boolean;
 }
 
 /**
- * Makes a stopped node of a cluster whose quorum is lost for good its only member, on its own disk, atomically; or only tells what that would
- * mean. The first entry after what the log holds says so. Refuses with `failed-precondition` while the node runs, on a disk that went
- * back, or is damaged, and what `planRecovery` refuses where it is confirmed; then nothing is changed.
+ * Recovers from a permanent loss of quorum by atomically making a stopped node the only member. A new log entry records
+ * the recovery. Without `isConfirmed`, only returns the plan.
+ *
+ * @throws {LockstepError} `failed-precondition` if the node is running, its disk is rolled back or corrupt, or
+ * `planRecovery` rejects a confirmed recovery. Nothing is changed in these cases.
  */
 export async function recoverNode(options: RecoverOptions): Promise<RecoveredNode> {
   const { at, surviving, isConfirmed } = options;
@@ -77,7 +79,7 @@ export async function recoverNode(options: RecoverOptions): Promise<RecoveredNod
       return encodeControlEntry({ seal: undefined, bootstrap: new Uint8Array(0), restore: undefined, recovery });
     },
   });
-  if (found.plan === undefined) throw new Error('invariant broken: a log was opened and nobody asked');
+  if (found.plan === undefined) throw new Error('invariant broken: the log was opened without planning the recovery');
   const lastWrittenMs = statSync(join(parts.logDirectory, markerName)).mtimeMs;
   return { ...found.plan, clusterId, dataDirectory: directory, lastWrittenMs, isDone: isConfirmed };
 }
@@ -85,7 +87,7 @@ export async function recoverNode(options: RecoverOptions): Promise<RecoveredNod
 interface Place {
   readonly directory: string;
   readonly identity: LogIdentity;
-  /** As a configuration says, or the directory itself: those that the cluster began with. */
+  /** The cluster's initial members, from the configuration or the stored identity. */
   readonly members: readonly MemberConfig[];
 }
 
@@ -115,11 +117,14 @@ function requireUsable(directory: string): void {
   if (quarantine !== undefined)
     throw new LockstepError(
       'failed-precondition',
-      `${directory} is quarantined (${quarantine}): what it has forgotten may have been acknowledged; recover another node`,
+      `${directory} is quarantined (${quarantine}): it may have lost acknowledged writes; recover another node`,
     );
 }
 
-/** LevelDB makes its files for whoever runs it: a node that runs as another user could not open them any more. */
+/**
+ * Throws unless this process runs as the directory's owner. Otherwise LevelDB would create files that the node cannot
+ * open.
+ */
 function requireOwner(directory: string, uid: number | undefined): void {
   const owner = DataDirectory.ownerOf(directory);
   if (uid !== undefined && uid !== owner)
@@ -129,7 +134,7 @@ function requireOwner(directory: string, uid: number | undefined): void {
     );
 }
 
-/** While the log is held, so that no node runs here. */
+/** Reads the node's on-disk state. The caller must hold the log's lock, so that the node cannot be running. */
 async function lookAt(
   parts: DataDirectory,
   { node, clusterId }: LogIdentity,

@@ -15,19 +15,22 @@ import { unserved } from './unserved.ts';
 const route = routesOf<never>();
 const operations = ['read', 'list', 'scan', 'write', 'patch', 'delete'] as const;
 
-/** The API tells about itself: `sys/internal/specs/openapi`, and `?help=1` on any path, which the door brings here. */
+/**
+ * Returns the routes for `sys/internal/specs/openapi` and for path help. The listener redirects `?help=1` requests
+ * here.
+ */
 export function describeRoutes(host: Host): readonly Route<never>[] {
   return [
     ...(['read', 'write'] as const).map((operation) =>
       route({
         operation,
         path: 'internal/specs/openapi',
-        summary: 'Every path that the caller may know of, as an OpenAPI document',
-        // As Vault has it: who has no token gets a document without paths.
+        summary: 'Generate an OpenAPI document of the paths visible to the caller',
+        // As in Vault, an unauthenticated client gets a document without paths.
         isPublic: true,
         fields: {
           generic_mount_paths: booleanField({
-            description: 'Not served: paths are those of the mounts',
+            description: 'Not supported: the document uses actual mount paths',
             default: false,
           }),
         },
@@ -35,7 +38,7 @@ export function describeRoutes(host: Host): readonly Route<never>[] {
           if (fields.generic_mount_paths)
             throw new LockstepError(
               'invalid-input',
-              'generic_mount_paths is not served: paths are those of the mounts',
+              'generic_mount_paths is not supported: the document uses actual mount paths',
             );
           const body = await serializeOpenApi(await seenBy(host, call), version);
           return { reply: { raw: { contentType: 'application/json', body } } };
@@ -45,16 +48,16 @@ export function describeRoutes(host: Host): readonly Route<never>[] {
     route({
       operation: 'write',
       path: 'internal/unserved',
-      summary: 'Of requests that another server was sent, those that nothing here would answer',
+      summary: 'Check which of the given Vault requests have no route in Lockstep',
       fields: {
-        requests: listField({ description: 'Each as in "read database db/ creds/app"', required: true }),
+        requests: listField({ description: 'Requests in the form "read database db/ creds/app"', required: true }),
       },
       handle: (_call, { requests }) => ({ reply: { data: { requests: unserved(host, requests) } } }),
     }),
     route({
       operation: 'read',
       path: 'internal/help/:path*',
-      summary: 'What a path does; asked as ?help=1 on the path itself',
+      summary: 'Read the help for a path; also available as ?help=1 on that path',
       isPublic: true,
       fields: { path: textField({ description: 'The path, with its mount', default: '' }) },
       handle: async (call, { path }) => {
@@ -78,7 +81,7 @@ function helpOn(mounts: readonly DescribedMount[], path: string): Reply {
       const lookup = table.find(operation, asked.slice(mount.path.length, -1));
       return lookup.kind === 'found' ? [lookup.match.route] : [];
     });
-    // One that takes any path in the mount says less than the list of them all.
+    // At the mount's root, list all paths instead of describing a catch-all route.
     if (found.length > 0 && asked !== mount.path)
       return plain({
         help: helpOnPath(mount.path, found),
@@ -93,7 +96,7 @@ function helpOn(mounts: readonly DescribedMount[], path: string): Reply {
   return plain({ help: helpOnMount(whole), see_also: null, openapi: openApiOf([whole], version) });
 }
 
-/** Not below `data`, as Vault answers these. */
+/** Returns JSON without the `data` envelope, as Vault does for these routes. */
 function plain(body: JsonObject): Reply {
   return { raw: { contentType: 'application/json', body: Buffer.from(JSON.stringify(body)) } };
 }

@@ -7,25 +7,25 @@ const route = routesOf<Uint8Array>();
 
 type Row = readonly [Operation, path: string, summary: string, 'public' | 'sudo' | 'token', Fields?];
 
-/** What a node answers by itself has no routes of an engine (`node/node-routes.ts`): here it is told, so that it can be found. */
+/** Documentation for the node-local routes in `node/node-routes.ts`, which have no engine route table. */
 const told: readonly Row[] = [
-  ['read', 'health', 'Whether this node serves, by the status of the answer', 'public'],
-  ['read', 'leader', 'Who leads', 'public'],
-  ['read', 'seal-status', 'Whether this node is sealed, and how many shares it waits for', 'public'],
-  ['read', 'init', 'Whether the cluster has its keys', 'public'],
-  ['write', 'init', "Make the cluster's keys and its first token", 'public', initFields],
-  ['write', 'unseal', 'Give a share', 'public', unsealFields],
+  ['read', 'health', 'Check the health of this node, reported in the status code', 'public'],
+  ['read', 'leader', 'Read the current leader', 'public'],
+  ['read', 'seal-status', 'Read the seal status and unseal progress of this node', 'public'],
+  ['read', 'init', 'Check whether the cluster is initialized', 'public'],
+  ['write', 'init', 'Initialize the cluster\'s keys and root token', 'public', initFields],
+  ['write', 'unseal', 'Submit an unseal key share', 'public', unsealFields],
   ['write', 'seal', 'Seal this node', 'sudo'],
-  ['write', 'step-down', 'Let another node lead', 'sudo'],
-  ['read', 'metrics', "This node's measurements, as JSON or in Prometheus' form", 'token'],
-  ['read', 'generate-root/attempt', 'How far the making of a root token is', 'token'],
-  ['write', 'generate-root/attempt', 'Begin to make a root token from shares', 'sudo', generationFields],
-  ['write', 'generate-root/update', 'Give a share for it', 'sudo', shareFields],
-  ['delete', 'generate-root/attempt', 'Give it up', 'sudo'],
+  ['write', 'step-down', 'Transfer leadership to another node', 'sudo'],
+  ['read', 'metrics', 'Read this node\'s metrics in JSON or Prometheus format', 'token'],
+  ['read', 'generate-root/attempt', 'Read the progress of root token generation', 'token'],
+  ['write', 'generate-root/attempt', 'Start root token generation', 'sudo', generationFields],
+  ['write', 'generate-root/update', 'Submit a key share for root token generation', 'sudo', shareFields],
+  ['delete', 'generate-root/attempt', 'Cancel root token generation', 'sudo'],
   ['read', 'generate-root-token/attempt', 'Read the progress of root token generation', 'token'],
-  ['write', 'generate-root-token/attempt', 'Begin to make a root token from shares', 'sudo', generationFields],
-  ['write', 'generate-root-token/update', 'Give a share for it', 'sudo', shareFields],
-  ['delete', 'generate-root-token/attempt', 'Give it up', 'sudo'],
+  ['write', 'generate-root-token/attempt', 'Start root token generation', 'sudo', generationFields],
+  ['write', 'generate-root-token/update', 'Submit a key share for root token generation', 'sudo', shareFields],
+  ['delete', 'generate-root-token/attempt', 'Cancel root token generation', 'sudo'],
   ...['rekey', 'rekey-recovery-key', 'rotate/root', 'rotate/recovery'].flatMap((at): readonly Row[] => [
     ['read', `${at}/init`, 'Read the progress of a rekey', 'token'],
     ['write', `${at}/init`, 'Start a rekey', 'sudo', rekeyFields],
@@ -41,17 +41,17 @@ const told: readonly Row[] = [
     ['write', `${at}/config`, 'Configure automatic key rotation', 'sudo', rotationFields],
   ]),
   ['write', 'rotate/root', 'Replace the root key of a cluster without shares', 'sudo'],
-  ['read', 'key-status', 'Which key is in use, and since when', 'token'],
+  ['read', 'key-status', 'Read the version and installation time of the active encryption key', 'token'],
   ['read', 'host-info', "Read this node's processors, memory and data disk", 'token'],
   ['read', 'config/state/sanitized', "Read this node's configuration, without secrets", 'token'],
-  ['read', 'seals', 'What opens the cluster', 'token'],
+  ['read', 'seals', 'List the configured seals', 'token'],
   ['write', 'seals/:name', 'Add a seal', 'sudo'],
   ['delete', 'seals/:name', 'Remove a seal', 'sudo'],
-  ['read', 'storage/raft/snapshot', 'Save everything in one file', 'sudo'],
-  ['write', 'storage/raft/snapshot', 'Restore such a file', 'sudo'],
-  ['write', 'storage/raft/snapshot-force', 'Restore one of another cluster', 'sudo'],
-  ['read', 'events/subscribe/:type', 'Hear of what happens, over a WebSocket', 'token'],
-  ['write', 'storage/raft/compact', "Give back the log's space", 'sudo'],
+  ['read', 'storage/raft/snapshot', 'Save a snapshot', 'sudo'],
+  ['write', 'storage/raft/snapshot', 'Restore a snapshot', 'sudo'],
+  ['write', 'storage/raft/snapshot-force', 'Restore a snapshot from another cluster', 'sudo'],
+  ['read', 'events/subscribe/:type', 'Subscribe to events over a WebSocket', 'token'],
+  ['write', 'storage/raft/compact', 'Compact the Raft log', 'sudo'],
 ];
 
 export const nodePaths: DescribedMount = {
@@ -59,7 +59,7 @@ export const nodePaths: DescribedMount = {
   engine: {
     class: 'secret',
     kind: 'node',
-    description: 'what a node answers by itself, sealed or not',
+    description: 'node-local endpoints',
     routes: told.map(([operation, path, summary, who, fields = {}]) =>
       route({
         operation,
@@ -69,7 +69,7 @@ export const nodePaths: DescribedMount = {
         isPublic: who === 'public',
         needsSudo: who === 'sudo',
         handle: () => {
-          throw new Error(`sys/${path} is answered before any engine is asked`);
+          throw new Error(`sys/${path} is node-local and must not reach an engine`);
         },
       }),
     ),

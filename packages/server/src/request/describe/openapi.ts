@@ -6,7 +6,7 @@ import { isJsonObject, type JsonObject } from '@lockstep/contract/json';
 import { chargeWork, mapYielding } from '@lockstep/contract/work-budget';
 
 export interface DescribedMount {
-  /** With its slash at the end. */
+  /** Mount path with a trailing slash. */
   readonly path: string;
   readonly engine: Pick<Engine, 'class' | 'kind' | 'description' | 'routes'>;
 }
@@ -58,7 +58,7 @@ export async function serializeOpenApi(mounts: readonly DescribedMount[], versio
   return Buffer.concat([Buffer.from(`${header},"paths":{`), ...chunks, Buffer.from('}}')]);
 }
 
-/** All routes of these mounts as an OpenAPI 3.0 document, with Vault's extensions; generators of clients read it. */
+/** Builds an OpenAPI 3.0 document, with Vault's extensions, for all routes of the given mounts. */
 export function openApiOf(mounts: readonly DescribedMount[], version: string): JsonObject {
   const paths = new Map<string, JsonObject>();
   for (const { path: mounted, engine } of mounts)
@@ -79,7 +79,7 @@ export function openApiOf(mounts: readonly DescribedMount[], version: string): J
     info: {
       title: 'Lockstep API',
       description:
-        "What this cluster's mounts answer below /v1/. The caller sees the mounts that their policies let them use.",
+        'The HTTP API under /v1/. Only mounts that the caller\'s policies allow are included.',
       version,
       license: { name: 'Apache-2.0', url: 'https://www.apache.org/licenses/LICENSE-2.0' },
     },
@@ -88,14 +88,14 @@ export function openApiOf(mounts: readonly DescribedMount[], version: string): J
   };
 }
 
-/** `issue/:role` on `pki/` is `/pki/issue/{role}`. */
+/** Converts a route to an OpenAPI path: `issue/:role` on `pki/` becomes `/pki/issue/{role}`. */
 export function templateOf(mounted: string, route: Pick<Route<unknown>, 'path'>): string {
   return `/${mounted}${route.path.replaceAll(/:(\w+)\*?/g, '{$1}')}`;
 }
 
 /**
- * What one GET does on a path, which may be a read, a list and a scan: then these two are parameters of the read, as in OpenBao's document.
- * Undefined where the path had that operation already: the first one is the one that answers.
+ * Merges read, list and scan into one GET operation with `list` and `scan` parameters, as OpenBao does. Returns
+ * undefined for a duplicate operation, because the first route takes precedence.
  */
 function together(known: JsonObject, added: JsonObject, { operation }: Route<unknown>): JsonObject | undefined {
   const [before, more] = [parametersOf(known), parametersOf(added)];

@@ -1,7 +1,7 @@
 import type { Route } from '@lockstep/contract/engine';
 import { type DescribedMount, templateOf } from './openapi.ts';
 
-/** What `bao path-help` shows of one path: what it does, and each field. */
+/** Formats a path's operations and fields for `bao path-help`. */
 export function helpOnPath(mounted: string, routes: readonly Route<unknown>[]): string {
   const [first] = routes;
   if (first === undefined) return '';
@@ -20,7 +20,7 @@ export function helpOnPath(mounted: string, routes: readonly Route<unknown>[]): 
   ].join('\n');
 }
 
-/** What it shows of a mount: every path. */
+/** Formats a mount's description and paths for `bao path-help`. */
 export function helpOnMount({ path, engine }: DescribedMount): string {
   const paths = Map.groupBy(engine.routes, (route) => route.path);
   return [

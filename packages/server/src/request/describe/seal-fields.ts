@@ -25,17 +25,17 @@ export const initFields: FieldsOf<{
   secret_shares: shareCount('Shares to split the unseal key into'),
   secret_threshold: shareCount('Shares needed to unseal'),
   recovery_shares: shareCount(
-    'The same where seals of the nodes open the cluster: then shares are for when all of those are gone',
+    'Number of recovery shares with auto-unseal; they can unseal the cluster if all other seals fail',
   ),
   recovery_threshold: shareCount('Recovery shares needed'),
   pgp_keys: listField({
-    description: 'Public keys in base64, one for each share: it is shown encrypted',
+    description: 'Base64-encoded PGP public keys that encrypt the shares, one per share',
     max: 255,
     elementMax: pgpKeyCharsMax,
   }),
-  recovery_pgp_keys: listField({ description: 'The same for recovery shares', max: 255, elementMax: pgpKeyCharsMax }),
+  recovery_pgp_keys: listField({ description: 'Base64-encoded PGP public keys that encrypt the recovery shares, one per share', max: 255, elementMax: pgpKeyCharsMax }),
   root_token_pgp_key: textField({
-    description: 'A public key in base64: the root token is shown encrypted',
+    description: 'Base64-encoded PGP public key that encrypts the root token',
     default: '',
     max: pgpKeyCharsMax,
   }),
@@ -43,12 +43,12 @@ export const initFields: FieldsOf<{
 
 export const unsealFields: FieldsOf<{ readonly key: string; readonly reset: boolean; readonly migrate: boolean }> = {
   key: textField({
-    description: 'One share, hex or base64; without any, the seals of the node itself are asked',
+    description: 'One key share in hex or base64; omit it to use the node\'s auto-unseal seals',
     default: '',
   }),
-  reset: booleanField({ description: 'Forget the shares given so far', default: false }),
+  reset: booleanField({ description: 'Discard the shares submitted so far', default: false }),
   migrate: booleanField({
-    description: 'As Vault has it; refused, since seals are changed while the cluster serves',
+    description: 'Not supported: seals are changed while the cluster is running',
     default: false,
   }),
 };
@@ -60,32 +60,32 @@ export const rekeyFields: FieldsOf<{
   readonly pgp_keys: readonly string[] | undefined;
   readonly backup: boolean;
 }> = {
-  secret_shares: integerField({ description: 'Shares to make', min: 1, max: 255 }),
+  secret_shares: integerField({ description: 'Number of shares to generate', min: 1, max: 255 }),
   secret_threshold: integerField({ description: 'Shares needed to unseal', min: 1, max: 255 }),
-  require_verification: booleanField({ description: 'Wait until the new shares were given once', default: false }),
+  require_verification: booleanField({ description: 'Activate the new shares only after a threshold of them is submitted', default: false }),
   pgp_keys: listField({
-    description: 'Public keys of those who hold them, in base64: one for each share',
+    description: 'Base64-encoded PGP public keys that encrypt the shares, one per share',
     max: 255,
     elementMax: pgpKeyCharsMax,
   }),
-  backup: booleanField({ description: 'Keep the encrypted shares as well', default: false }),
+  backup: booleanField({ description: 'Store a backup of the PGP-encrypted shares', default: false }),
 };
 
 export const generationFields: FieldsOf<{ readonly pgp_key: string; readonly otp: string }> = {
   pgp_key: textField({
-    description: 'Who is to read the token: a public key in base64',
+    description: 'Base64-encoded PGP public key that encrypts the root token',
     default: '',
     max: pgpKeyCharsMax,
   }),
-  otp: textField({ description: 'Refused: the cluster draws it', default: '' }),
+  otp: textField({ description: 'Not supported: the server generates the one-time password', default: '' }),
 };
 
 export const shareFields: FieldsOf<{ readonly key: string; readonly nonce: string }> = {
   key: textField({ description: 'One share, hex or base64', default: '' }),
-  nonce: textField({ description: 'What the share is given for', default: '' }),
+  nonce: textField({ description: 'Nonce of the rekey or generate-root operation', default: '' }),
 };
 
-/** Vault's bound. */
+/** Minimum value of `max_operations`, as in Vault. */
 const operationsMin = 1_000_000;
 
 export const rotationFields: FieldsOf<{
@@ -93,10 +93,10 @@ export const rotationFields: FieldsOf<{
   readonly interval: number | undefined;
   readonly max_operations: number | undefined;
 }> = {
-  enabled: booleanField({ description: 'Whether the keyring is rotated by itself' }),
-  interval: durationField({ description: 'Longest life of a key version before the next; 0: any' }),
+  enabled: booleanField({ description: 'Rotate the keyring automatically' }),
+  interval: durationField({ description: 'Maximum age of a key version before rotation; 0 means no limit' }),
   max_operations: integerField({
-    description: 'Entries of the log that one key version seals at most',
+    description: 'Maximum number of log entries encrypted with one key version',
     min: operationsMin,
     max: defaultRotation.operationsMax,
   }),

@@ -10,12 +10,13 @@ import { engineFor } from '../../apply/mount-engines.ts';
 type Served = DescribedMount['engine'];
 
 const operations: readonly Operation[] = ['read', 'write', 'patch', 'delete', 'list', 'scan'];
-/** Mounts that every server has: what they answer is found by their paths. */
+/** Built-in mounts, whose routes are resolved by path rather than by engine type. */
 const fixed = /^(?:sys|identity|cubbyhole|auth\/token)\/$/;
 
 /**
- * Of requests that another server was sent, those that nothing here would answer, whether such a mount is here or not. Each is
- * `operation type mount/ path`, as in `read database db/ creds/app`.
+ * Returns the requests for which Lockstep has no route, whether or not their mounts exist in this cluster.
+ *
+ * @param requests - Strings of the form `operation type mount/ path`, such as `read database db/ creds/app`.
  */
 export function unserved(host: Host, requests: readonly string[]): readonly string[] {
   const tables = new Map<Served, RouteTable<unknown>>();

@@ -1,4 +1,4 @@
-// What a node tells of itself when it is scraped: one row for each metric without labels.
+// Definitions of the node's unlabeled metrics, which are read at scrape time.
 import type { DiskSpace } from '@lockstep/core/disk/free-space';
 import type { DriverStatus } from '@lockstep/core/node';
 import type { DiskLevel } from '@lockstep/core/peers/node-report';
@@ -6,7 +6,7 @@ import type { DiskLevel } from '@lockstep/core/peers/node-report';
 export interface MetricsSource {
   readonly status: () => DriverStatus;
   readonly isSealed: () => boolean;
-  /** 0 or 1. */
+  /** Returns 1 if the node is quarantined, otherwise 0. */
   readonly isQuarantined: () => number;
   readonly waitingWrites: () => number;
   readonly statePendingBytes: () => number;
@@ -15,7 +15,7 @@ export interface MetricsSource {
   readonly offloadQueue: () => number;
   readonly keysSwept: () => number;
   readonly dueWork: () => { readonly done: number; readonly failed: number; readonly running: number };
-  /** 0 or 1. */
+  /** Returns 1 if the node's state is corrupt, otherwise 0. */
   readonly isStateDamaged: () => number;
   readonly scrubPasses: () => number;
   readonly scrubbedBytes: () => number;
@@ -24,20 +24,20 @@ export interface MetricsSource {
 
 export type Row = readonly [name: string, help: string, value: () => number];
 
-/** What only grows, from 0 at the start of the process. */
+/** Returns the node's counters, which start at 0 with each process. */
 export function counters(source: MetricsSource): readonly Row[] {
   const { status, auditSinkFailures } = source;
   const sinkFailures = (): number => auditSinkFailures().request + auditSinkFailures().response;
   return [
     [
       'lockstep_raft_committed_entries_total',
-      'Entries of the log that were committed',
+      'Committed log entries',
       () => status().committedEntries,
     ],
-    ['lockstep_raft_elections_total', 'Elections that this node began', () => status().electionsStarted],
-    ['lockstep_raft_snapshots_installed_total', 'Snapshots installed here', () => status().snapshotsInstalled],
-    ['lockstep_raft_snapshots_taken_total', 'Snapshots taken here', () => status().snapshotsTaken],
-    ['lockstep_raft_compactions_total', 'Compactions of the log', () => status().compactions],
+    ['lockstep_raft_elections_total', 'Elections started by this node', () => status().electionsStarted],
+    ['lockstep_raft_snapshots_installed_total', 'Snapshots installed by this node', () => status().snapshotsInstalled],
+    ['lockstep_raft_snapshots_taken_total', 'Snapshots taken by this node', () => status().snapshotsTaken],
+    ['lockstep_raft_compactions_total', 'Log compactions', () => status().compactions],
     [
       'lockstep_raft_outcomes_unknown_total',
       'Forwarded transactions whose outcome stayed unknown',
@@ -45,41 +45,41 @@ export function counters(source: MetricsSource): readonly Row[] {
     ],
     [
       'lockstep_peer_forgeries_total',
-      "What came with a member's TLS key and no member says: somebody may have its disk",
+      'Forged peer messages sent with a member\'s TLS key, which may indicate a stolen disk',
       () => status().forgeries,
     ],
-    ['lockstep_log_syncs_total', 'Synced writes of the log', () => status().log.syncs],
-    ['lockstep_log_writes_total', 'Writes of the log', () => status().log.writes],
+    ['lockstep_log_syncs_total', 'Synced log writes', () => status().log.syncs],
+    ['lockstep_log_writes_total', 'Log writes', () => status().log.writes],
     [
       'lockstep_state_refetched_total',
-      "States that were damaged and replaced by another node's",
+      'Times that a corrupt state was replaced with a copy from another node',
       () => status().statesRefetched,
     ],
     [
       'lockstep_state_scrub_passes_total',
-      'Times that the whole state was read and found as it should be, or not',
+      'Completed integrity scans of the state, whatever their result',
       source.scrubPasses,
     ],
-    ['lockstep_state_scrubbed_bytes_total', 'What was read for it', source.scrubbedBytes],
-    ['lockstep_log_disk_stalls_total', 'Times that a write of the log hung', () => status().diskStalls],
-    ['lockstep_audit_sink_failures_total', 'Audit lines that a sink did not take', sinkFailures],
+    ['lockstep_state_scrubbed_bytes_total', 'Bytes read by integrity scans of the state', source.scrubbedBytes],
+    ['lockstep_log_disk_stalls_total', 'Stalled log writes', () => status().diskStalls],
+    ['lockstep_audit_sink_failures_total', 'Audit lines that a sink failed to write', sinkFailures],
     ...autopilotCounters(source),
     [
       'lockstep_due_done_total',
-      'Work that was due and is done: leases taken back, rotations',
+      'Completed scheduled jobs, such as lease revocations and rotations',
       () => source.dueWork().done,
     ],
-    ['lockstep_due_failed_total', 'Attempts at work that was due that failed', () => source.dueWork().failed],
-    ['lockstep_swept_keys_total', 'What was over and has been removed from the state', source.keysSwept],
-    ['vault_raft_apply', 'As lockstep_raft_committed_entries_total', () => status().committedEntries],
+    ['lockstep_due_failed_total', 'Failed attempts at scheduled jobs', () => source.dueWork().failed],
+    ['lockstep_swept_keys_total', 'Expired keys removed from the state', source.keysSwept],
+    ['vault_raft_apply', 'Alias of lockstep_raft_committed_entries_total', () => status().committedEntries],
     [
       'vault_audit_log_request_failure',
-      'Lines of requests that a sink did not take',
+      'Audit request lines that a sink failed to write',
       () => auditSinkFailures().request,
     ],
     [
       'vault_audit_log_response_failure',
-      'Lines of answers that a sink did not take',
+      'Audit response lines that a sink failed to write',
       () => auditSinkFailures().response,
     ],
   ];
@@ -87,34 +87,35 @@ export function counters(source: MetricsSource): readonly Row[] {
 
 function autopilotCounters({ autopilotSteps }: MetricsSource): readonly Row[] {
   return [
-    ['lockstep_autopilot_promotions_total', 'Learners that autopilot promoted here', () => autopilotSteps().promoted],
-    ['lockstep_autopilot_removals_total', 'Dead members that autopilot removed here', () => autopilotSteps().removed],
+    ['lockstep_autopilot_promotions_total', 'Learners promoted by autopilot on this node', () => autopilotSteps().promoted],
+    ['lockstep_autopilot_removals_total', 'Dead members removed by autopilot on this node', () => autopilotSteps().removed],
     [
       'lockstep_autopilot_failed_steps_total',
-      'Changes that autopilot began here and that came to nothing',
+      'Failed autopilot membership changes on this node',
       () => autopilotSteps().failed,
     ],
   ];
 }
 
-/** What only a leader knows: no number elsewhere, so that no alert takes a follower for an unhealthy cluster. */
+/**
+ * Returns the cluster health gauges. Followers report NaN, so that alerts do not mistake them for an unhealthy cluster.
+ */
 function autopilotGauges({ status }: MetricsSource): readonly Row[] {
   const health = (): DriverStatus['clusterHealth'] => status().clusterHealth;
   const healthy = (): number => (health() === undefined ? Number.NaN : Number(health()?.isHealthy === true));
   const tolerance = (): number => health()?.failureTolerance ?? Number.NaN;
   return [
-    ['lockstep_autopilot_healthy', '1 where every member is healthy; NaN on all but the leader', healthy],
+    ['lockstep_autopilot_healthy', '1 if every member is healthy; NaN except on the leader', healthy],
     [
       'lockstep_autopilot_failure_tolerance',
-      'Healthy voters that may be lost before there is no quorum; NaN on all but the leader',
+      'Healthy voters that can fail without losing quorum; NaN except on the leader',
       tolerance,
     ],
-    ['vault_autopilot_healthy', 'As lockstep_autopilot_healthy', healthy],
-    ['vault_autopilot_failure_tolerance', 'As lockstep_autopilot_failure_tolerance', tolerance],
+    ['vault_autopilot_healthy', 'Alias of lockstep_autopilot_healthy', healthy],
+    ['vault_autopilot_failure_tolerance', 'Alias of lockstep_autopilot_failure_tolerance', tolerance],
   ];
 }
 
-/** What is so now. */
 export function gauges(source: MetricsSource): readonly Row[] {
   const isUnsealed = (): number => Number(!source.isSealed());
   return [
@@ -122,11 +123,11 @@ export function gauges(source: MetricsSource): readonly Row[] {
     ...diskGauges(source),
     ...autopilotGauges(source),
     ['lockstep_writes_waiting', 'Requests waiting for their write to be applied', source.waitingWrites],
-    ['lockstep_state_pending_bytes', 'Applied to the state and not yet written to disk', source.statePendingBytes],
-    ['lockstep_audit_queue', 'Audit lines not yet held by a sink', source.auditQueue],
-    ['lockstep_offload_queue', 'Heavy work waiting for a worker', source.offloadQueue],
+    ['lockstep_state_pending_bytes', 'Bytes applied to the state but not yet written to disk', source.statePendingBytes],
+    ['lockstep_audit_queue', 'Audit lines waiting to be written', source.auditQueue],
+    ['lockstep_offload_queue', 'CPU-intensive tasks waiting for a worker thread', source.offloadQueue],
     ['lockstep_unsealed', '1 while unsealed', isUnsealed],
-    ['vault_core_unsealed', 'As lockstep_unsealed', isUnsealed],
+    ['vault_core_unsealed', 'Alias of lockstep_unsealed', isUnsealed],
   ];
 }
 
@@ -141,25 +142,25 @@ function raftGauges({ status }: MetricsSource): readonly Row[] {
     ['lockstep_raft_applied_index', 'Last index applied to the state', () => status().appliedIndex],
     ['lockstep_raft_last_index', 'Last index in the log', () => raft().lastIndex],
     ['lockstep_raft_members', 'Voters and learners of the cluster', members],
-    ['lockstep_raft_proposals_waiting', 'Transactions waiting for a place in the log', () => status().proposalsWaiting],
+    ['lockstep_raft_proposals_waiting', 'Transactions waiting to be appended to the log', () => status().proposalsWaiting],
     [
       'lockstep_raft_clock_off_seconds',
-      "How far a leader's clock is ahead of the voters'",
+      'Offset of the leader\'s clock from the voters\' clocks; positive if ahead',
       () => status().clockOffMs / 1000,
     ],
-    ['lockstep_log_last_sync_seconds', 'How long the last synced write took', () => status().log.lastSyncMs / 1000],
+    ['lockstep_log_last_sync_seconds', 'Duration of the last synced log write', () => status().log.lastSyncMs / 1000],
     [
       'lockstep_log_oldest_pending_seconds',
-      'How long the write under way has taken so far',
+      'Age of the oldest log write in flight',
       () => status().log.oldestPendingMs / 1000,
     ],
-    ['vault_core_active', 'As lockstep_raft_is_leader', is('leader')],
-    ['vault_raft_state_leader', '1 while it leads', is('leader')],
-    ['vault_raft_state_follower', '1 while it follows', is('follower')],
-    ['vault_raft_state_candidate', '1 while it stands for election', is('candidate')],
-    ['vault_raft_peers', 'As lockstep_raft_members', members],
-    ['vault_raft_storage_stats_commit_index', 'As lockstep_raft_commit_index', () => raft().commit],
-    ['vault_raft_storage_stats_applied_index', 'As lockstep_raft_applied_index', () => status().appliedIndex],
+    ['vault_core_active', 'Alias of lockstep_raft_is_leader', is('leader')],
+    ['vault_raft_state_leader', '1 if this node is the leader', is('leader')],
+    ['vault_raft_state_follower', '1 if this node is a follower', is('follower')],
+    ['vault_raft_state_candidate', '1 if this node is a candidate', is('candidate')],
+    ['vault_raft_peers', 'Alias of lockstep_raft_members', members],
+    ['vault_raft_storage_stats_commit_index', 'Alias of lockstep_raft_commit_index', () => raft().commit],
+    ['vault_raft_storage_stats_applied_index', 'Alias of lockstep_raft_applied_index', () => status().appliedIndex],
     [
       'vault_raft_storage_stats_fsm_pending',
       'Entries that are committed and not yet applied',
@@ -172,22 +173,22 @@ function diskGauges(source: MetricsSource): readonly Row[] {
   const levels: readonly DiskLevel[] = ['ok', 'low', 'full', 'exhausted'];
   const space = (): DiskSpace | undefined => source.status().diskSpace;
   return [
-    ['lockstep_disk_free_bytes', "Free where the node's data lies", () => space()?.freeBytes ?? 0],
-    ['lockstep_disk_warn_bytes', 'Below it the disk is low', () => space()?.warnBytes ?? 0],
+    ['lockstep_disk_free_bytes', 'Free space on the data disk', () => space()?.freeBytes ?? 0],
+    ['lockstep_disk_warn_bytes', 'Free space below which the disk is reported as low', () => space()?.warnBytes ?? 0],
     [
       'lockstep_disk_stop_bytes',
-      "Below it the disk is full: clients' writes are refused",
+      'Free space below which client writes are rejected',
       () => space()?.stopBytes ?? 0,
     ],
     ['lockstep_disk_level', '0 ok, 1 low, 2 full, 3 exhausted', () => levels.indexOf(space()?.level ?? 'ok')],
-    ['lockstep_state_damaged', "1 where the state is damaged and another node's is awaited", source.isStateDamaged],
-    ['lockstep_quarantined', '1 where the disk has gone back and the node takes no part', source.isQuarantined],
+    ['lockstep_state_damaged', '1 if the state is corrupt and the node is waiting for a copy from another node', source.isStateDamaged],
+    ['lockstep_quarantined', '1 if the node is quarantined because its disk was rolled back', source.isQuarantined],
   ];
 }
 
 export interface AutopilotCounts {
   readonly promoted: number;
   readonly removed: number;
-  /** Steps that came to nothing, or to nobody knows what. */
+  /** Number of autopilot steps that failed or had an unknown outcome. */
   readonly failed: number;
 }

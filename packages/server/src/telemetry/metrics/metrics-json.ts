@@ -3,7 +3,7 @@ import type { Registry } from 'prom-client';
 
 type Metric = Awaited<ReturnType<Registry['getMetricsAsJSON']>>[number];
 
-/** A registry as Vault's `sys/metrics` has it without a format: gauges, counters, and histograms as samples. */
+/** Converts a registry to the JSON format of Vault's `sys/metrics`. Histograms become samples. */
 export async function metricsJson(registry: Registry, wallMs: number): Promise<JsonObject> {
   const metrics = await registry.getMetricsAsJSON();
   return {
@@ -15,13 +15,13 @@ export async function metricsJson(registry: Registry, wallMs: number): Promise<J
   };
 }
 
-/** prom-client declares the type an enum and gives it as text. */
+/** Filters metrics by type. prom-client declares the type as an enum but returns a string. */
 function of(metrics: readonly Metric[], type: string): readonly Metric[] {
   return metrics.filter((metric) => String(metric.type) === type);
 }
 
 function gaugeRows({ name, values }: Metric): readonly Json[] {
-  // JSON knows no NaN: what this node can't tell is left out.
+  // JSON cannot represent NaN, so unknown values are omitted.
   return values
     .filter(({ value }) => Number.isFinite(value))
     .map(({ value, labels }) => ({ Name: name, Value: value, Labels: textLabels(labels) }));
@@ -31,7 +31,7 @@ function counterRows({ name, values }: Metric): readonly Json[] {
   return values.map(({ value, labels }) => ({ Name: name, Count: value, Sum: value, Labels: textLabels(labels) }));
 }
 
-/** One for each set of labels, of the values that a histogram gives for its buckets, sum and count. */
+/** Returns one sample per label set, built from the histogram's sum and count. */
 function sampleRows({ name, values }: Metric): readonly Json[] {
   const samples = new Map<string, { sum: number; count: number; labels: JsonObject }>();
   for (const value of values) {

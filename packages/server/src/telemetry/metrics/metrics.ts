@@ -4,14 +4,19 @@ import { counters, gauges, type MetricsSource, type Row } from './metric-rows.ts
 import type { TraceCounts } from '../tracing/traces.ts';
 import { version } from '../../version.ts';
 
-/** Upper bounds of what is counted together, in seconds. */
+/** Histogram bucket bounds for request durations, in seconds. */
 const requestBuckets = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
-/** From a fast flash disk to one that costs a leader its office. */
+/**
+ * Histogram bucket bounds for fsync durations, in seconds: from a fast SSD to a disk slow enough to cause an election.
+ */
 const syncBuckets = [0.0005, 0.001, 0.002, 0.004, 0.008, 0.016, 0.032, 0.064, 0.128, 0.256, 0.512, 1, 2];
-/** Vault's quantiles are taken from this many of the latest requests. */
+/** Number of recent requests from which the Vault-compatible quantiles are computed. */
 const recentRequestsMax = 1_024;
 
-/** One node's metrics, and Vault's names for those that dashboards know. Labels hold no path, name or secret: only closed sets. */
+/**
+ * A node's Prometheus metrics, with Vault-compatible aliases for existing dashboards. Label values come from fixed
+ * sets, and never contain a path, name or secret.
+ */
 export class Metrics {
   readonly registry: Registry = new Registry();
   readonly #requests: Counter<'operation' | 'door' | 'code'>;
@@ -28,51 +33,51 @@ export class Metrics {
     collectDefaultMetrics({ register: this.registry });
     this.#requests = new Counter({
       name: 'lockstep_requests_total',
-      help: 'Requests answered, by door, operation and outcome (ok, or the code of the error)',
+      help: 'Completed requests, by transport, operation and outcome (ok or the error code)',
       labelNames: ['operation', 'door', 'code'],
       registers,
     });
     this.#duration = new Histogram({
       name: 'lockstep_request_seconds',
-      help: 'Time from the door to the reply',
+      help: 'Request handling time',
       labelNames: ['operation'],
       buckets: requestBuckets,
       registers,
     });
     this.#syncs = new Histogram({
       name: 'lockstep_log_sync_seconds',
-      help: "How long each synced write of the log took: the disk's share of a commit",
+      help: 'Duration of synced log writes',
       buckets: syncBuckets,
       registers,
     });
     this.#sealCalls = new Histogram({
       name: 'lockstep_seal_call_seconds',
-      help: 'Calls to what guards the root key, by seal, operation and outcome (ok, down, throttled, forbidden, slow, nonsense)',
+      help: 'Duration of seal calls, by seal, operation and outcome (ok, down, throttled, forbidden, slow, nonsense)',
       labelNames: ['seal', 'operation', 'outcome'],
       buckets: requestBuckets,
       registers,
     });
     const build = new Gauge({
       name: 'lockstep_build_info',
-      help: 'Always 1; the label names the version that runs',
+      help: 'Always 1, labeled with the running version',
       labelNames: ['version'],
       registers,
     });
     build.set({ version }, 1);
     this.#count([
-      ['vault_core_handle_request_count', 'Requests answered', () => this.#answered],
-      ['vault_core_handle_request_sum', 'Milliseconds that they took together', () => this.#answeredMs],
+      ['vault_core_handle_request_count', 'Completed requests', () => this.#answered],
+      ['vault_core_handle_request_sum', 'Total request handling time in milliseconds', () => this.#answeredMs],
     ]);
     this.#gauge([
-      ['lockstep_requests_under_way', 'Requests between their door and their reply', () => this.#underWay],
-      ['vault_core_in_flight_requests', 'As lockstep_requests_under_way', () => this.#underWay],
+      ['lockstep_requests_under_way', 'Requests in flight', () => this.#underWay],
+      ['vault_core_in_flight_requests', 'Requests in flight', () => this.#underWay],
       ['vault_runtime_alloc_bytes', 'Heap in use', () => process.memoryUsage().heapUsed],
       ['vault_runtime_sys_bytes', 'Resident memory', () => process.memoryUsage.rss()],
     ]);
     this.#watchQuantiles();
   }
 
-  /** Once the parts are there that it tells of. */
+  /** Registers the metrics that are read from the node's components. Call it once they are open. */
   watch(source: MetricsSource): void {
     this.#count(counters(source));
     this.#gauge(gauges(source));
@@ -80,10 +85,10 @@ export class Metrics {
 
   watchTraces(counts: () => TraceCounts): void {
     this.#count([
-      ['lockstep_traces_sent_total', 'Requests that a collector was told of', () => counts().sent],
+      ['lockstep_traces_sent_total', 'Traces sent to the collector', () => counts().sent],
       [
         'lockstep_traces_dropped_total',
-        'Requests that it was not told of, since it was down or too slow',
+        'Traces dropped because the collector was unavailable or slow',
         () => counts().dropped,
       ],
     ]);
@@ -110,7 +115,7 @@ export class Metrics {
     this.#duration.observe({ operation: request.operation }, request.seconds);
   }
 
-  /** Refused at the door: there is no time to tell of. */
+  /** Counts a request that a listener rejected. No duration is recorded. */
   requestRefused(request: { readonly operation: string; readonly door: string; readonly code: string }): void {
     this.#requests.inc({ operation: request.operation, door: request.door, code: request.code });
   }

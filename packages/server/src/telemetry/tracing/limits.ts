@@ -1,14 +1,14 @@
-/** Requests that wait to be told of, each of some hundred bytes. Beyond it they are dropped, and counted. */
+/** Maximum traces queued for export, at a few hundred bytes each. Further traces are dropped and counted. */
 export const tracesWaitingMax = 4_096;
-/** Requests in one message: a fraction of a millisecond to write, so that no heartbeat waits for it. */
+/** Maximum traces per batch. Encoding takes under a millisecond, so it does not delay heartbeats. */
 export const tracesAtOnceMax = 128;
-/** How long a first one waits for company. */
+/** Time to wait for more traces before sending a partial batch. */
 export const traceDelayMs = 1_000;
-/** A collector that takes longer is down. OpenTelemetry's own default. */
+/** Timeout of an export request. This is OpenTelemetry's default. */
 export const traceSendMs = 10_000;
-/** What a collector answers is not looked at. */
+/** Maximum size of a collector's response. The body is ignored. */
 export const traceAnswerBytesMax: number = 64 * 1024;
-/** A collector that is down is told of in the log this often. */
+/** Minimum interval between log lines about failed exports. */
 export const traceFailureLogMs = 60_000;
-/** Steps of one request that are told: one that is decided anew several times has some twenty. */
+/** Maximum steps recorded per request. A request whose handler is retried several times has about twenty. */
 export const traceStepsMax = 32;

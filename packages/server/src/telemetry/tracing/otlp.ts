@@ -2,7 +2,8 @@ import { errorTable } from '@lockstep/contract/errors';
 import type { Random } from '@lockstep/seal/random';
 import type { TracedRequest } from './request-trace.ts';
 
-// OpenTelemetry's protocol in JSON (opentelemetry-proto, trace/v1): ids in hexadecimal, enumerations as numbers, 64-bit numbers as text.
+// The JSON encoding of OTLP (opentelemetry-proto, trace/v1): ids are hexadecimal, enums are numbers, and 64-bit
+// integers are strings.
 
 const [kindInternal, kindServer] = [1, 2];
 const statusError = 2;
@@ -12,7 +13,7 @@ export interface Attributes {
   readonly [name: string]: string | undefined;
 }
 
-/** One message for a collector. `wallOffsetMs` is what the wall clock is ahead of the process's own. */
+/** Encodes traces as one OTLP export request. `wallOffsetMs` is the wall clock minus the monotonic clock. */
 export function otlpMessage(
   requests: readonly TracedRequest[],
   of: {
@@ -44,7 +45,7 @@ export function otlpMessage(
         'lockstep.mount_type': mount?.kind,
         'lockstep.code': request.code,
       }),
-      // What a caller did wrong is no fault of the server's.
+      // Client errors do not mark a server span as failed.
       status: request.code !== 'ok' && errorTable[request.code].http >= 500 ? { code: statusError } : {},
     };
     const steps = request.steps.map(({ name, fromMs, toMs }) => ({
@@ -63,7 +64,7 @@ export function otlpMessage(
   return JSON.stringify({ resourceSpans: [{ resource: { attributes: attributes(of.resource) }, scopeSpans }] });
 }
 
-/** More than a double holds. */
+/** Converts milliseconds to nanoseconds, as a string because the result exceeds a double's precision. */
 function nanoseconds(ms: number): string {
   const whole = Math.floor(ms);
   return `${whole}${String(Math.floor((ms - whole) * 1_000_000)).padStart(6, '0')}`;

@@ -8,7 +8,7 @@ export interface TraceableRequest extends Pick<TracedRequest, 'requestId' | 'ope
   readonly headerValues?: (name: string) => readonly string[];
 }
 
-/** The steps of `request.ts`. */
+/** The steps of the request pipeline in `request.ts`. */
 export type StepName = 'confirm-read' | 'admit' | 'audit' | 'handle' | 'record' | 'tell';
 
 export interface Step {
@@ -17,23 +17,26 @@ export interface Step {
   readonly toMs: number;
 }
 
-/** All that is told of a request: ids, its mount, its outcome and times. No path below the mount, no token, no name, no value. */
+/**
+ * The exported trace of a request: ids, mount, outcome and timings. It never includes tokens, names, values or the path
+ * within the mount.
+ */
 export interface TracedRequest {
   readonly traceId: string;
   readonly parent: TraceParent | undefined;
   readonly requestId: string;
   readonly operation: Operation;
   readonly door: 'http' | 'grpc';
-  /** Undefined where it got to none. */
+  /** Undefined if the request did not reach a mount. */
   readonly mount: { readonly path: string; readonly kind: string } | undefined;
   readonly code: ErrorCode | 'ok';
-  /** By the process's own clock, in milliseconds. */
+  /** Start time on the monotonic clock, in milliseconds. */
   readonly fromMs: number;
   readonly toMs: number;
   readonly steps: readonly Step[];
 }
 
-/** One request while it is under way. */
+/** Records the steps of a request in flight. */
 export class RequestTrace {
   readonly #known: Pick<TracedRequest, 'traceId' | 'parent' | 'requestId' | 'operation' | 'door'>;
   readonly #nowMs: () => number;
@@ -51,7 +54,7 @@ export class RequestTrace {
     this.#fromMs = this.#lastMs = of.nowMs();
   }
 
-  /** All since the step before was this one. */
+  /** Records a step that lasted from the end of the previous step until now. */
   did(name: StepName): void {
     const toMs = this.#nowMs();
     if (this.#steps.length < traceStepsMax) this.#steps.push({ name, fromMs: this.#lastMs, toMs });

@@ -24,8 +24,8 @@ export function tracesSchema(file: string, env: Environment): z.ZodType<TracesCo
 }
 
 /**
- * Traces are off unless the configuration has `traces`, or the environment names a collector as OpenTelemetry's specification has it
- * (OTEL_EXPORTER_OTLP_ENDPOINT and its kin). The configuration goes before it.
+ * Reads the tracing settings from the `traces` key and the standard `OTEL_*` environment variables. The configuration
+ * takes precedence. Returns undefined if neither names a collector.
  */
 function readTraces(file: string, raw: z.output<typeof settingsSchema>, env: Environment): TracesConfig | undefined {
   const given = raw ?? {};
@@ -73,12 +73,12 @@ function headersOf(given: object | undefined, fromEnv: string | undefined): Trac
         /^[\w!#$%&'*+.^`|~-]+$/.test(name) && typeof value === 'string' && /^[\t\x20-\x7e]*$/.test(value);
       return isSendable
         ? [name, Secret.fromText(value)]
-        : reject(['headers'], 'has a name or a value that no header may have');
+        : reject(['headers'], 'contains an invalid header name or value');
     }),
   );
 }
 
-/** `a=1,b=2`, with values percent-encoded, as W3C's baggage has them. */
+/** Parses `a=1,b=2` with percent-encoded values, as in W3C Baggage. */
 function pairs(name: string, text: string | undefined): Attributes {
   const found = (text ?? '').split(',').filter((pair) => pair.trim() !== '');
   return Object.fromEntries(
@@ -87,7 +87,7 @@ function pairs(name: string, text: string | undefined): Attributes {
       try {
         if (key.trim() !== '' && value.length > 0) return [key.trim(), decodeURIComponent(value.join('=').trim())];
       } catch {
-        // Not percent-encoded: refused below, without what it says.
+        // Invalid percent-encoding is rejected below, without quoting the value.
       }
       return reject([], `variable ${name} must be of the form name=value,name=value`);
     }),

@@ -17,15 +17,15 @@ import { RequestTrace, type TracedRequest, type TraceableRequest } from './reque
 import { readTraceParent } from './trace-parent.ts';
 
 export interface TracesConfig {
-  /** The whole address, `/v1/traces` included. */
+  /** The collector's full URL, including `/v1/traces`. */
   readonly url: string;
   readonly headers: { readonly [name: string]: Secret };
   readonly ca: string | undefined;
-  /** Of the service: its name, and what operators add. */
+  /** Resource attributes: the service name and any that the operator adds. */
   readonly resource: Attributes;
-  /** The share of traces begun here that is told. */
+  /** Fraction of traces to sample, from 0 to 1. */
   readonly ratio: number;
-  /** Whether who asks decides for the traces that he began. */
+  /** Whether the sampled flag in a client's `traceparent` overrides `ratio`. */
   readonly followsCaller: boolean;
 }
 
@@ -34,7 +34,10 @@ export interface TraceCounts {
   readonly dropped: number;
 }
 
-/** Tells a collector what requests did, some at once. A request never waits for it: what there is no room for is dropped and counted. */
+/**
+ * Exports request traces to a collector in batches. Requests never wait for it: if the queue is full, traces are
+ * dropped and counted.
+ */
 export class Traces {
   readonly #config: TracesConfig;
   readonly #of: { readonly node: string; readonly random: Random; readonly log: Log; readonly wallMs: () => number };
@@ -58,7 +61,7 @@ export class Traces {
     return { sent: this.#sent, dropped: this.#dropped };
   }
 
-  /** Undefined where nothing is to be told of this request. */
+  /** Starts tracing a request. Returns undefined if it is not sampled. */
   begin(request: TraceableRequest): RequestTrace | undefined {
     const parent = readTraceParent(request.headerValues?.('traceparent') ?? []);
     const traceId = parent?.traceId ?? this.#of.random(16).toString('hex');
@@ -75,7 +78,7 @@ export class Traces {
     if (!this.#isSending) this.#schedule();
   }
 
-  /** Tells what it can in the time of one message. */
+  /** Flushes queued traces for up to `traceBatchDelayMs`, then stops. */
   async close(): Promise<void> {
     clearTimeout(this.#timer);
     const late = setTimeout(() => this.#stopping.abort(), traceDelayMs);
@@ -84,12 +87,12 @@ export class Traces {
     this.#stopping.abort();
   }
 
-  /** The same on every node and in every service: by the trace's id, as OpenTelemetry's TraceIdRatioBased. */
+  /** Samples by trace id, like OpenTelemetry's TraceIdRatioBased, so that all nodes make the same decision. */
   #isChosen(traceId: string): boolean {
     return Number.parseInt(traceId.slice(-13), 16) / 2 ** 52 < this.#config.ratio;
   }
 
-  /** A full message goes at once, another waits for company. */
+  /** Schedules the next export: immediately for a full batch, otherwise after a delay. */
   #schedule(): void {
     const isFull = this.#waiting.length >= tracesAtOnceMax;
     if (this.#timer !== undefined && !isFull) return;
@@ -130,7 +133,7 @@ export class Traces {
       },
       this.#stopping.signal,
     );
-    if (!answer.ok) throw new LockstepError('unavailable', `the collector answers ${answer.status}`);
+    if (!answer.ok) throw new LockstepError('unavailable', `the collector returned status ${answer.status}`);
   }
 
   #tellFailure(fault: unknown): void {

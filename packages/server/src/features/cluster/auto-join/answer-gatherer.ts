@@ -13,7 +13,7 @@ import { gatheringInviteMs, gatheringLetterMax } from '../limits.ts';
 import { type Gathering, invitationOf, openQuestion, type Question, sealAnswer } from './gathering.ts';
 
 export const questionField: FieldSpec<string> = textField({
-  description: 'Sealed by the secret that the nodes gather by, in base64',
+  description: 'Base64-encoded request, encrypted with the auto-join secret',
   required: true,
   max: gatheringLetterMax,
 });
@@ -23,7 +23,10 @@ interface AnswerParts extends InviteParts {
   readonly failedJoins: FailedJoins;
 }
 
-/** A member makes the invitation that the newcomer derives as well. No token is sent: only who has the secret knows it. */
+/**
+ * Handles an auto-join request on a member by recording an invitation. No token is sent, because the joining node
+ * derives the same invitation from the shared secret.
+ */
 export async function answerGatherer(call: Call, parts: AnswerParts, letter: string): Promise<Decision<SystemFact>> {
   const { gathering, clusterId } = parts;
   if (gathering === undefined)
@@ -59,7 +62,7 @@ export async function answerGatherer(call: Call, parts: AnswerParts, letter: str
   return { facts, expects, reply: answered(pin, made.expiresMs) };
 }
 
-/** A stranger's letters are few in a minute. */
+/** Calls `open`, and counts a decryption failure against the client's rate limit. */
 function counted(call: Call, failedJoins: FailedJoins, open: () => Question): Question {
   try {
     return open();
@@ -69,7 +72,10 @@ function counted(call: Call, failedJoins: FailedJoins, open: () => Question): Qu
   }
 }
 
-/** Two members at one address would be one node that lost its disk: its old self still counts for the quorum. */
+/**
+ * Throws if another member has the same address. The node has then lost its disk, and its old identity still counts
+ * toward the quorum.
+ */
 function requireNewAddress({ view: { membership } }: InviteParts, { address, node }: Question): void {
   const there = membersOf(membership)
     .map((member) => memberOf(membership, member))

@@ -4,8 +4,9 @@ import type { Secret } from '@lockstep/contract/secret';
 import type { Gathering } from './gathering.ts';
 
 /**
- * The root token of a cluster that begins by itself. Derived, not drawn: a founder that is killed before its cluster is what the file says
- * knows the token again, and needs it on no disk. It is revoked when that is done.
+ * Derives the root token of a self-initializing cluster from the auto-join secret. If the first node is killed while
+ * applying the cluster file, it can derive the token again without storing it. The token is revoked once the file is
+ * applied.
  */
 export function firstRootToken({ keys }: Gathering, clusterId: string): Secret {
   return drawToken((size) => Buffer.from(hkdfSync('sha256', keys.firstStart, '', `root token ${clusterId}`, size)));

@@ -9,7 +9,7 @@ const others = gatheringKeys(Secret.fromText('another secret, which is also long
 const nonce = randomBytes(16).toString('hex');
 const question = { nonce, node: 7, address: 'https://node-2:8200' };
 
-test('a question opens by the same secret only', () => {
+test('a request decrypts only with the same secret', () => {
   const letter = sealQuestion(keys, question, randomBytes);
   expect(openQuestion(keys, letter)).toEqual(question);
   for (const [by, changed] of [
@@ -21,7 +21,7 @@ test('a question opens by the same secret only', () => {
     expect(() => openQuestion(by, changed)).toThrow(expect.objectContaining({ code: 'denied' }));
 });
 
-test('an answer is no question, and belongs to one question', () => {
+test('a response is bound to its request and cannot be used as a request', () => {
   const answer = { is: 'member', clusterId: 'a', pin: 'b', expiresMs: 5 } as const;
   const letter = sealAnswer(keys, { nonce, answer, random: randomBytes });
   expect(openAnswer(keys, nonce, letter)).toEqual(answer);
@@ -30,7 +30,7 @@ test('an answer is no question, and belongs to one question', () => {
   expect(() => openQuestion(keys, letter)).toThrow(/not encrypted with this cluster's shared secret/);
 });
 
-test('both sides derive the same invitation and root token, and no two clusters have one', () => {
+test('derives invitations and root tokens that are deterministic and differ between clusters', () => {
   expect(invitationOf(keys, nonce).secret.equals(invitationOf(keys, nonce).secret)).toBe(true);
   expect(invitationOf(keys, nonce).id).toMatch(/^[0-9a-f]{16}$/);
   expect(invitationOf(keys, nonce).id).not.toBe(invitationOf(others, nonce).id);

@@ -5,16 +5,16 @@ import { Secret } from '@lockstep/contract/secret';
 import { BatchSealer, RecordOpener, saltBytes } from '@lockstep/seal/aead';
 
 /**
- * Nodes that find each other by a secret that all of them were given, so that no operator invites them. Whoever has the secret can join,
- * as with the token of k3s: it is worth as much as the cluster.
+ * Configuration for nodes that form a cluster with a shared secret instead of invitations. As with a k3s token, any
+ * holder of the secret can join, so it grants full access to the cluster.
  */
 export interface Gathering {
-  /** URLs of the HTTP doors of all nodes, this one included. The first founds the cluster. */
+  /** HTTP API URLs of all nodes, including this one. The first node bootstraps the cluster. */
   readonly nodes: readonly string[];
   readonly keys: GatheringKeys;
 }
 
-/** Derived from the secret (HKDF, RFC 5869), one for each use. */
+/** Keys derived from the auto-join secret with HKDF (RFC 5869), one per purpose. */
 export interface GatheringKeys {
   readonly letters: KeyObject;
   readonly invitations: KeyObject;
@@ -27,22 +27,28 @@ export function gatheringKeys(secret: Secret): GatheringKeys {
   return { letters: keyFor('letters'), invitations: keyFor('invitations'), firstStart: keyFor('first start') };
 }
 
-/** What a newcomer asks every other node. */
+/** Request that a joining node sends to every other configured node. */
 export interface Question {
-  /** Hexadecimal, drawn for this start of the node: the answer and the invitation belong to it. */
+  /** Hex nonce, generated at each node start. The response and the invitation are bound to it. */
   readonly nonce: string;
-  /** The id that the newcomer has drawn for itself. */
+  /** Id that the joining node generated for itself. */
   readonly node: number;
-  /** Where it can be reached itself: URL of its HTTP door. */
+  /** HTTP API URL of the joining node. */
   readonly address: string;
 }
 
-/** `waiting`: the other belongs to no cluster either. It names itself, so that nobody can pass one node's answer off as another's. */
+/**
+ * Response to an auto-join request. `waiting` means that the responder has no cluster either. It includes the
+ * responder's address, so that it cannot be replayed as another node's response.
+ */
 export type Answer =
   | { readonly is: 'waiting'; readonly address: string }
   | { readonly is: 'member'; readonly clusterId: string; readonly pin: string; readonly expiresMs: number };
 
-/** The invitation for whoever asked with this nonce. Both sides derive it, so a question that is heard twice makes one. */
+/**
+ * Derives the invitation for a nonce. Both sides compute the same value, so a repeated request creates only one
+ * invitation.
+ */
 export function invitationOf(keys: GatheringKeys, nonce: string): { readonly id: string; readonly secret: Secret } {
   const derived = (use: string): Buffer => createHmac('sha256', keys.invitations).update(`${use} ${nonce}`).digest();
   return { id: derived('id').toString('hex').slice(0, 16), secret: new Secret(derived('secret')) };
@@ -52,7 +58,7 @@ export function sealQuestion(keys: GatheringKeys, question: Question, random: (s
   return seal(keys, { place: 'question', content: { ...question }, random });
 }
 
-/** Refuses with `denied` what was not sealed by the same secret. */
+/** Decrypts an auto-join request. Throws `denied` if it was not encrypted with the shared secret. */
 export function openQuestion(keys: GatheringKeys, letter: string): Question {
   const { nonce, node, address } = open(keys, 'question', letter) ?? {};
   const isWhole =
@@ -72,7 +78,7 @@ export function sealAnswer(
   return seal(keys, { place: `answer ${of.nonce}`, content: { ...of.answer }, random: of.random });
 }
 
-/** Undefined where it was sealed by another secret, or answers another question. */
+/** Decrypts an auto-join response. Returns undefined if the secret or the request nonce does not match. */
 export function openAnswer(keys: GatheringKeys, nonce: string, letter: string): Answer | undefined {
   const { is, address, clusterId, pin, expiresMs } = open(keys, `answer ${nonce}`, letter) ?? {};
   if (is === 'waiting' && typeof address === 'string') return { is, address };

@@ -100,7 +100,7 @@ async function deliver(round: Round, before: Progress): Promise<Progress> {
   return progress;
 }
 
-/** `progress` is the position just before the event. */
+/** Posts one event and returns the updated progress. `progress` is the position just before the event. */
 async function attempt(round: Round, event: ToldEvent, progress: Progress): Promise<Progress> {
   const { host, webhook, signal } = round;
   const error = await postEvent(webhook, event, { clusterId: host.clusterId, nowMs: round.nowMs(), signal });

@@ -6,7 +6,10 @@ import type { Webhook } from '../../../apply/webhooks/facts.generated.ts';
 import { responseBytesMax } from './limits.ts';
 import type { ToldEvent } from '../../../request/subscription.ts';
 
-/** One attempt, signed as Standard Webhooks specifies. Returns why it failed, or undefined for a 2xx response. */
+/**
+ * Posts an event once, signed as Standard Webhooks specifies. Returns the failure reason, or undefined for a 2xx
+ * response.
+ */
 export async function postEvent(
   webhook: Webhook,
   event: ToldEvent,

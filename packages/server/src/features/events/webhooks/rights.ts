@@ -4,7 +4,10 @@ import { grantsOf } from '../../../request/gate.ts';
 import type { Host } from '../../../request/host.ts';
 import type { Webhook } from '../../../apply/webhooks/facts.generated.ts';
 
-/** The current ACL of the client that wrote the webhook. Undefined if that client could not open the same subscription now. */
+/**
+ * Returns the current ACL of the client that wrote the webhook, or undefined if it no longer allows the equivalent
+ * subscription.
+ */
 export function webhookAcl(host: Host, webhook: Webhook): Acl | undefined {
   const acl = ownerAcl(host, webhook);
   const given = { parameters: webhook.pathPrefix === '' ? {} : { path: webhook.pathPrefix }, wrapSeconds: undefined };

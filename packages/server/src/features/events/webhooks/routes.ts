@@ -10,7 +10,7 @@ import { webhookSpec } from '../../../apply/webhooks/engine.ts';
 
 const route = routesOf<WebhookFact>();
 
-/** `sys/events/webhooks`. */
+/** Creates the routes under `sys/events/webhooks`. */
 export function webhookRoutes(host: Host): Engine {
   return defineEngine<WebhookFact>({ ...webhookSpec, routes: routes(host) });
 }

@@ -14,7 +14,8 @@ export class WebhookSender {
   constructor(parts: Omit<DeliveryParts, 'signal'>, onFault: (error: unknown) => void) {
     this.#parts = { ...parts, signal: this.#closing.signal };
     this.#onFault = (error) => {
-      // No quorum, sealed, or changed meanwhile: the next round starts from the recorded position.
+      // Expected errors (no quorum, sealed, concurrent change) are ignored: the next round starts from the recorded
+      // position.
       if (!(error instanceof LockstepError)) onFault(error);
     };
     this.#timer = setInterval(() => this.#check(), checkEveryMs);

@@ -29,7 +29,7 @@ export const webhookFields: FieldsOf<Values> = {
   secret: textField({ description: 'The signing key: whsec_ and 24 to 64 bytes in base64. Never returned' }),
   event_types: textField({ description: 'The event types to send; * matches any text', max: typesLengthMax }),
   path: textField({ description: 'Send only events at or below this path', max: pathLengthMax }),
-  ca_cert: textField({ description: "PEM: authorities to trust instead of the system's", max: limits.caLengthMax }),
+  ca_cert: textField({ description: 'PEM CA certificates to trust instead of the system\'s', max: limits.caLengthMax }),
   timeout: durationField({ description: 'How long one attempt may take' }),
   max_attempts: integerField({ description: 'Attempts before an event is dropped', min: 1, max: limits.attemptsMax }),
 };
@@ -49,7 +49,8 @@ export function writeWebhook(host: Host, call: Call, values: Values): Decision<W
   requireFactVersion(call, 3, 'a webhook');
   const { state, caller } = call;
   assert(caller !== undefined, 'a route that needs sudo has a caller');
-  // Its entity is in the old Vault, so the webhook would not be subject to its templated deny rules.
+  // Such a token's entity is in the Vault being migrated from, so its templated deny rules would not apply to the
+  // webhook.
   if (caller.tokenId.startsWith(oldTokenPrefix))
     throw new LockstepError('invalid-input', "a token of the old Vault can't write a webhook: log in to this cluster");
   const { name } = values;
@@ -57,7 +58,8 @@ export function writeWebhook(host: Host, call: Call, values: Values): Decision<W
   const before = readWebhook(state, name);
   if (before === undefined && readNames(state).length >= limits.webhooksMax)
     throw new LockstepError('failed-precondition', `a cluster may have at most ${limits.webhooksMax} webhooks`);
-  // Every write replaces the rights. Otherwise a client could point a more privileged webhook at its own receiver.
+  // Every write replaces the webhook's policies. Otherwise a client could point a more privileged webhook at its own
+  // receiver.
   const webhook = { name, ...settingsOf(values, before), policies: caller.policies, entityId: caller.entityId };
   if (webhookAcl(host, webhook) === undefined)
     throw new LockstepError('denied', 'permission denied', {

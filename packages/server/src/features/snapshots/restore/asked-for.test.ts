@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { askedFor, fileName, receiptName } from './restores.ts';
 
-test('files and receipts are asked for by names that no other snapshot has', () => {
+test('restore file and receipt names do not collide with Raft snapshot ids', () => {
   const id = 'ef'.repeat(32);
   expect(askedFor(fileName(id))).toEqual({ kind: 'file', id });
   expect(askedFor(receiptName(id))).toEqual({ kind: 'receipt', id });

@@ -1,29 +1,29 @@
 const KiB = 1024;
 const MiB = 1024 * KiB;
 
-/** A file on its way in, from an operator or a peer: far above any state that one node should hold. */
+/** Maximum size of a snapshot file received from an operator or a peer. Far above any practical state size. */
 export const savedBytesMax: number = 1024 * 1024 * MiB;
 
-/** Free bytes that no restore touches: a node whose disk is full stops. */
+/** Disk space that a restore must leave free, because a full disk stops the node. */
 export const restoreReserveBytes: number = 256 * MiB;
 
-/** A file is held three times while it is put in place: sealed, opened, and as a database. */
+/** Number of copies of a snapshot on disk during a restore: encrypted, decrypted, and as a database. */
 export const restoreCopies = 3;
 
-/** How often the free space is looked at while a file comes in. */
+/** Bytes received between checks of the free disk space. */
 export const spaceCheckBytes: number = 64 * MiB;
 
-/** A quorum that holds the file: a gigabyte over a slow line takes minutes. */
+/** Timeout for replicating a restore file to a quorum. A gigabyte takes minutes over a slow link. */
 export const spreadDeadlineMs: number = 20 * 60_000;
 
-/** A node that was asked to hold the file and broke off is asked again after this. */
+/** Delay before retrying a peer that failed to confirm that it stored a restore file. */
 export const receiptRetryMs = 1_000;
 
-/** The state is replaced: checking, copying and syncing some gigabytes. */
+/** Timeout for replacing the state, which verifies, copies and syncs several gigabytes. */
 export const replaceDeadlineMs: number = 20 * 60_000;
 
-/** How long a node keeps a file that it was asked to hold: until the restore is in place, or will never be. */
+/** Time for which a node retains a restore file: until the restore has either completed or timed out. */
 export const promiseMs: number = spreadDeadlineMs + replaceDeadlineMs;
 
-/** The wait before a restore that could not be put in place is tried again: nobody has the file just now, or the disk refused. */
+/** Delay before retrying a restore after a disk error or when no peer has the file. */
 export const restoreRetryMs = 1_000;

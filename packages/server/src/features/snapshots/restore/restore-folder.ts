@@ -7,12 +7,13 @@ import type { SavedSnapshot } from '@lockstep/contract/log.generated';
 import { syncPath } from '@lockstep/storage/state-directory';
 import { restoreReserveBytes, savedBytesMax, spaceCheckBytes } from './limits.ts';
 
-//   <id>.saved        whole and checked: its hash is its id
-//   <id>.part         on its way in from another node
-//   <id>.opened       the snapshot in it, as the state's database takes it
-//   uploading         on its way in from an operator
+// Files in the restore directory:
+// - `<id>.saved`: a complete, verified file, whose id is its hash.
+// - `<id>.part`: a partial download from a peer.
+// - `<id>.opened`: the decrypted snapshot, in the state database's format.
+// - `uploading`: a partial upload from an operator.
 
-/** The saved snapshots that a node holds to restore its state from, or so that others can. Works while sealed. */
+/** Stores snapshot files for restores on this node and for download by peers. Works while the node is sealed. */
 export class RestoreFolder {
   readonly #path: string;
   readonly #freeBytes: (directory: string) => Promise<number>;
@@ -22,7 +23,11 @@ export class RestoreFolder {
     this.#freeBytes = freeBytes;
   }
 
-  /** `freeBytes`: what this process may still write in a directory. */
+  /**
+   * Opens or creates the directory.
+   *
+   * @param freeBytes - Returns the bytes available to this process in a directory.
+   */
   static async open(path: string, freeBytes: (directory: string) => Promise<number>): Promise<RestoreFolder> {
     await mkdir(path, { recursive: true, mode: 0o700 });
     return new RestoreFolder(path, freeBytes);
@@ -41,9 +46,11 @@ export class RestoreFolder {
   }
 
   /**
-   * Takes an operator's file as it comes, and checks all that can be checked without a key. `admit` sees its head first, and throws
-   * to refuse the rest. Refuses with `invalid-input` what is no whole file, `too-large`, and `disk-full` before the disk is. Then
-   * nothing of it stays.
+   * Stores an uploaded file and runs all checks that need no key. Deletes the partial file on failure.
+   *
+   * @param validateHeader - Called with the file's header. Throws to reject the upload early.
+   * @throws {LockstepError} `invalid-input` if the file is malformed, `too-large`, or `disk-full` if free space runs
+   * low.
    */
   async write(
     data: AsyncIterable<Uint8Array>,
@@ -91,7 +98,7 @@ export class RestoreFolder {
     }
   }
 
-  /** Refuses with `disk-full` where so many bytes more would leave too little. */
+  /** Throws `disk-full` if writing `bytes` more would leave less than the reserve. */
   async requireSpace(bytes: number): Promise<void> {
     const free = await this.#freeBytes(this.#path);
     if (free < bytes + restoreReserveBytes)
@@ -105,13 +112,13 @@ export class RestoreFolder {
     return sizeOf(this.#file(id, 'part')) ?? 0;
   }
 
-  /** Appends what another node gave. Refuses with `invalid-input` bytes that don't follow, and as `write` does. */
+  /** Appends a chunk from a peer. Throws `invalid-input` for an unexpected offset, `too-large` or `disk-full`. */
   async receive(at: { readonly id: string; readonly offset: number; readonly data: Uint8Array }): Promise<void> {
     const { id, offset, data } = at;
     if (offset !== this.receivedBytes(id))
       throw new LockstepError(
         'invalid-input',
-        `bytes from ${offset} on do not follow the ${this.receivedBytes(id)} received`,
+        `chunk offset ${offset} does not match the ${this.receivedBytes(id)} bytes received`,
       );
     if (offset + data.length > savedBytesMax)
       throw new LockstepError('too-large', `the file has more than ${savedBytesMax} bytes`);
@@ -124,7 +131,9 @@ export class RestoreFolder {
     }
   }
 
-  /** All bytes were received: true once the file was checked and is durable, false where it was damaged, and is gone. */
+  /**
+   * Finishes a download. Returns true once the file is verified and durable. Deletes a corrupt file and returns false.
+   */
   async complete(id: string): Promise<boolean> {
     const part = this.#file(id, 'part');
     if ((await this.#idOf(part)) !== id) {
@@ -137,7 +146,7 @@ export class RestoreFolder {
     return true;
   }
 
-  /** Bytes of a file that is here; undefined when it isn't, or ends before `offset`. */
+  /** Reads a range of a stored file. Returns undefined if the file is missing or ends before `offset`. */
   async read(at: {
     readonly id: string;
     readonly offset: number;
@@ -163,7 +172,7 @@ export class RestoreFolder {
     await rm(this.openedPath(id), { force: true });
   }
 
-  /** Removes everything but these. What is being uploaded stays. */
+  /** Deletes all files except those with the given ids and any upload in progress. */
   async keepOnly(ids: ReadonlySet<string>): Promise<void> {
     for (const name of await readdir(this.#path)) {
       const id = /^([0-9a-f]{64})\./.exec(name)?.[1];
@@ -185,7 +194,7 @@ export class RestoreFolder {
 
   #file(id: string, kind: 'saved' | 'part' | 'opened'): string {
     if (!/^[0-9a-f]{64}$/.test(id))
-      throw new LockstepError('invalid-input', 'the id of a saved snapshot is a hash in hexadecimal');
+      throw new LockstepError('invalid-input', 'the id of a saved snapshot must be a hexadecimal SHA-256 hash');
     return join(this.#path, `${id}.${kind}`);
   }
 }

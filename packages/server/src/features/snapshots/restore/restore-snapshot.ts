@@ -32,31 +32,37 @@ export interface RestorerParts {
   readonly restores: Restores;
   readonly pull: PullSnapshot;
   readonly setTimer: (ms: number, run: () => void) => () => void;
-  /** Where a leader takes requests; undefined while there is none. */
+  /** Returns the leader's API address, or undefined if there is no leader. */
   readonly leaderAddress: () => string | undefined;
-  /** The leader's log time, confirmed by a quorum. */
+  /** Returns the leader's log time, confirmed by a quorum. */
   readonly logTimeMs: () => Promise<number>;
 }
 
 export interface RestoreAsked {
   readonly data: AsyncIterable<Uint8Array>;
-  /** Take a file that this cluster's keys don't open: another cluster's, or one of before such a restore. */
+  /**
+   * Accepts a file that this cluster's keys cannot decrypt, such as one from another cluster or from before a forced
+   * restore.
+   */
   readonly force: boolean;
   /** SHA-256 of a snapshot that the caller has authenticated with its key shares, in hexadecimal. */
   readonly verifiedId?: string | undefined;
-  /** The caller went away. Until the restore is ordered, nothing happens then. */
+  /** Aborted when the client disconnects. Cancels the restore if it has not been proposed yet. */
   readonly signal: AbortSignal;
 }
 
 export interface RestoreDone {
-  /** Where in the log the state was replaced. */
+  /** Log index at which the state was replaced. */
   readonly index: LogIndex;
   readonly saved: SavedSnapshot;
-  /** The nodes have to be unsealed with the file's keys. */
+  /** True if the nodes must be unsealed with the snapshot's keys. */
   readonly isSealed: boolean;
 }
 
-/** The leader's side of a restore: checks the file, brings it to a quorum, orders it, and waits until it is in place here. */
+/**
+ * Runs a restore on the leader: verifies the file, replicates it to a quorum, commits the restore entry and waits for
+ * local installation.
+ */
 export class Restorer {
   readonly #parts: RestorerParts;
   #isUnderWay = false;
@@ -65,10 +71,13 @@ export class Restorer {
     this.#parts = parts;
   }
 
-  /** Refuses what can't be restored, and then nothing is changed anywhere; throws `outcome-unknown` where it may or may not happen. */
+  /**
+   * Restores a snapshot. Throws `outcome-unknown` if the restore may still take effect. Any other rejection leaves the
+   * cluster unchanged.
+   */
   async restore(asked: RestoreAsked): Promise<RestoreDone> {
     this.#requireReady();
-    if (this.#isUnderWay) throw new LockstepError('failed-precondition', 'another restore is under way on this node');
+    if (this.#isUnderWay) throw new LockstepError('failed-precondition', 'another restore is in progress on this node');
     this.#isUnderWay = true;
     try {
       return await this.#restore(asked);
@@ -88,7 +97,10 @@ export class Restorer {
     return { index, saved, isSealed: seal !== undefined };
   }
 
-  /** All that can go wrong before it is ordered. Answers the seal that comes into force with it, if another does. */
+  /**
+   * Verifies and replicates the file before the restore is proposed. Returns the new seal configuration for a forced
+   * restore.
+   */
   async #prepare(
     saved: SavedSnapshot,
     of: { readonly id: string } & Pick<RestoreAsked, 'force' | 'verifiedId' | 'signal'>,
@@ -103,12 +115,12 @@ export class Restorer {
     return seal;
   }
 
-  /** Where another node takes restores, while that one leads. */
+  /** Returns the leader's address, or undefined if this node is the leader or none is known. */
   leaderElsewhere(): string | undefined {
     return this.#parts.consensus.status().raft.role === 'leader' ? undefined : this.#parts.leaderAddress();
   }
 
-  /** Only the leader orders, and only while nothing else is being replaced. */
+  /** Throws unless this node is the unsealed leader and no restore or membership change is pending. */
   #requireReady(): void {
     const { consensus, keeper, restores, leaderAddress } = this.#parts;
     const { raft, membership } = consensus.status();
@@ -123,7 +135,7 @@ export class Restorer {
     }
     if (keeper.isSealed) throw new LockstepError('sealed', 'Vault is sealed');
     if (restores.pending !== undefined)
-      throw new LockstepError('failed-precondition', 'a restore is being put in place; wait for it');
+      throw new LockstepError('failed-precondition', 'a restore is being installed; wait for it to finish');
     if (membership.votersOutgoing.length > 0 || raft.isMembershipPending)
       throw new LockstepError(
         'failed-precondition',
@@ -131,12 +143,12 @@ export class Restorer {
       );
   }
 
-  /** The seal that comes into force with a file that this cluster's keys needn't open. */
+  /** Builds the seal configuration that a forced restore adopts from the file. */
   #foreignSeal(saved: SavedSnapshot): SealConfiguration {
     const { clusterId, keeper, consensus } = this.#parts;
     const found = decodeSealConfiguration(saved.seal);
     const version = Math.max(found.version, keeper.configuration?.version ?? 0) + 1;
-    // Its newest key version seals from here on, in this cluster's log.
+    // The file's newest key version encrypts this cluster's log from this index on.
     const keyFromIndex = consensus.status().raft.lastIndex;
     return { ...found, version, restoredInto: clusterId, keyFromIndex };
   }
@@ -152,7 +164,7 @@ export class Restorer {
       if (sharesOf(seal) !== undefined) return undefined;
       throw new LockstepError(
         'failed-precondition',
-        `the file's keys are guarded by seals that this node can't open (${seal.seals.map(({ name }) => name).join(', ')}); give the nodes one of them first`,
+        `the file's keys are protected by seals that this node can't open (${seal.seals.map(({ name }) => name).join(', ')}); configure one of them on the nodes first`,
         { cause },
       );
     });
@@ -191,7 +203,7 @@ export class Restorer {
     }
   }
 
-  /** Opens the whole file once, so that what is ordered can be put in place by every node that has the keys. */
+  /** Decrypts the whole file once, to ensure that every node with the keys can install it. */
   async #requireOpens(id: string, barrier: Barrier): Promise<void> {
     const { folder } = this.#parts;
     const sealer = barrier.snapshots();
@@ -230,7 +242,7 @@ export class Restorer {
     const data = encodeControlEntry({ seal, bootstrap: new Uint8Array(0), restore });
     const unknown = new LockstepError(
       'outcome-unknown',
-      'the restore was ordered and not confirmed: it may or may not happen; look at the cluster before trying again',
+      'the restore was proposed but not confirmed, and may still take effect: check the cluster before trying again',
     );
     return await pendingWrites.waits.until<LogIndex>(
       performance.now() + replaceDeadlineMs,
@@ -240,7 +252,7 @@ export class Restorer {
             reject(
               new LockstepError(
                 'no-leader',
-                `the restore was not ordered (${outcome.reason}); nothing was changed, try again`,
+                `the restore proposal was rejected (${outcome.reason}); nothing was changed, try again`,
               ),
             );
           else if (outcome.kind === 'unknown') reject(unknown);
@@ -250,10 +262,10 @@ export class Restorer {
                 reject(
                   new LockstepError(
                     'no-leader',
-                    'another entry took the place of the restore; nothing was changed, try again',
+                    'another log entry replaced the restore; nothing was changed, try again',
                   ),
                 );
-              // With other keys it is in place once somebody unseals.
+              // A forced restore is installed only after unsealing, so do not wait for it.
               else if (seal !== undefined) resolve(outcome.index);
               else pendingWrites.whenApplied(outcome.index, () => resolve(outcome.index));
             });
@@ -262,7 +274,7 @@ export class Restorer {
     );
   }
 
-  /** So much that no value written later has the version of one in the snapshot. */
+  /** Returns an offset that keeps the versions of later writes above all versions in the snapshot. */
   #versionOffset(saved: SavedSnapshot): number {
     const { state, consensus } = this.#parts;
     const own = state.restored?.versionOffset ?? 0;
@@ -271,7 +283,7 @@ export class Restorer {
   }
 }
 
-/** What a file's head tells is enough to refuse it. */
+/** Rejects a file whose header has an unsupported fact version or, unless forced, another cluster's id. */
 function admit(saved: SavedSnapshot, to: { readonly clusterId: string; readonly force: boolean }): void {
   if (saved.factVersion > newestFactVersion)
     throw new LockstepError(
@@ -281,6 +293,6 @@ function admit(saved: SavedSnapshot, to: { readonly clusterId: string; readonly 
   if (!to.force && saved.clusterId !== to.clusterId)
     throw new LockstepError(
       'failed-precondition',
-      `the file is of cluster ${saved.clusterId}, not ${to.clusterId}: restore it by force, if its unseal keys are at hand`,
+      `the file belongs to cluster ${saved.clusterId}, not ${to.clusterId}: restore it by force if you have its unseal keys`,
     );
 }

@@ -12,29 +12,33 @@ import type { RestoreFolder } from './restore-folder.ts';
 export interface RestoresOptions {
   readonly folder: RestoreFolder;
   readonly state: StateDb;
-  /** What opens saved snapshots; undefined while sealed. */
+  /** Returns the sealer that decrypts saved snapshots, or undefined while the node is sealed. */
   readonly sealer: () => RecordSealer | undefined;
-  /** The state is the snapshot's now. */
+  /** Called after the snapshot has replaced the state. */
   readonly onRestored: (restored: PendingRestore) => void;
-  /** Why it is not in place yet; it is tried again. */
+  /** Called when an attempt to download or install the snapshot fails. The attempt is retried. */
   readonly onFailure: (error: unknown) => void;
   readonly setTimer: (ms: number, run: () => void) => () => void;
-  /** Monotonic milliseconds. */
+  /** Returns monotonic time in milliseconds. */
   readonly nowMs: () => number;
 }
 
-/** How to reach the other nodes. */
+/** Access to the peers from which restore files are downloaded. */
 export interface RestorePeers {
   readonly pull: PullSnapshot;
-  /** The other members, those first that are likeliest to hold a file: the leader. */
+  /** Lists the other members, leader first, because it is the most likely to have the file. */
   readonly others: () => readonly NodeId[];
 }
 
 /**
- * A node's part in restores. A control entry names a saved snapshot by its hash; where it is committed, every node holds that file,
- * or gets it from one that does, before its state goes on. The leader orders it only when a quorum holds the file, so that whichever
- * quorum survives has it. The state is then built aside and switched to at the entry's index, durably and at once: a crash at any
- * step leaves the state of before, and the log says again what is to be done.
+ * Installs committed restores on this node.
+ *
+ * A control entry identifies a saved snapshot by its hash. Each node must have or download that file before it applies
+ * later entries. The leader proposes the entry only after a quorum has stored the file, so any surviving quorum has a
+ * copy.
+ *
+ * The new state is built separately and swapped in atomically and durably at the entry's index. A crash before the swap
+ * leaves the old state, and replaying the log repeats the restore.
  */
 export class Restores {
   readonly #options: RestoresOptions;
@@ -44,7 +48,7 @@ export class Restores {
   #isClosed = false;
   #stopPause: () => void = () => undefined;
   readonly #holding = new Map<string, Promise<boolean>>();
-  /** Until when files are kept because somebody counts on them. */
+  /** Retention deadline of each file that a restore may need, by id, in monotonic milliseconds. */
   readonly #promised = new Map<string, number>();
 
   constructor(options: RestoresOptions) {
@@ -55,38 +59,43 @@ export class Restores {
     return this.#pending;
   }
 
-  /** Once there are other nodes to be asked. */
+  /** Attaches the peers once they are available, and resumes any pending restore. */
   connect(peers: RestorePeers): void {
     this.#peers = peers;
     this.wake();
   }
 
-  /** A restore was committed: nothing that follows it may be applied before it is in place. A later one takes an earlier one's place. */
+  /**
+   * Starts installing a committed restore, superseding any pending one. Later entries must not be applied until it is
+   * installed.
+   */
   begin(pending: PendingRestore): void {
     this.#pending = pending;
     this.wake();
   }
 
-  /** Another node's snapshot brought the state to `index`. */
+  /** Drops the pending restore if a Raft snapshot at `index` already covers it. */
   overtaken(index: LogIndex): void {
     if (this.#pending !== undefined && this.#pending.index <= index) this.#pending = undefined;
   }
 
-  /** What it waited for may be there: the node was unsealed. */
+  /** Resumes a pending restore, for example after the node is unsealed. */
   wake(): void {
     if (this.#isRunning || this.#isClosed) return;
     this.#isRunning = true;
     void this.#run();
   }
 
-  /** What another node asks this one for, by the names below; undefined where it can't be given. */
+  /** Serves a peer's request for a file chunk or a receipt. Returns undefined if the file is unavailable. */
   async read(asked: AskedFor, at: { readonly offset: number; readonly bytesMax: number }): Promise<Chunk | undefined> {
     if (asked.kind === 'file') return await this.#options.folder.read({ id: asked.id, ...at });
     if (at.offset >= receipt.length) return { data: receipt.subarray(receipt.length), total: receipt.length };
     return (await this.hold(asked.id)) ? { data: receipt, total: receipt.length } : undefined;
   }
 
-  /** Holds the file, for as long as a restore may take. False where it isn't here and no other node gives it. */
+  /**
+   * Downloads the file if needed and retains it for the duration of a restore. Returns false if no node can supply it.
+   */
   hold(id: string): Promise<boolean> {
     this.#promised.set(id, this.#options.nowMs() + promiseMs);
     const underWay = this.#holding.get(id);
@@ -104,14 +113,16 @@ export class Restores {
   async #run(): Promise<void> {
     try {
       for (let pending = this.#pending; pending !== undefined && !this.#isClosed; pending = this.#pending)
-        // Asked again in the step that it ends in, so that no `wake` comes in between and is lost.
+        // Recheck the sealer synchronously before exiting, so that a concurrent `wake` is not lost.
         if (!(await this.#goOn(pending)) && this.#options.sealer() === undefined) return;
     } finally {
       this.#isRunning = false;
     }
   }
 
-  /** False where the keys are missing, which come with an operator: `wake` goes on then. */
+  /**
+   * Makes one installation attempt. Returns false if the node is sealed, in which case `wake` resumes after unsealing.
+   */
   async #goOn(pending: PendingRestore): Promise<boolean> {
     try {
       if (await this.hold(pending.restore.savedId)) {
@@ -121,7 +132,7 @@ export class Restores {
       } else await this.#pause();
     } catch (error) {
       this.#options.onFailure(error);
-      // A file that is damaged here may be whole elsewhere.
+      // Delete a corrupt local copy, so that the retry downloads the file from a peer.
       if (error instanceof LockstepError && error.code === 'invalid-input')
         await this.#options.folder.remove(pending.restore.savedId);
       await this.#pause();
@@ -144,12 +155,12 @@ export class Restores {
     });
     if (this.#pending === pending) this.#pending = undefined;
     onRestored(pending);
-    // The file itself stays: a node that comes later may need it from here.
+    // Keep the encrypted file, because a lagging peer may still need it.
     await folder.removeOpened(savedId);
     await this.#makeRoom();
   }
 
-  /** The control record that a state has from the restore on always names a seal. */
+  /** Builds the control record of the restored state, which must include a seal configuration. */
   #controlRecord({ seal }: PendingRestore): Uint8Array {
     const before = this.#options.state.controlRecord;
     const inForce = seal ?? (before === undefined ? undefined : sealInForce(before));
@@ -169,7 +180,7 @@ export class Restores {
     return false;
   }
 
-  /** Only what may still be needed stays. */
+  /** Deletes restore files that are no longer needed. */
   async #makeRoom(): Promise<void> {
     const { folder, state, nowMs } = this.#options;
     for (const [id, untilMs] of this.#promised) if (untilMs <= nowMs()) this.#promised.delete(id);
@@ -212,12 +223,15 @@ export class Restores {
 const filePrefix = 'saved/';
 const receiptPrefix = 'held/';
 
-/** What another node is asked for to get the file. */
+/** Returns the resource name for downloading a restore file from a peer. */
 export function fileName(id: string): string {
   return `${filePrefix}${id}`;
 }
 
-/** What another node is asked for to make it hold the file: one byte, which comes once it does. */
+/**
+ * Returns the resource name that makes a peer store a restore file. The peer responds with a one-byte receipt once it
+ * has the file.
+ */
 export function receiptName(id: string): string {
   return `${receiptPrefix}${id}`;
 }
@@ -234,7 +248,7 @@ interface Chunk {
 
 const receipt: Uint8Array = Uint8Array.of(1);
 
-/** What such a name asks for; undefined for other snapshots. */
+/** Parses a restore resource name. Returns undefined for other names, such as Raft snapshot ids. */
 export function askedFor(name: string): AskedFor | undefined {
   const found = /^(saved|held)\/([0-9a-f]{64})$/.exec(name);
   return found === null ? undefined : { kind: found[1] === 'saved' ? 'file' : 'receipt', id: found[2] ?? '' };

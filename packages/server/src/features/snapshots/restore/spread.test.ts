@@ -15,7 +15,7 @@ const voters = (...nodes: number[]): Membership => ({
   autoLeave: false,
 });
 
-/** A network in which a test answers for the others. Node 1 is the leader. */
+/** Starts replication from node 1 over a fake network in which the test controls the peers' responses. */
 function spread(membership: Membership) {
   const asked = new Map<number, PullHandlers>();
   const names: string[] = [];
@@ -57,7 +57,7 @@ function spread(membership: Membership) {
   };
 }
 
-test('no quorum, no order: it ends when the caller goes away, and asks nobody any more', async () => {
+test('waits without a quorum, and cancels its requests when aborted', async () => {
   const { holds, result, gone, done, cancelled } = spread(voters(1, 2, 3, 4, 5));
   holds(2);
   expect(await result()).toBeUndefined();
@@ -66,7 +66,7 @@ test('no quorum, no order: it ends when the caller goes away, and asks nobody an
   expect(cancelled.length).toBeGreaterThan(0);
 });
 
-test('a caller that is gone already asks nobody', async () => {
+test('sends no requests if already aborted', async () => {
   const gone = new AbortController();
   gone.abort();
   const pull = (): never => expect.unreachable();
@@ -74,18 +74,18 @@ test('a caller that is gone already asks nobody', async () => {
   expect(await spreadToQuorum(options)).toBe(false);
 });
 
-test('a majority of the voters is a quorum, the leader among them; each is asked for a receipt', async () => {
+test('requests a receipt from each voter and succeeds with a majority, counting the leader', async () => {
   const { holds, done, names, asked } = spread(voters(1, 2, 3));
   expect([[...asked.keys()], new Set(names)]).toEqual([[2, 3], new Set([receiptName(id)])]);
   holds(3);
   expect(await done).toBe(true);
 });
 
-test('a cluster of one has its quorum', async () => {
+test('succeeds immediately in a single-node cluster', async () => {
   expect(await spread(voters(1)).done).toBe(true);
 });
 
-test('who broke off is asked again', async () => {
+test('retries a peer whose stream failed', async () => {
   const { fails, holds, timers, result, done, names } = spread(voters(1, 2, 3));
   fails(2);
   fails(3);
@@ -96,7 +96,7 @@ test('who broke off is asked again', async () => {
   expect(await done).toBe(true);
 });
 
-test('a joint membership needs a majority of both its sets', async () => {
+test('requires a majority of both halves of a joint configuration', async () => {
   const joint = { ...voters(1, 2, 3), votersOutgoing: [1, 4, 5].map(NodeId) };
   const { holds, asked, result, done, gone } = spread(joint);
   expect([...asked.keys()]).toEqual([2, 3, 4, 5]);

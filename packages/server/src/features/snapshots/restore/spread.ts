@@ -6,18 +6,18 @@ import { receiptName } from './restores.ts';
 
 export interface SpreadOptions {
   readonly id: string;
-  /** Holds it already. */
+  /** Id of the local node, which already has the file. */
   readonly self: NodeId;
   readonly membership: () => Membership;
   readonly pull: PullSnapshot;
   readonly setTimer: (ms: number, run: () => void) => () => void;
-  /** Ends the wait. */
+  /** Cancels the replication. */
   readonly signal: AbortSignal;
 }
 
 /**
- * Asks every voter to hold a file, again and again, until a quorum has answered that it does. Resolves with false when the signal
- * comes first. Whoever answered holds the file through a restart.
+ * Requests that every voter store a restore file durably, and retries until a quorum confirms. Resolves with false if
+ * aborted first.
  */
 export function spreadToQuorum(options: SpreadOptions): Promise<boolean> {
   const { id, self, membership, pull, setTimer, signal } = options;
@@ -49,7 +49,7 @@ export function spreadToQuorum(options: SpreadOptions): Promise<boolean> {
   });
 }
 
-/** A majority of the voters, in a joint membership of both sets. */
+/** Returns true if the holders are a majority of the voters, and of both halves in a joint configuration. */
 function hasQuorum({ voters, votersOutgoing }: Membership, holders: ReadonlySet<NodeId>): boolean {
   const isMajority = (nodes: readonly NodeId[]): boolean =>
     nodes.filter((node) => holders.has(node)).length > nodes.length / 2;

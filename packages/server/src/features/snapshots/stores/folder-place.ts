@@ -35,11 +35,14 @@ export function folderPlace(folder: string): Place {
   };
 }
 
-/** Fills a new file under another name, makes it durable, and only then gives it its own. */
+/**
+ * Creates a file by writing a temporary file, syncing it and renaming it. Throws `failed-precondition` if the file
+ * exists.
+ */
 export async function writeWhole(file: string, fill: (take: Take) => Promise<void>): Promise<void> {
   if (await isThere(file))
-    throw new LockstepError('failed-precondition', `${file} is there already`, {
-      hint: 'A backup is not overwritten: name another.',
+    throw new LockstepError('failed-precondition', `${file} already exists`, {
+      hint: 'Backups are never overwritten. Choose another name.',
     });
   const part = `${file}${partial}`;
   const target = await openNew(part);
@@ -60,7 +63,7 @@ async function isThere(file: string): Promise<boolean> {
   );
 }
 
-/** Makes what is written durable, and closes the file. */
+/** Writes the content, then syncs and closes the file. */
 async function writeSynced(target: FileHandle, fill: (take: Take) => Promise<void>): Promise<void> {
   try {
     await fill(async (data) => {
@@ -72,7 +75,7 @@ async function writeSynced(target: FileHandle, fill: (take: Take) => Promise<voi
   }
 }
 
-/** A file that is not there yet, readable by its owner alone. */
+/** Creates a file that only its owner can read. Fails if the file exists. */
 async function openNew(file: string): Promise<FileHandle> {
   try {
     return await open(file, 'wx', 0o600);

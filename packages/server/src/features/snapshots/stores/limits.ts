@@ -1,16 +1,19 @@
 const MiB = 1024 * 1024;
 
-/** One part of an upload, which is held in memory: S3 takes 10,000 of them, and none but the last below 5 MiB. */
+/**
+ * Size of one multipart upload part, which is buffered in memory. S3 allows 10,000 parts, each at least 5 MiB except
+ * the last.
+ */
 export const uploadPartBytes: number = 16 * MiB;
 export const uploadPartsMax = 10_000;
 
-/** Names that are read of one place. Each snapshot has two at most. */
+/** Maximum number of files listed from a backup store. Each snapshot has at most two. */
 export const keptNamesMax = 20_000;
 
-/** What was begun and not ended for so long is nobody's any more: a save ends in hours. */
+/** Age at which an incomplete upload is considered abandoned. A save takes hours at most. */
 export const abandonedMs: number = 24 * 60 * 60_000;
 
-/** An S3 server that doesn't answer. */
+/** Timeout for connecting to an S3 server. */
 export const s3ConnectMs = 10_000;
-/** A connection to it on which nothing moves. */
+/** Timeout for an idle S3 connection. */
 export const s3IdleMs = 120_000;

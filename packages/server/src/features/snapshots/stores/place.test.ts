@@ -17,16 +17,16 @@ async function content(place: Place, name: string): Promise<Buffer> {
   return Buffer.concat(pieces);
 }
 
-/** What every place does alike. */
+/** Checks the behavior that every backup store must provide. */
 async function keepsWhole(place: Place): Promise<void> {
   expect(await place.list()).toEqual([]);
   const large = randomBytes(2 * uploadPartBytes + 1);
   const breaksOff = place.add('lockstep-half', async (take) => {
     await take(large);
     expect(await place.list()).toEqual([]);
-    throw new Error('it broke off');
+    throw new Error('write interrupted');
   });
-  await expect(breaksOff).rejects.toThrow('it broke off');
+  await expect(breaksOff).rejects.toThrow('write interrupted');
   expect(await place.list()).toEqual([]);
   for (const [name, data] of [
     ['empty', Buffer.alloc(0)],
@@ -69,7 +69,7 @@ async function retains(place: Place): Promise<void> {
   ]);
 }
 
-test('a folder shows what is whole, and what is too old goes', async () => {
+test('a directory store lists only complete files and prunes old snapshots', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'lockstep-kept-'));
   try {
     writeFileSync(join(folder, 'lockstep-20250101T000000Z.snapshot.part'), 'half');
@@ -82,22 +82,23 @@ test('a folder shows what is whole, and what is too old goes', async () => {
   }
 });
 
-describe.each(s3Servers)('a bucket of %s', (kind, program) => {
+describe.each(s3Servers)('an S3 store on %s', (kind, program) => {
   let server: S3Server | undefined;
   beforeAll(async () => {
     server = await startS3(kind, program);
   }, 90_000);
   afterAll(async () => await server?.close());
 
-  test('shows what is whole, and what is too old goes', async (context) => {
+  test('lists only complete files and prunes old snapshots', async (context) => {
     if (server === undefined) return context.skip(`${program} is not installed`);
     await keepsWhole(await openPlace(`s3://${server.bucket}/whole/here`, server.options));
     await retains(await openPlace(`s3://${server.bucket}`, server.options));
   }, 60_000);
 
-  test('that refuses is named, and no key is told', async (context) => {
+  test('names the bucket in errors without leaking the secret key', async (context) => {
     if (server === undefined) return context.skip(`${program} is not installed`);
-    // One of them makes buckets that are asked for, the other takes any signature.
+    // Use both a missing bucket and a wrong key, because SeaweedFS creates buckets on demand and moto accepts any
+    // signature.
     const accessKey = { id: 'backup', secret: Secret.fromText('canary-of-another') };
     const place = await openPlace('s3://not-there/a', { ...server.options, accessKey });
     const adding = place.add('b', async (take) => await take(Buffer.from('a')));
@@ -107,11 +108,11 @@ describe.each(s3Servers)('a bucket of %s', (kind, program) => {
   });
 });
 
-test.each(['s3://', 's3://A/b', 's3:///prefix', 's3:/bucket/a'])('%s is no place', async (at) => {
+test.each(['s3://', 's3://A/b', 's3:///prefix', 's3:/bucket/a'])('rejects the invalid location %s', async (at) => {
   await expect(openPlace(at, {})).rejects.toMatchObject({ code: 'invalid-input' });
 });
 
-test('the newest that was proven stays, however old it is', () => {
+test('always retains the newest verified snapshot', () => {
   const kept = [true, true, false, false].map((isProven, day) => ({ name: String(day), bytes: 1, isProven }));
   expect(tooOld(kept, 1).map(({ name }) => name)).toEqual(['0', '2']);
   expect(tooOld(kept, 4)).toEqual([]);

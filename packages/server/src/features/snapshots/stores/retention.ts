@@ -1,7 +1,7 @@
 import type { Place } from './place.ts';
 
 const pattern = /^lockstep-\d{8}T\d{6}Z\.snapshot$/;
-/** An empty file beside a snapshot says that it was restored, opened, and served. */
+/** Suffix of the empty marker file which records that a snapshot passed a test restore. */
 const provenMark = '.proven';
 
 export interface KeptSnapshot {
@@ -10,12 +10,12 @@ export interface KeptSnapshot {
   readonly isProven: boolean;
 }
 
-/** `lockstep-20260102T030405Z.snapshot`: names in order of time. */
+/** Returns a name such as `lockstep-20260102T030405Z.snapshot`, which sorts chronologically. */
 export function nameAt(now: Date): string {
   return `lockstep-${now.toISOString().replace(/[-:]|\.\d+/g, '')}.snapshot`;
 }
 
-/** Those that were kept there by `nameAt`, the oldest first. */
+/** Lists the snapshots named by `formatBackupName`, oldest first. */
 export async function keptIn(place: Place): Promise<readonly KeptSnapshot[]> {
   const files = await place.list();
   const names = new Set(files.map(({ name }) => name));
@@ -28,18 +28,21 @@ export async function markProven(place: Place, name: string): Promise<void> {
   await place.add(name + provenMark, async () => undefined);
 }
 
-/** Which go when the newest `last` stay: never the newest that was proven. */
+/** Returns all backups except the newest `retainCount` and the newest verified one. */
 export function tooOld(kept: readonly KeptSnapshot[], last: number): readonly KeptSnapshot[] {
   const newestProven = kept.findLast(({ isProven }) => isProven);
   return kept.slice(0, Math.max(0, kept.length - last)).filter((one) => one !== newestProven);
 }
 
-/** Deletes old snapshots and returns their names. Names after `newest` come from a wrong clock: they stay, and are not counted. */
+/**
+ * Deletes old snapshots and returns their names. Names later than `newest` come from a wrong clock, and are neither
+ * counted nor deleted.
+ */
 export async function removeOld(place: Place, last: number, newest: string): Promise<readonly string[]> {
   const kept = (await keptIn(place)).filter(({ name }) => name <= newest);
   const old = tooOld(kept, last);
   for (const { name, isProven } of old) {
-    // The mark first: it must not outlive what it speaks of.
+    // Delete the marker first, so that it never outlives its snapshot.
     if (isProven) await place.remove(name + provenMark);
     await place.remove(name);
   }

@@ -7,11 +7,14 @@ import { keptNamesMax, s3ConnectMs, s3IdleMs, uploadPartBytes, uploadPartsMax } 
 import { isOwnName } from './own-name.ts';
 import type { KeptFile, Place, Take } from './place.ts';
 
-/** What is not given comes from where AWS's own tools look: the environment, a profile, the role of the machine or pod. */
+/**
+ * S3 connection options. Omitted values come from the AWS SDK's defaults: the environment, a profile, or the instance
+ * or pod role.
+ */
 export interface S3Options {
   readonly region?: string | undefined;
   readonly endpoint?: string | undefined;
-  /** The bucket in the path instead of the host's name, as most servers other than AWS want it. */
+  /** Puts the bucket in the URL path instead of the host name, as most non-AWS servers require. */
   readonly pathStyle?: boolean | undefined;
   readonly accessKey?: { readonly id: string; readonly secret: Secret; readonly session?: Secret } | undefined;
 }
@@ -22,12 +25,12 @@ interface Bucket {
   readonly s3: S3;
   readonly client: S3Client;
   readonly bucket: string;
-  /** Of the names, with the slash that ends it. */
+  /** Prefix of the object keys, with a trailing slash unless empty. */
   readonly below: string;
   readonly at: string;
 }
 
-/** Snapshots below a prefix in a bucket of AWS or of any other server that speaks S3's protocol. */
+/** Creates a backup store under a prefix in an AWS S3 or S3-compatible bucket. */
 export async function s3Place(
   { bucket, prefix }: { readonly bucket: string; readonly prefix: string },
   options: S3Options,
@@ -43,7 +46,7 @@ export async function s3Place(
     read: async (name, take) => {
       const got = new s3.GetObjectCommand({ Bucket: bucket, Key: below + name });
       const { Body: body } = await asked(place, name, place.client.send(got));
-      if (body === undefined) throw new LockstepError('unavailable', `${at}/${name} came without its data`);
+      if (body === undefined) throw new LockstepError('unavailable', `the response for ${at}/${name} has no body`);
       const data: AsyncIterable<Uint8Array> = body.transformToWebStream();
       const pieces = data[Symbol.asyncIterator]();
       for (;;) {
@@ -60,7 +63,7 @@ export async function s3Place(
 }
 
 function clientConfig({ region, endpoint, pathStyle, accessKey }: S3Options): S3ClientConfig {
-  // A server that is not AWS has no regions, and wants some name in the signature.
+  // Non-AWS servers have no regions, but request signing needs a region name.
   const named = region ?? (endpoint === undefined ? undefined : 'us-east-1');
   return {
     ...(named === undefined ? {} : { region: named }),
@@ -75,7 +78,7 @@ function clientConfig({ region, endpoint, pathStyle, accessKey }: S3Options): S3
             ...(accessKey.session === undefined ? {} : { sessionToken: accessKey.session.revealText() }),
           },
         }),
-    // Other servers don't know the SDK's newer checksums. Each part has an MD5, which all of them check.
+    // Non-AWS servers do not support the SDK's newer checksums. Each part carries an MD5, which all servers verify.
     requestChecksumCalculation: 'WHEN_REQUIRED',
     responseChecksumValidation: 'WHEN_REQUIRED',
     requestHandler: { connectionTimeout: s3ConnectMs, socketTimeout: s3IdleMs },
@@ -106,7 +109,7 @@ async function list(place: Bucket): Promise<readonly KeptFile[]> {
   return files.toSorted((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-/** A bucket shows an upload when it was completed, and never before. */
+/** Uploads an object. S3 makes it visible only when the upload completes. */
 async function add(place: Bucket, name: string, fill: (take: Take) => Promise<void>): Promise<void> {
   // Not atomic, but some S3 servers reject If-None-Match. Without s3:ListBucket a missing object returns 403, not 404.
   const head = new place.s3.HeadObjectCommand({ Bucket: place.bucket, Key: place.below + name });
@@ -122,7 +125,7 @@ async function add(place: Bucket, name: string, fill: (take: Take) => Promise<vo
   }
 }
 
-/** One object in parts, of which one is held in memory. What fits into one part is sent at once. */
+/** A multipart upload that buffers one part in memory. An object that fits in one part is sent with a single PUT. */
 class Upload {
   readonly #place: Bucket;
   readonly #name: string;
@@ -140,7 +143,7 @@ class Upload {
   }
 
   async take(data: Uint8Array): Promise<void> {
-    // The caller may use its buffer again.
+    // Copy the data, because the caller may reuse its buffer.
     this.#waiting.push(Buffer.from(data));
     this.#held += data.length;
     this.#bytes += data.length;
@@ -169,11 +172,11 @@ class Upload {
     await this.#asked(client.send(new s3.DeleteObjectCommand(this.#to)));
     throw new LockstepError(
       'unavailable',
-      `${this.#place.at}/${this.#name} has ${bytes} bytes there, and had ${this.#bytes}`,
+      `${this.#place.at}/${this.#name} has ${bytes} bytes after the upload, expected ${this.#bytes}`,
     );
   }
 
-  /** What can't be taken back now, `clean` finds later. */
+  /** Aborts the upload. If that fails, `removeIncomplete` cleans it up later. */
   async abort(): Promise<void> {
     if (this.#id === undefined) return;
     const { s3, client } = this.#place;
@@ -217,7 +220,7 @@ async function abortOld(place: Bucket, beforeMs: number): Promise<void> {
   }
 }
 
-/** What the SDK throws, as a refusal that names the place. */
+/** Converts an AWS SDK error to an `unavailable` error that names the S3 location. */
 async function asked<T>({ at }: Bucket, name: string, answer: Promise<T>): Promise<T> {
   try {
     return await answer;

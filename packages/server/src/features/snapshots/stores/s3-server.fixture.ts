@@ -7,11 +7,11 @@ import { join } from 'node:path';
 import { Secret } from '@lockstep/contract/secret';
 import type { S3Options } from './s3-place.ts';
 
-/** A server with S3's protocol on loopback, with one empty bucket. */
+/** An S3-compatible test server on loopback, with one empty bucket. */
 export interface S3Server {
   readonly bucket: string;
   readonly options: S3Options & { readonly endpoint: string };
-  /** What the SDK and AWS's tools find in their environment. */
+  /** Environment variables that point the AWS SDK and tools at this server. */
   readonly environment: { readonly [name: string]: string };
   readonly close: () => Promise<void>;
 }
@@ -20,14 +20,16 @@ const readyWithinMs = 60_000;
 const askEveryMs = 100;
 const [id, secret] = ['backup', 'canary-s3-secret'];
 
-/** `moto` is what `.ci/run` installs; SeaweedFS checks signatures, and keeps what it is given on a disk. */
+/**
+ * S3 servers to test against. `.ci/run` installs moto. SeaweedFS also verifies signatures and stores objects on disk.
+ */
 export const s3Servers: readonly [readonly [name: string, program: string], readonly [name: string, program: string]] =
   [
     ['moto', process.env['MOTO_SERVER'] ?? 'moto_server'],
     ['SeaweedFS', process.env['WEED'] ?? 'weed'],
   ];
 
-/** Undefined where the program is not installed. */
+/** Starts an S3 test server, or returns undefined if the program is not installed. */
 export async function startS3(name: string, program: string): Promise<S3Server | undefined> {
   if (spawnSync(program, [name === 'moto' ? '--help' : 'version'], { stdio: 'ignore' }).status !== 0) return undefined;
   const folder = mkdtempSync(join(tmpdir(), 'lockstep-s3-'));
@@ -101,6 +103,6 @@ async function freePort(): Promise<number> {
   const address = server.address();
   server.close();
   await once(server, 'close');
-  if (address === null || typeof address === 'string') throw new Error('a listening server has a port');
+  if (address === null || typeof address === 'string') throw new Error('the server has no TCP port');
   return address.port;
 }
